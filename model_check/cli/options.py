@@ -143,6 +143,8 @@ def chosen_options(context: click.Context, settings: type[DataclassInstance]) ->
 def _has_effect(context: click.Context, name: str, needs: Iterable[str]) -> bool:
     for need in needs:
         other, _, value = need.partition(" ")
+        if other not in context.params:  # the adapter decides that
+            continue
         is_met = context.params[other] == value if value else context.params[other]
         if not is_met:
             refuse(given(context, [name]), f"needs --{need}")

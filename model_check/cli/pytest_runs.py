@@ -28,7 +28,7 @@ from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfall
 from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.plan import SCHEDULE_KINDS, Plan, named_runs
 from model_check.oracle.play.player import Player
-from model_check.oracle.setup import judged_vacuously, schedule_of
+from model_check.oracle.setup import foreign_milestones, judged_vacuously, schedule_of
 from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.campaign import coverage_rows
 from model_check.present.text.runs import as_mermaid
@@ -217,10 +217,11 @@ def summary_of(asked: SummaryRequest) -> Summary:
         coverage.add(each)
     lacking = shortfalls(coverage, hidden)
     vacuous = judged_vacuously(Setup(bounds=Bounds(), rules=True), hidden, coverage.reached)
+    reached = reached_rows(coverage.reached, foreign_milestones(has_disk="disk" not in hidden))
     return Summary(
         text="\n".join(
             [
-                *as_rows((*coverage_rows(coverage), *reached_rows(coverage.reached))),
+                *as_rows((*coverage_rows(coverage), *reached)),
                 *(f"note: {each}" for each in lacking),
                 *describe_vacuous(vacuous, "these runs"),
             ]

@@ -241,9 +241,12 @@ def describe_outputs(outcome: AnyOutcome) -> Iterator[str]:
     outputs: tuple[Output | ForeignOutput, ...] = outcome.outputs
     for output in outputs:
         text = describe_output(output)
-        if isinstance(output, Send):
+        if isinstance(output, Send | ForeignSent):
             made.add(output.message)
-            text += " (waits for the disk)" if output.message in waiting else ""
+            waits = (
+                output.message in waiting if isinstance(output, Send) else output.stage == "waiting"
+            )
+            text += " (waits for the disk)" if waits else ""
         if text:
             yield text
     if disk is not None:

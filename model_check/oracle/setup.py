@@ -10,6 +10,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.raft.check import Setup, unexercised
+from spec.milestones import LOST_WRITE, MILESTONES, OUTSTANDING_WRITE, RaftMilestone
 from spec.monitor.profiles import PAPER, Profile
 from spec.property_forms import Property
 from spec.rules import RULES, SYNCHRONOUS_RULES
@@ -51,6 +52,11 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     )
 
 
+def foreign_milestones(*, has_disk: bool) -> tuple[RaftMilestone, ...]:
+    """The milestones of an implementation, whose adapter may report an asynchronous disk."""
+    return (*MILESTONES, OUTSTANDING_WRITE, LOST_WRITE) if has_disk else MILESTONES
+
+
 def judgeable(
     properties: Iterable[Property], hidden: frozenset[str]
 ) -> tuple[tuple[Property, ...], dict[str, tuple[str, ...]]]:
@@ -84,9 +90,10 @@ def judged_vacuously(
     """
     items = {item.name: item.exercised_by for item in space.chosen_properties}
     if space.rules:
-        # What an implementation reports as its persistent state is taken to be durable. An entry
-        # that is not breaks RESTART-LOG.
-        items |= {rule.id: (rule.exercised_by,) for rule in SYNCHRONOUS_RULES if rule.exercised_by}
+        # Without a disk, the state that an adapter reports counts as durable. Losing any of it
+        # breaks a rule on restarts.
+        rules = SYNCHRONOUS_RULES if "disk" in hidden else RULES
+        items |= {rule.id: (rule.exercised_by,) for rule in rules if rule.exercised_by}
     lacking = unexercised(items, reached)
     skipped = unjudged(space, hidden)
     return {name: milestones for name, milestones in lacking.items() if name not in skipped}

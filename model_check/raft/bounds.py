@@ -80,9 +80,8 @@ class Bounds:
     max_writes: int = option(
         1,
         least=1,
-        help="Most outstanding writes of a server; with more, it waits for its disk.",
+        help="Most outstanding writes of a server with an asynchronous disk; with more, it waits.",
         needs=("disk async",),
-        is_of_core=True,
     )
     heartbeats: bool = option(True, help="The heartbeat timers of leaders fire.")
     redirects: bool = option(
@@ -174,6 +173,8 @@ class Bounds:
         if not self.script:
             return tuple(at_most)
         free = frozenset(_FREE[line] for line in self.script if line in _FREE)
+        if self.disk == "sync":  # an implementation behind an adapter may still have writes
+            free |= {WriteCompleted}
         ordered = tuple(line for line in self.script if line not in _FREE)
         return (*at_most, InOrder(ordered, partial(_scripted_but, free)))
 

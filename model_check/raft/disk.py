@@ -29,7 +29,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
 from raft_ref import Message, NodeId, NodeState, Output, Restart, disk
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
-from spec.observation.disk import DiskState, after_crash, disk_of, with_disk
+from spec.observation.disk import DiskState, from_durable_state, with_disk
 from spec.property_forms import Milestone, Property, Renaming, Step
 
 
@@ -130,11 +130,7 @@ class DiskMonitor(PropertyMonitor[NodeState, ServerEvent, Output, M]):
     def visible_step(
         self, step: Step[NodeState, ServerEvent, Output]
     ) -> Step[NodeState, ServerEvent, Output]:
-        """``step``; if it is a restart, from the state that the crash has left."""
-        disk = disk_of(step.before)
-        if disk is None or not isinstance(step.event, Restart):
-            return step
-        return replace(step, before=after_crash(step.before, disk))
+        return from_durable_state(step)
 
 
 def with_disks(

@@ -221,9 +221,9 @@ def core_steps(
     for moment in moments:
         match moment.action:
             case Deliver(message):
-                yield step_of(moment, Receive(message))
+                yield cast("MonitoredStep", step_of(moment, Receive(message)))
             case Occur(event=event):
-                yield step_of(moment, event)
+                yield cast("MonitoredStep", step_of(moment, event))
             case Lose():
                 yield None
 

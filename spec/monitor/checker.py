@@ -66,7 +66,8 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
             step.before, step.event, replace(restart(before), commit_index=committed), ()
         )
         yield restarted
-        yield from atomic_steps(observe(restarted.after, ElectionTimeout(), after, step.outputs))
+        standing = observe(restarted.after, ElectionTimeout(), after, step.outputs, step.after.disk)
+        yield from atomic_steps(replace(standing, released=step.released))
         return
     if not step.becomes_leader or after.log == before.log:
         yield step

@@ -19,13 +19,13 @@ from raft_ref.members import Members
 from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import NodeId, NodeState
 from spec.monitor.checker import STRICT, RuleChecker
-from spec.observation.disk import disk_of
+from spec.observation.disk import Released, disk_of
 from spec.observation.evidence import MonitorState, ObservedEvent, initial_evidence
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
 from spec.rules.rule import Mismatch, Rule
 
-MonitoredStep: TypeAlias = Step[NodeState, ObservedEvent, Output]
+MonitoredStep: TypeAlias = Step[NodeState, ObservedEvent, Output | Released]
 
 
 class RuleViolation(NamedTuple):
@@ -67,7 +67,7 @@ class RunMonitor:
                 self.undecided.setdefault(rule.id, verdict.unobserved)
         return tuple(broken)
 
-    def _note_reported_kinds(self, outputs: Iterable[Output]) -> None:
+    def _note_reported_kinds(self, outputs: Iterable[Output | Released]) -> None:
         """Remember the kinds of messages in which votes and acknowledgements are reported."""
         for output in outputs:
             match output:

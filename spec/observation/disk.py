@@ -7,8 +7,11 @@ from dataclasses import dataclass, field, fields, replace
 from operator import attrgetter
 
 from raft_ref.disk import AsyncDisk
+from raft_ref.events import Restart
+from raft_ref.messages import Message
 from raft_ref.types import Follower, Index, Log, NodeState
 from spec.observation.shared_log import differences
+from spec.property_forms import E, O, Step
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +29,25 @@ class DiskState(ExtendedState):
     disk: AsyncDisk = field(default_factory=AsyncDisk)
 
 
+@dataclass(frozen=True, slots=True)
+class ReportedState(NodeState):
+    """The state of a server that reports its disk itself, as other implementations do."""
+
+    disk: AsyncDisk | None = None
+    """None if the server writes synchronously."""
+
+
+@dataclass(frozen=True, slots=True)
+class Released:
+    """An observation among the outputs of a step: exactly these messages left the server.
+
+    Without it, every message has left that no longer waits for a write. That is true of the core,
+    but another implementation may also drop a message that waits, or send a copy of it.
+    """
+
+    messages: frozenset[Message]
+
+
 def with_disk(server: NodeState, disk: AsyncDisk) -> DiskState:
     """``server`` with its ``disk``."""
     return _disk_state(*_fields_of(server), server=server, disk=disk)
@@ -41,7 +63,7 @@ def disk_of(state: NodeState) -> AsyncDisk | None:
         if isinstance(state, DiskState):
             return state.disk
         state = state.server
-    return None
+    return state.disk if isinstance(state, ReportedState) else None
 
 
 def after_crash(state: NodeState, disk: AsyncDisk) -> NodeState:
@@ -60,6 +82,12 @@ def after_crash(state: NodeState, disk: AsyncDisk) -> NodeState:
         commit_index=min(state.commit_index, kept),
         last_applied=min(state.last_applied, kept),
     )
+
+
+def from_durable_state(step: Step[NodeState, E, O]) -> Step[NodeState, E, O]:
+    """``step``; if it is a restart, from the state that the crash has left."""
+    disk = disk_of(step.before) if isinstance(step.event, Restart) else None
+    return step if disk is None else replace(step, before=after_crash(step.before, disk))
 
 
 def last_common_index(log: Log, other: Log) -> Index:

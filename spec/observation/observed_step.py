@@ -24,7 +24,7 @@ from raft_ref.types import (
     RoleName,
     role_name,
 )
-from spec.observation.disk import last_common_index
+from spec.observation.disk import Released, last_common_index
 from spec.observation.evidence import MonitorState, ObservedEvent, updated_evidence
 from spec.observation.shared_log import differences
 
@@ -46,6 +46,7 @@ class ObservedStep:
     event: ObservedEvent
     after: MonitorState
     outputs: tuple[Output, ...]
+    released: Released | None = None
 
     def received(self, kind: type[M]) -> M | None:
         """The message whose arrival is the event, if it is of this kind."""
@@ -75,7 +76,10 @@ class ObservedStep:
             if isinstance(output, Send)
         ]
         for message, persistent in made:
-            if isinstance(message, kind) and message not in waiting:
+            has_left = (
+                message in self.released.messages if self.released else message not in waiting
+            )
+            if isinstance(message, kind) and has_left:
                 yield message, persistent
 
     @property
@@ -216,7 +220,7 @@ def observe(
     before: MonitorState,
     event: ObservedEvent,
     state: NodeState,
-    outputs: tuple[Output, ...],
+    outputs: tuple[Output | Released, ...],
     disk: AsyncDisk | None = None,
 ) -> ObservedStep:
     """The step from ``before`` to ``state``, with the evidence that it adds.
@@ -225,9 +229,12 @@ def observe(
     do not forbid that a crash loses what was not durable.
     """
     before = before.after_crash() if isinstance(event, Restart) else before
-    evidence = updated_evidence(before, event, state, outputs)
+    made = tuple(each for each in outputs if not isinstance(each, Released))
+    released = next((each for each in outputs if isinstance(each, Released)), None)
+    evidence = updated_evidence(before, event, state, made)
     after = replace(before, state=state, evidence=evidence, disk=disk)
-    return ObservedStep(before, _with_conflict(event, before.state.log, state.log), after, outputs)
+    event = _with_conflict(event, before.state.log, state.log)
+    return ObservedStep(before, event, after, made, released)
 
 
 def _with_conflict(event: ObservedEvent, before: Log, after: Log) -> ObservedEvent:

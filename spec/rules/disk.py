@@ -73,7 +73,9 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
         acknowledged = made_in.log.entry_at(first)
         # If a later leader has replaced the entry since, this reply can no longer commit it.
         is_held = step.after.state.log.entry_at(first) == acknowledged
-        if first <= reply.match_index and is_held:
+        # One write may store several steps, so that it already lacks the replaced entry.
+        is_replaced = acknowledged is None and reply.term < made_in.current_term
+        if first <= reply.match_index and is_held and not is_replaced:
             held = f"{entry_text(acknowledged)}, as acknowledged"
             return Mismatch(f"entry {first} on disk", held, entry_at(durable.log, first))
     return None

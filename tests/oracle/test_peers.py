@@ -211,6 +211,40 @@ def test_etcd_with_pre_votes_conforms_without_shortfalls(
     assert wanted <= result.progress.reached.keys()
 
 
+ASYNC_DISK = ("async_disk", "true")
+
+
+def test_etcd_with_a_disk_that_lags_conforms(build: Build) -> None:
+    result = play(build("etcd"), "mutants", profile="etcd", options=(ASYNC_DISK,))
+    assert result.verdict == "conforms"
+    assert {"lost_write", "follower_commit", "truncation"} <= result.progress.reached.keys()
+
+
+@pytest.mark.slow
+def test_etcd_with_a_disk_that_lags_conforms_at_length(build: Build) -> None:
+    etcd, options = build("etcd"), (ASYNC_DISK,)
+    assert play(etcd, "random", walks=500, profile="etcd", options=options).verdict == "conforms"
+    bounds = Bounds(servers=2, values=1, max_writes=2, restarts=True, heartbeats=False)
+    explored = explore(etcd, bounds, profile="etcd", options=options)
+    assert explored.verdict == "conforms"
+    assert {"lost_write", "follower_commit"} <= explored.exploration.reached.keys()
+
+
+@pytest.mark.parametrize(
+    ("kind", "rule"),
+    [
+        ("MsgVote", "VOTE-REQUEST-DURABLE"),
+        ("MsgVoteResp", "VOTE-DURABLE"),
+        ("MsgAppResp", "ACK-DURABLE"),
+    ],
+)
+def test_etcd_violates_if_a_message_does_not_wait_for_the_disk(
+    kind: str, rule: str, build: Build
+) -> None:
+    result = play(build("etcd"), "mutants", profile="etcd", options=(ASYNC_DISK, ("early", kind)))
+    assert [each.violation.property for each in result.findings] == [rule]
+
+
 # --- canonical raft --------------------------------------------------------------------------
 
 

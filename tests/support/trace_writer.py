@@ -23,6 +23,7 @@ from raft_ref import (
     NodeState,
     Output,
 )
+from raft_ref.disk import WriteCompleted
 from raft_ref.tracing import (
     EVENTS,
     TracePart,
@@ -79,6 +80,7 @@ def _lines(
 def _event_line(server: NodeId, event: Event | ForeignEvent, state: TracePart) -> TracePart:
     if isinstance(event, Arrival):
         return receive_line(server, _message_part(event.message), state)
+    assert not isinstance(event, WriteCompleted), "these traces claim synchronous steps"
     return event_line(server, event, state)
 
 

@@ -24,11 +24,13 @@ from model_check.oracle.adapter.protocol import (
     HeartbeatTimeoutRequest,
     InitOk,
     InitRequest,
+    PersistRequest,
     ProposeRequest,
     ResetRequest,
     RestartRequest,
 )
 from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout, NodeId, Restart
+from raft_ref.disk import WriteCompleted
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -209,6 +211,8 @@ class Cluster(AdapterProcess):
             case Arrival(message):
                 source, payload = message.source, message.payload
                 return [DeliverRequest(msg_id=msg_id, node=node, source=source, payload=payload)]
+            case WriteCompleted():
+                return [PersistRequest(msg_id=msg_id, node=node)]
             case Restart():
                 crash = CrashRequest(msg_id=msg_id, node=node)
                 return [crash, RestartRequest(msg_id=next(self._msg_ids), node=node)]

@@ -7,9 +7,9 @@ run of one is displayed like a run of the other.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, lru_cache
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
@@ -28,6 +28,7 @@ from model_check.oracle.adapter.protocol import (
     ProposeOk,
     ResetOk,
     StatePart,
+    StoredPart,
     decode_strictly,
 )
 from model_check.raft.json_parts import value_of
@@ -40,7 +41,6 @@ from raft_ref import (
     Log,
     Message,
     NodeId,
-    NodeState,
     NotLeader,
     Output,
     PersistentState,
@@ -48,13 +48,15 @@ from raft_ref import (
     Restart,
     Send,
 )
+from raft_ref.disk import AsyncDisk, Write, WriteCompleted
 from spec.describe import servers_text
+from spec.observation.disk import ReportedState
 from spec.observation.evidence import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES
 
 
 @dataclass(frozen=True, slots=True)
-class ObservedState(NodeState):
+class ObservedState(ReportedState):
     """The observable state of a foreign server.
 
     A field that cannot be observed has its initial value. States that look the same are
@@ -62,6 +64,13 @@ class ObservedState(NodeState):
     """
 
     fingerprint: str = ""
+    waiting: tuple[ForeignMessage, ...] = ()
+    """The messages that wait for a write. `disk` has those of them that the rules can read."""
+
+    @property
+    def outstanding_writes(self) -> int:
+        """The number of writes that the disk has not completed yet."""
+        return 0 if self.disk is None else len(self.disk.writes)
 
     def __hash__(self) -> int:
         return hash(self.fingerprint)
@@ -89,12 +98,17 @@ class Arrival:
 
 @dataclass(frozen=True, slots=True)
 class ForeignSend:
-    """A foreign server sent a message."""
+    """A foreign server made a message, or let one leave."""
 
     message: ForeignMessage
+    stage: Literal["sent", "waiting", "released"] = "sent"
+    """``sent``: it was made in this step, and left at once. ``waiting``: it was made in this step,
+    and waits for the disk. ``released``: it has waited, and left in this step."""
 
 
-EnvironmentEvent: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart
+EnvironmentEvent: TypeAlias = (
+    ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart | WriteCompleted
+)
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
 ForeignOutput: TypeAlias = ForeignSend | Apply | NotLeader
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
@@ -111,20 +125,31 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.
     """
-    _require_as_declared("state", part, provided)
-    return ObservedState(
-        persistent=PersistentState(
-            current_term=_value_or(part.current_term, 0),
-            voted_for=_value_or(part.voted_for, None),
-            log=Log(
-                tuple(_entry(each) for each in _value_or(part.log, [])),
-                part.snapshot_index,
-                part.snapshot_term,
-            ),
-        ),
+    state = ObservedState(
+        persistent=_persistent("state", part, provided),
         role=BARE_ROLES[_value_or(part.role, "follower")],
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
+    )
+    if isinstance(part.disk, UnsetType):
+        return state
+    writes, waiting = [], []
+    for number, write in enumerate(part.disk.writes):
+        stored = _persistent(f"state.disk.writes[{number}].durable", write.durable, provided)
+        messages = [foreign_message(each, each.source) for each in write.messages]
+        writes.append(Write(stored, tuple(filter(None, map(understood, messages)))))
+        waiting += messages
+    durable = _persistent("state.disk.durable", part.disk.durable, provided)
+    return replace(state, disk=AsyncDisk(durable, tuple(writes)), waiting=tuple(waiting))
+
+
+def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
+    _require_as_declared(name, part, provided)
+    entries = tuple(_entry(each) for each in _value_or(part.log, []))
+    return PersistentState(
+        current_term=_value_or(part.current_term, 0),
+        voted_for=_value_or(part.voted_for, None),
+        log=Log(entries, part.snapshot_index, part.snapshot_term),
     )
 
 
@@ -235,9 +260,16 @@ def observed_event(event: ForeignEvent) -> ObservedEvent:
     return Receive(message)
 
 
+def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
+    """The messages that leave a server in a step with these outputs."""
+    sends = (each for each in outputs if isinstance(each, ForeignSend))
+    return tuple(each.message for each in sends if each.stage != "waiting")
+
+
 def as_core_output(output: ForeignOutput) -> Output | None:
-    """``output`` as an output of the core; None for a message of an unknown kind."""
+    """``output`` as an output of the core; None for a message of an unknown kind, and for one that
+    was made in an earlier step."""
     if isinstance(output, Apply | NotLeader):
         return output
     message = understood(output.message)
-    return None if message is None else Send(message)
+    return None if message is None or output.stage == "released" else Send(message)

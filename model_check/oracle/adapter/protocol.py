@@ -33,8 +33,10 @@ StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "com
 """The fields of a state that every adapter gives, except those it lists as unobservable."""
 EventName: TypeAlias = Literal["election_timeout", "heartbeat_timeout", "propose", "restart"]
 """The events that every adapter can cause, except those it lists as unsupported."""
-OptionalName: TypeAlias = Literal["applied", "redirect"]
+OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
 """Fields and events that an adapter provides only if it lists them in `InitOk.reports`.
+
+``disk`` stands for that field of a state, and for the event ``persist``.
 
 An extension of the protocol adds its names here, never to the two lists above: adapters that were
 written before it do not list them, and keep working.
@@ -103,6 +105,10 @@ class DeliverRequest(
     payload: str
 
 
+class PersistRequest(NodeRequest, frozen=True, kw_only=True, tag="persist"):
+    """Complete the server's oldest outstanding write."""
+
+
 class CrashRequest(NodeRequest, frozen=True, kw_only=True, tag="crash"):
     """Stop the server and lose its volatile state."""
 
@@ -118,6 +124,7 @@ AnyRequest: TypeAlias = (
     | HeartbeatTimeoutRequest
     | ProposeRequest
     | DeliverRequest
+    | PersistRequest
     | CrashRequest
     | RestartRequest
 )
@@ -144,18 +151,6 @@ class AppliedPart(ProtocolPart, frozen=True, kw_only=True):
     command: str
 
 
-class StatePart(ProtocolPart, frozen=True, kw_only=True):
-    """The observable state of a server."""
-
-    current_term: Natural | UnsetType = UNSET
-    voted_for: NodeNumber | UnsetType | None = UNSET
-    role: RoleName | UnsetType = UNSET
-    log: list[EntryPart] | UnsetType = UNSET
-    commit_index: Natural | UnsetType = UNSET
-    snapshot_index: Natural = 0
-    snapshot_term: Natural = 0
-
-
 class MessagePart(
     ProtocolPart, frozen=True, kw_only=True, rename={"source": "from", "destination": "to"}
 ):
@@ -166,6 +161,42 @@ class MessagePart(
     kind: str
     fields: dict[str, msgspec.Raw]
     payload: str
+
+
+class StoredPart(ProtocolPart, frozen=True, kw_only=True):
+    """The observable part of a persistent state."""
+
+    current_term: Natural | UnsetType = UNSET
+    voted_for: NodeNumber | UnsetType | None = UNSET
+    log: list[EntryPart] | UnsetType = UNSET
+    snapshot_index: Natural = 0
+    snapshot_term: Natural = 0
+
+
+class WritePart(ProtocolPart, frozen=True, kw_only=True):
+    """An outstanding write."""
+
+    durable: StoredPart
+    """The whole state on the disk once this write is completed."""
+    messages: list[MessagePart]
+    """The messages that the server has made, and holds back until then."""
+
+
+class DiskPart(ProtocolPart, frozen=True, kw_only=True):
+    """The disk of a server that goes on while it writes."""
+
+    durable: StoredPart
+    """The state that a crash keeps."""
+    writes: list[WritePart]
+    """The outstanding writes, the oldest first."""
+
+
+class StatePart(StoredPart, frozen=True, kw_only=True):
+    """The observable state of a server."""
+
+    role: RoleName | UnsetType = UNSET
+    commit_index: Natural | UnsetType = UNSET
+    disk: DiskPart | UnsetType = UNSET
 
 
 FORMAT = Format(
@@ -277,6 +308,10 @@ class DeliverOk(EventReply, frozen=True, kw_only=True, tag="deliver_ok"):
     """The server has received the message."""
 
 
+class PersistOk(EventReply, frozen=True, kw_only=True, tag="persist_ok"):
+    """The write is completed."""
+
+
 class CrashOk(AdapterReply, frozen=True, kw_only=True, tag="crash_ok"):
     """The server is down."""
 
@@ -296,7 +331,7 @@ class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
 
 
 AnyEventReply: TypeAlias = (
-    ResetOk | ElectionTimeoutOk | HeartbeatTimeoutOk | ProposeOk | DeliverOk | RestartOk
+    ResetOk | ElectionTimeoutOk | HeartbeatTimeoutOk | ProposeOk | DeliverOk | PersistOk | RestartOk
 )
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 

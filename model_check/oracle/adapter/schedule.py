@@ -26,6 +26,7 @@ from model_check.oracle.adapter.protocol import (
     decode_strictly,
 )
 from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout, NodeId, Restart
+from raft_ref.disk import WriteCompleted
 
 ForeignAction: TypeAlias = Action[ForeignEvent, ForeignMessage]
 
@@ -69,6 +70,10 @@ class RestartPart(EventPart, frozen=True, kw_only=True, tag="restart"):
     """The server crashes and restarts."""
 
 
+class PersistPart(EventPart, frozen=True, kw_only=True, tag="persist"):
+    """The server's disk completes its oldest outstanding write."""
+
+
 class ScheduledDelivery(
     ScheduleValue, frozen=True, kw_only=True, tag_field="action", tag="deliver"
 ):
@@ -88,6 +93,7 @@ ScheduledAction: TypeAlias = (
     | HeartbeatTimeoutPart
     | ProposePart
     | RestartPart
+    | PersistPart
     | ScheduledDelivery
     | ScheduledLoss
 )
@@ -138,6 +144,8 @@ def _event_part(node: int, event: ForeignEvent) -> ScheduledAction:
             return ProposePart(node=node, command=command)
         case Restart():
             return RestartPart(node=node)
+        case WriteCompleted():
+            return PersistPart(node=node)
         case Arrival(message):
             return ScheduledDelivery(message=_message_part(message))
         case _:
@@ -171,6 +179,8 @@ def decode_action(part: ScheduledAction, servers: int) -> ForeignAction:
             return Occur(node, ClientRequest(command))
         case RestartPart(node=node):
             return Occur(node, Restart())
+        case PersistPart(node=node):
+            return Occur(node, WriteCompleted())
         case ScheduledDelivery(message=message):
             return Deliver(_decode_message(message, servers))
         case ScheduledLoss(message=message):

@@ -10,7 +10,7 @@ from itertools import zip_longest
 from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, ObservedState
 from model_check.oracle.describe import describe_action
 from model_check.oracle.learn.table import LearntStep, kind_of_failure, learnt_from
-from raft_ref import role_name
+from raft_ref import PersistentState, role_name
 
 MOST_PATHS = 3
 """How many differences are described; the others are only counted."""
@@ -74,13 +74,21 @@ def _as_reply(step: LearntStep) -> dict[str, object]:
 
 
 def _as_state(state: ObservedState) -> dict[str, object]:
+    disk = state.disk and {
+        "durable": _as_stored(state.disk.durable),
+        "writes": [{"durable": _as_stored(each.persistent)} for each in state.disk.writes],
+        "messages": [each.payload for each in state.waiting],
+    }
+    volatile = {"role": role_name(state.role), "commit_index": state.commit_index}
+    return {**_as_stored(state.persistent), **volatile, "disk": disk}
+
+
+def _as_stored(state: PersistentState) -> dict[str, object]:
     log = state.log
     return {
         "current_term": state.current_term,
         "voted_for": state.voted_for,
-        "role": role_name(state.role),
         "log": [{"term": entry.term, "command": entry.payload} for entry in log.entries],
-        "commit_index": state.commit_index,
         "snapshot_index": log.snapshot_index,
         "snapshot_term": log.snapshot_term,
     }

@@ -28,8 +28,15 @@ from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import PotentialViolation, RuleCheck, check_rules
 from model_check.oracle.learn.table import Table
 from model_check.oracle.learn.witness import WitnessResult, find_witness
-from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, judgeable, judged_vacuously
+from model_check.oracle.setup import (
+    ConformanceVerdict,
+    ForeignSetup,
+    foreign_milestones,
+    judgeable,
+    judged_vacuously,
+)
 from model_check.raft.check import FASTEST, EngineName, Means, explore_system, replayed
+from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.property_forms import Property
 
@@ -84,6 +91,11 @@ class Conformance:
         is_complete = self.exploration.verdict == "holds" and not self.shortfalls
         is_open = self.unresolved or self.suspected
         return verdict_on(self.findings, conforms=is_complete and not is_open)
+
+    @property
+    def milestones(self) -> tuple[RaftMilestone, ...]:
+        """The milestones that were looked for."""
+        return foreign_milestones(has_disk="disk" not in self.hidden)
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import cast
 
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.observed import ForeignReplay
@@ -71,4 +70,4 @@ def _steps(run: ForeignReplay) -> Iterator[MonitoredStep | None]:
         if happened is None or moment.outcome is None or moment.outcome.failure is not None:
             yield None
         else:
-            yield cast("MonitoredStep", in_core_terms(step_of(moment, happened[1])))
+            yield in_core_terms(step_of(moment, happened[1]))

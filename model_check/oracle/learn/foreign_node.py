@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from typing import TypeAlias, cast
+from math import inf
+from typing import TypeAlias, TypeVar, cast
 
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.monitor import Memory, PropertyMonitor
@@ -21,10 +22,13 @@ from model_check.oracle.adapter.observed import (
     ForeignSend,
     ObservedState,
     as_core_output,
+    leaving,
     observed_event,
+    understood,
 )
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.table import LearntStep, LocalEvent, Table, kind_of_failure
+from model_check.oracle.setup import foreign_milestones
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import environment_events
@@ -33,13 +37,15 @@ from raft_ref import (
     ElectionTimeout,
     HeartbeatTimeout,
     NodeId,
+    NodeState,
     NotLeader,
     Output,
     Restart,
 )
-from spec.milestones import MILESTONES
-from spec.observation.evidence import ObservedEvent
-from spec.property_forms import Milestone, Property, S, Step
+from raft_ref.disk import WriteCompleted
+from spec.monitor.run import MonitoredStep
+from spec.observation.disk import Released, disk_of, from_durable_state
+from spec.property_forms import Milestone, Property, Step
 
 ForeignSystem: TypeAlias = System[
     ObservedState, ForeignEvent, ForeignOutput, ForeignMessage, object, Memory
@@ -89,6 +95,7 @@ class ForeignNode(ForeignServers):
         super().__init__(learner.table)
         self._learner = learner
         self._bounds = bounds
+        self._most_writes: float = bounds.max_writes
         self.failing: str | None = None
         """The kind of failure that counts as a violation. Steps that fail otherwise have no effect.
         """
@@ -97,7 +104,17 @@ class ForeignNode(ForeignServers):
 
     def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
         """The events that the bounds allow and the adapter can cause."""
-        return self.supported(environment_events(self._bounds, node, state))
+        yield from self.supported(environment_events(self._bounds, node, state))
+        if state.outstanding_writes:
+            yield WriteCompleted()
+
+    def outcomes(
+        self, node: NodeId, state: ObservedState, event: ForeignEvent
+    ) -> tuple[ForeignOutcome, ...]:
+        """A step that submits a write is not enabled once the bound on writes is reached."""
+        outcome = self.step(node, state, event)
+        must_wait = self._most_writes <= state.outstanding_writes < outcome.state.outstanding_writes
+        return () if must_wait and not isinstance(event, Restart | WriteCompleted) else (outcome,)
 
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         learnt = self._learner.step((node, state, event))
@@ -105,13 +122,20 @@ class ForeignNode(ForeignServers):
             kind = kind_of_failure(learnt.failure)
             self.failures.setdefault(kind, learnt.failure)
             return Outcome(state, failure=learnt.failure if kind == self.failing else None)
-        return outcome_of(learnt, self.count)
+        return outcome_of(state, event, learnt, self.count)
 
     def prefetch(self, steps: Iterable[LocalEvent]) -> None:
         self._learner.learn(steps)
 
 
-def outcome_of(learnt: LearntStep, servers: int) -> ForeignOutcome:
+def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
+    """Whether the protocol allows ``event``: only an outstanding write can be completed."""
+    return state.outstanding_writes > 0 or not isinstance(event, WriteCompleted)
+
+
+def outcome_of(
+    before: ObservedState, event: ForeignEvent, learnt: LearntStep, servers: int
+) -> ForeignOutcome:
     """The outcome of a step without failure, in a cluster of this many ``servers``.
 
     A message to an address outside the cluster is an output, so it is checked, but the network does
@@ -119,7 +143,9 @@ def outcome_of(learnt: LearntStep, servers: int) -> ForeignOutcome:
     """
     carried = tuple(each for each in learnt.messages if each.destination <= servers)
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
-    sent = tuple(map(ForeignSend, learnt.messages))
+    waited = () if isinstance(event, Restart) else before.waiting
+    sent = [ForeignSend(each, "released" if each in waited else "sent") for each in learnt.messages]
+    sent += [ForeignSend(each, "waiting") for each in learnt.state.waiting if each not in waited]
     outputs: tuple[ForeignOutput, ...] = (*sent, *learnt.applied, *redirects)
     return Outcome(learnt.state, outputs, carried)
 
@@ -129,6 +155,7 @@ _EVENTS: dict[str, type] = {
     "heartbeat_timeout": HeartbeatTimeout,
     "propose": ClientRequest,
     "restart": Restart,
+    "disk": WriteCompleted,
 }
 
 
@@ -142,6 +169,7 @@ class ScheduledNode(ForeignNode):
         actions: Iterable[Action[ForeignEvent, ForeignMessage]],
     ) -> None:
         super().__init__(learner, bounds)
+        self._most_writes = inf
         self._events = {
             (action.node, action.event)
             for action in actions
@@ -149,7 +177,8 @@ class ScheduledNode(ForeignNode):
         }
 
     def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
-        return self.supported(event for at, event in self._events if at == node)
+        own = (event for at, event in self._events if at == node)
+        return self.supported(each for each in own if can_occur(each, state))
 
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         outcome = super().step(node, state, event)
@@ -162,15 +191,20 @@ class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput,
     def visible_step(
         self, step: Step[ObservedState, ForeignEvent, ForeignOutput]
     ) -> Step[ObservedState, ForeignEvent, ForeignOutput]:
-        """The step in the types of the core."""
-        return cast("Step[ObservedState, ForeignEvent, ForeignOutput]", in_core_terms(step))
+        """The step in the types of the core; a restart begins with what was durable."""
+        visible = from_durable_state(in_core_terms(step))
+        return cast("Step[ObservedState, ForeignEvent, ForeignOutput]", visible)
 
 
-def in_core_terms(step: Step[S, ForeignEvent, ForeignOutput]) -> Step[S, ObservedEvent, Output]:
+_S = TypeVar("_S", bound=NodeState)
+
+
+def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
     """A step of a foreign server in the types of the core, without messages of unknown kinds."""
-    outputs = (as_core_output(output) for output in step.outputs)
-    understood = tuple(output for output in outputs if output is not None)
-    return Step(step.node, step.before, observed_event(step.event), step.after, understood)
+    outputs: list[Output | Released] = [*filter(None, map(as_core_output, step.outputs))]
+    if disk_of(step.after) is not None:
+        outputs.append(Released(frozenset(filter(None, map(understood, leaving(step.outputs))))))
+    return Step(step.node, step.before, observed_event(step.event), step.after, tuple(outputs))
 
 
 def foreign_system(
@@ -180,6 +214,7 @@ def foreign_system(
 ) -> ForeignSystem:
     """Foreign servers within the bounds of ``space``, on its network; ``properties`` must hold."""
     network = cast("Network[ForeignMessage, object]", space.network_object())
+    has_disk = disk_of(node.initial(1)) is not None
     # `ForeignMonitor` translates each step before a milestone sees it.
-    milestones = cast("tuple[ForeignMilestone, ...]", MILESTONES)
+    milestones = cast("tuple[ForeignMilestone, ...]", foreign_milestones(has_disk=has_disk))
     return System(node, network, ForeignMonitor(properties, milestones, space.bounds.limits))

@@ -19,9 +19,9 @@ from model_check.oracle.adapter.observed import (
     ForeignEvent,
     ForeignMessage,
     ForeignOutcome,
-    ForeignSend,
     ObservedState,
     foreign_message,
+    leaving,
     observed_state,
     reported_outputs,
 )
@@ -66,7 +66,7 @@ def learnt_from(outcome: ForeignOutcome) -> LearntStep:
     named = (output.leader for output in outputs if isinstance(output, NotLeader))
     return LearntStep(
         outcome.state,
-        tuple(output.message for output in outputs if isinstance(output, ForeignSend)),
+        leaving(outputs),
         tuple(output for output in outputs if isinstance(output, Apply)),
         next(named, None),
         outcome.failure,

@@ -12,6 +12,7 @@ from model_check.oracle.adapter.observed import (
     ForeignEvent,
     ForeignMessage,
     ForeignReplay,
+    ObservedState,
     observed_event,
 )
 from model_check.oracle.learn.finding import cut_after, first_rule_violation
@@ -92,5 +93,7 @@ class _StepNotTaken(StepProperty[NodeState, Event, Output]):
 
     def violation(self, step: RaftStep) -> str | None:
         wanted = self._wanted
-        is_it = (step.node, step.before, step.event) == (wanted.node, wanted.before, self._event)
+        # By its fingerprint, since a restart is shown from the state that the crash has left.
+        is_there = cast(ObservedState, step.before).fingerprint == wanted.before.fingerprint
+        is_it = is_there and (step.node, step.event) == (wanted.node, self._event)
         return str(wanted.broken) if is_it else None

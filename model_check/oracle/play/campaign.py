@@ -31,12 +31,14 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.setup import (
     ConformanceVerdict,
     ForeignSetup,
+    foreign_milestones,
     judgeable,
     judged_vacuously,
     unjudged,
 )
 from model_check.raft.check import Means, explore_system
 from model_check.raft.system import RaftAction
+from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.rules import RULES_BY_ID
 
@@ -77,6 +79,11 @@ class Campaign:
     def judged(self) -> tuple[str, ...]:
         """The properties that could be checked."""
         return tuple(name for name in self.setup.space.properties if name not in self.unjudged)
+
+    @property
+    def milestones(self) -> tuple[RaftMilestone, ...]:
+        """The milestones that were looked for."""
+        return foreign_milestones(has_disk="disk" not in self.hidden)
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:

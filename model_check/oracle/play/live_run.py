@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import cast
 
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment, Replay
@@ -14,8 +13,8 @@ from model_check.oracle.adapter.observed import (
     ForeignOutcome,
     ForeignOutput,
     ForeignReplay,
-    ForeignSend,
     ObservedState,
+    leaving,
     understood,
 )
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
@@ -24,9 +23,13 @@ from model_check.oracle.learn.foreign_node import ForeignSystem, in_core_terms
 from model_check.oracle.play.live_servers import LiveServers
 from model_check.raft.monitored import step_of
 from raft_ref import NodeId
+from raft_ref.disk import WriteCompleted
 from spec.monitor.checker import RuleChecker
-from spec.monitor.run import MonitoredStep, RuleViolation, RunMonitor
+from spec.monitor.run import RuleViolation, RunMonitor
 from spec.property_forms import Step
+
+MOST_WRITES = 64
+"""How many writes of a server are completed in a row, since each may cause another one."""
 
 
 class LiveRun:
@@ -110,9 +113,9 @@ class LiveRun:
         if isinstance(action, Deliver):
             self.unknown.pop(action.message, None)
         self.coverage.undelivered.update(
-            output.message.destination
-            for output in outcome.outputs
-            if isinstance(output, ForeignSend) and output.message.destination > self.servers.count
+            message.destination
+            for message in leaving(outcome.outputs)
+            if message.destination > self.servers.count
         )
         for message in outcome.messages:
             self.coverage.sent[message.kind] += 1
@@ -124,8 +127,22 @@ class LiveRun:
     def _check_rules(
         self, monitor: RunMonitor, step: Step[ObservedState, ForeignEvent, ForeignOutput]
     ) -> None:
-        for rule, broken in monitor.observe(cast("MonitoredStep", in_core_terms(step))):
+        for rule, broken in monitor.observe(in_core_terms(step)):
             self.breach = self.breach or RuleViolation(len(self.moments), step.node, rule, broken)
+
+    def writes(
+        self, node: NodeId, until: Callable[[], bool] = lambda: False
+    ) -> Iterator[ForeignAction]:
+        """The actions that complete the outstanding writes of a server, ``until`` that is true."""
+        for _ in range(MOST_WRITES):
+            if not self.nodes[node - 1].outstanding_writes or until():
+                return
+            yield Occur(node, WriteCompleted())
+
+    def sent_since(self, start: int) -> Iterator[ForeignMessage]:
+        """The messages that have left servers after the first ``start`` actions."""
+        for moment in self.moments[start:]:
+            yield from () if moment.outcome is None else moment.outcome.messages
 
     def before_delivery(self, message: ForeignMessage) -> Iterator[ForeignAction]:
         """The actions that remove what is ahead of ``message``, on a network that keeps the order.

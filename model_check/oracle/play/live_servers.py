@@ -8,7 +8,7 @@ from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.cluster import Cluster, StepFailed
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutcome, ObservedState
 from model_check.oracle.learn.difference import difference
-from model_check.oracle.learn.foreign_node import ForeignServers, outcome_of
+from model_check.oracle.learn.foreign_node import ForeignServers, can_occur, outcome_of
 from model_check.oracle.learn.table import LearntStep, Table
 from raft_ref import NodeId
 
@@ -58,7 +58,7 @@ class LiveServers(ForeignServers):
             case None | Arrival():
                 return ()
             case event:
-                return tuple(self.supported((event,)))
+                return tuple(self.supported((event,))) if can_occur(event, state) else ()
 
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         """Cause ``event`` at the server."""
@@ -67,5 +67,6 @@ class LiveServers(ForeignServers):
         except StepFailed as failed:
             self.outcome = Outcome(state, failure=failed.description)
         else:
-            self.outcome = outcome_of(self._table.read_from(self._cluster, node, reply), self.count)
+            learnt = self._table.read_from(self._cluster, node, reply)
+            self.outcome = outcome_of(state, event, learnt, self.count)
         return self.outcome

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.monitor import TOTALITY
@@ -84,19 +84,35 @@ class Player:
         self._cluster.close()
 
     def play(
-        self, actions: Iterable[RaftAction], before_each: Callable[[], None] = lambda: None
+        self, actions: Sequence[RaftAction], before_each: Callable[[], None] = lambda: None
     ) -> Played:
         """Play a run of the core as closely as the implementation allows, up to a violation.
 
+        Servers with asynchronous disks play it twice: with fast disks, then with slow ones.
         ``before_each`` is called before each action, and may raise an exception.
         """
+        fast = self._play(actions, before_each, slow_disks=False)
+        if fast.finding is not None or "disk" in self.table.hidden:
+            return fast
+        slow = self._play(actions, before_each, slow_disks=True)
+        # Lost writes take the servers away from the run, so skipped deliveries are no fault here.
+        more = slow.coverage
+        fast.coverage.add(
+            Coverage(steps=more.steps, reached=more.reached, undecided=more.undecided)
+        )
+        return replace(slow, coverage=fast.coverage)
+
+    def _play(
+        self, actions: Iterable[RaftAction], before_each: Callable[[], None], *, slow_disks: bool
+    ) -> Played:
         run = LiveRun(self._system, self._servers, self._checker, before_each)
-        translation = Translation(run, self._first_term)
+        translation = Translation(run, self._first_term, slow_disks=slow_disks)
         for action in actions:
             run.coverage.actions += 1
             if not all(run.take(each) for each in translation.actions_for(action)):
                 return self._result(run)
-        if self._asks_for_leader:
+        writes = (each for node in range(self._servers.count) for each in run.writes(node + 1))
+        if all(map(run.take, writes)) and self._asks_for_leader:
             all(run.take(each) for each in self._requests_to_non_leaders(run))
         return self._result(run)
 

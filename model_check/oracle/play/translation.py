@@ -14,16 +14,21 @@ delivered first where the wanted message may depend on them:
   is in flight.
 - After an election timeout, those between that server and all others, until it asks for votes.
   Otherwise its term would not rise as it does in the run of the core.
+
+Runs of the core say nothing about asynchronous disks. A *fast* disk completes its writes after each
+action, so that the servers follow the core most closely. A *slow* one completes them only when a
+message is wanted that has not left yet, so that writes pile up, and crashes lose them.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import ForeignMessage
-from model_check.oracle.adapter.schedule import ForeignAction
+from model_check.oracle.adapter.observed import ForeignMessage, understood
+from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import Similarity, most_similar
 from model_check.raft.system import RaftAction
@@ -53,13 +58,38 @@ class Translation:
     taken before the next one is asked for.
     """
 
-    def __init__(self, run: LiveRun, first_term: Term) -> None:
+    def __init__(self, run: LiveRun, first_term: Term, *, slow_disks: bool = False) -> None:
         """``first_term`` is the term in which the implementation starts; the core starts in 0."""
         self._run = run
         self._first_term = first_term
+        self._slow_disks = slow_disks
 
     def actions_for(self, action: RaftAction) -> Iterator[ForeignAction]:
-        """The actions that correspond to ``action``."""
+        """The actions that correspond to ``action``, each followed by the writes that are due."""
+        for each in self._events_for(action):
+            yield each
+            happened = local_event(each)
+            if happened is not None:
+                yield from self._run.writes(happened[0], partial(self._may_wait, happened[0]))
+
+    def _may_wait(self, node: NodeId) -> bool:
+        """Whether the writes of a server can be left until one of its messages is wanted."""
+        return self._slow_disks and all(map(understood, self._run.nodes[node - 1].waiting))
+
+    def _until_released(self, wanted: Message) -> Iterator[ForeignAction]:
+        """Writes of the sender, until no better message than those in flight can wait for them."""
+
+        def has_left() -> bool:
+            found = self._most_similar(wanted)
+            waiting = self._run.nodes[wanted.source - 1].waiting
+            held = most_similar(wanted, waiting, self._first_term)
+            if found is None or not _has_same_effect(found):
+                return False
+            return held is None or held[1] < found[1]
+
+        return self._run.writes(wanted.source, has_left)
+
+    def _events_for(self, action: RaftAction) -> Iterator[ForeignAction]:
         match action:
             case Occur(node, event):
                 assert not isinstance(event, Receive), "a message arrives by a delivery"
@@ -67,9 +97,10 @@ class Translation:
                 if unsupported is not None:
                     self._run.coverage.unsupported[unsupported] += 1
                     return
+                start = len(self._run.moments)
                 yield Occur(node, event)
                 if isinstance(event, ElectionTimeout):
-                    yield from self._until_votes_requested(node)
+                    yield from self._until_votes_requested(node, start)
             case Deliver(message):
                 yield from self._deliveries(message)
             case Lose(message):
@@ -83,10 +114,12 @@ class Translation:
         """The delivery of the most similar message, after what may cause its sender to send it."""
         coverage = self._run.coverage
         coverage.deliveries += 1
+        yield from self._until_released(wanted)
         found = self._most_similar(wanted)
         if not _has_same_effect(found):
             if isinstance(wanted, AppendEntries):
                 yield Occur(wanted.source, HeartbeatTimeout())
+                yield from self._until_released(wanted)
             ends = {wanted.source, wanted.destination}
             yield from self._unknown_until(
                 lambda: _has_same_effect(self._most_similar(wanted)),
@@ -122,38 +155,37 @@ class Translation:
                 or _has_same_effect(self._most_similar(wanted))
             ):
                 return
-            yield from self._delivery(found[0])
-            outcome = self._run.moments[-1].outcome
-            assert outcome is not None, "a message in flight is delivered"
+            yield from self._run.before_delivery(found[0])
+            start = len(self._run.moments)
+            yield Deliver(found[0])
+            yield from self._run.writes(wanted.destination)
             requests = [
                 each
-                for each in outcome.messages
+                for each in self._run.sent_since(start)
                 if (each.kind, each.destination) == ("AppendEntries", wanted.source)
             ]
             if not requests or requests[-1] not in self._run.in_flight(wanted.destination):
                 return
             yield from self._delivery(requests[-1])
+            yield from self._until_released(wanted)
 
-    def _until_votes_requested(self, candidate: NodeId) -> Iterator[ForeignAction]:
+    def _until_votes_requested(self, candidate: NodeId, start: int) -> Iterator[ForeignAction]:
         """The delivery of messages that an election timeout caused, until the server asks for
         votes.
 
-        There are none if it asks for votes at once.
+        There are none if it asks for votes at once. ``start`` actions came before the timeout.
         """
-        moments = self._run.moments
-        start = len(moments)
 
         def has_requested() -> bool:
             return any(
                 message.kind == "RequestVote" and message.source == candidate
-                for moment in moments[start - 1 :]
-                for message in ([] if moment.outcome is None else moment.outcome.messages)
+                for message in self._run.sent_since(start)
             )
 
         return self._unknown_until(
             has_requested,
             lambda message, sent: (
-                sent >= start and candidate in (message.source, message.destination)
+                sent > start and candidate in (message.source, message.destination)
             ),
         )
 

@@ -206,7 +206,9 @@ class FailureReport(Report, frozen=True, kw_only=True):
 def conform_report(result: Conformance) -> ExploredReport:
     """The report of an exploration."""
     space = result.setup.space
-    common = exploration_report("conform explore", result.engine, result.exploration)
+    common = exploration_report(
+        "conform explore", result.engine, result.exploration, result.milestones
+    )
     bounds = {
         name: value for name, value in space.described_bounds().items() if name not in OF_THE_CORE
     }
@@ -237,7 +239,7 @@ def campaign_report(campaign: Campaign) -> CampaignReport:
         undelivered={str(to): count for to, count in sorted(progress.undelivered.items())},
         steps_judged=progress.steps,
         stopped_by=campaign.stopped_by,
-        reached=reached_report(progress.reached),
+        reached=reached_report(progress.reached, campaign.milestones),
         properties=campaign.judged,
     )
 

@@ -29,7 +29,7 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         ("steps", f"{progress.steps:,}, in {progress.seconds:.1f} s"),
         ("properties", ", ".join(campaign.judged)),
         ("rules", describe_rules(setup, campaign.unjudged)),
-        *reached_rows(progress.reached),
+        *reached_rows(progress.reached, campaign.milestones),
     )
     return verdict_text(campaign, _otherwise(campaign), rows, _notes(campaign))
 

@@ -31,12 +31,15 @@ def text_of_conformance(result: Conformance) -> VerdictText:
     found, setup = result.exploration, result.setup
     rows = (
         *describe_adapter(result.name, setup),
-        ("bounds", describe_bounds(setup.space, of_our_core=False)),
+        (
+            "bounds",
+            describe_bounds(setup.space, of_our_core=False, has_disk="disk" not in result.hidden),
+        ),
         ("explored", describe_figures(found)),
         ("by", _describe_means(result)),
         ("properties", ", ".join(item.name for item in result.judged)),
         ("rules", describe_rules(setup, result.unjudged, result.steps_judged)),
-        *reached_rows(found.reached),
+        *reached_rows(found.reached, result.milestones),
     )
     return verdict_text(result, _otherwise(result), rows, _notes(result))
 

@@ -63,8 +63,8 @@ def reached_rows(
     yield "not reached", ", ".join(name for name in names if name not in reached)
 
 
-def describe_bounds(setup: Setup, *, of_our_core: bool = True) -> str:
-    """The bounds in words, with those of the network."""
+def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = False) -> str:
+    """The bounds in words, with those of the network; ``has_disk`` if an adapter reports one."""
     bounds = setup.bounds
     parts = [
         count(bounds.servers, "server"),
@@ -76,7 +76,7 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True) -> str:
         parts.append(f"{count(bounds.max_entries, 'entry', 'entries')} a message")
         parts += ["conflict hints"] if bounds.conflict_hints else []
         parts += [f"a window of {bounds.window}"] if bounds.window is not None else []
-    if bounds.disk == "async":
+    if has_disk or bounds.disk == "async":
         writes = count(bounds.max_writes, "outstanding write")
         parts.append(f"asynchronous disks with {writes}")
     parts.append("any restarts" if bounds.restarts else "no restarts")

@@ -42,6 +42,8 @@ type server struct {
 	id   uint64
 	disk *disk
 	node *raft.RawNode
+	// writing is the Ready that waits for the disk, if there is one.
+	writing *raft.Ready
 }
 
 // cluster is the whole state of the adapter.
@@ -49,6 +51,8 @@ type cluster struct {
 	ids     []uint64
 	config  raft.Config
 	servers map[uint64]*server
+	lags    bool
+	early   string
 }
 
 // reset puts a server back into its initial state, including its disk.
@@ -67,38 +71,8 @@ func (c *cluster) start(s *server) error {
 	return err
 }
 
-// settle does what users of the library must do: write to the disk, then send, until nothing is
-// left. It returns the messages sent, and the entries applied, including those that are not
-// commands.
-func (s *server) settle() ([]message, []applied, error) {
-	sent, handed := []message{}, []applied{}
-	for s.node.HasReady() {
-		ready := s.node.Ready()
-		if err := s.disk.Append(ready.Entries); err != nil {
-			return nil, nil, err
-		}
-		if !raft.IsEmptyHardState(ready.HardState) {
-			if err := s.disk.SetHardState(ready.HardState); err != nil {
-				return nil, nil, err
-			}
-		}
-		for _, m := range ready.Messages {
-			encoded, err := encodeMessage(m)
-			if err != nil {
-				return nil, nil, err
-			}
-			sent = append(sent, encoded)
-		}
-		for _, e := range ready.CommittedEntries {
-			handed = append(handed, applied{e.Index, entry{e.Term, string(e.Data)}})
-		}
-		s.node.Advance(ready)
-	}
-	return sent, handed, nil
-}
-
 // do causes an event at a server.
-func (c *cluster) do(s *server, r request) error {
+func (c *cluster) do(s *server, r request, out *outputs) error {
 	switch r.Type {
 	case "election_timeout":
 		return s.node.Campaign()
@@ -118,6 +92,8 @@ func (c *cluster) do(s *server, r request) error {
 			return err
 		}
 		return s.node.Step(m)
+	case "persist":
+		return s.complete(out)
 	case "restart":
 		return c.start(s)
 	case "reset":
@@ -137,7 +113,7 @@ func (c *cluster) event(r request) (reply interface{}, err error) {
 		return nil, unsupported{fmt.Sprintf("no server %d", r.Node)}
 	}
 	if r.Type == "crash" {
-		s.node = nil
+		s.node, s.writing = nil, nil
 		return crashOk{r.Type + "_ok", r.MsgID}, nil
 	}
 	// A panic is a failure of the library. The server will be reset before its next event.
@@ -146,19 +122,20 @@ func (c *cluster) event(r request) (reply interface{}, err error) {
 			err = failure{fmt.Sprint("panic: ", p)}
 		}
 	}()
-	if err := c.do(s, r); err != nil && !declines(err) {
+	out := outputs{}
+	if err := c.do(s, r, &out); err != nil && !declines(err) {
 		return nil, err
 	}
 	s = c.servers[r.Node]
-	sent, handed, err := s.settle()
-	if err != nil {
+	if err := c.settle(s, &out); err != nil {
 		return nil, err
 	}
-	state, err := s.observe()
-	if err != nil {
-		return nil, err
+	handed := []applied{}
+	for _, e := range out.applied {
+		handed = append(handed, applied{e.Index, entry{e.Term, string(e.Data)}})
 	}
-	return eventOk{r.Type + "_ok", r.MsgID, sent, handed, state, s.fingerprint()}, nil
+	state := c.observe(s)
+	return eventOk{r.Type + "_ok", r.MsgID, encodeMessages(out.sent), handed, state, s.fingerprint(state)}, nil
 }
 
 func (c *cluster) init(r request) (interface{}, error) {
@@ -171,17 +148,18 @@ func (c *cluster) init(r request) (interface{}, error) {
 		if err := c.reset(id); err != nil {
 			return nil, err
 		}
-		state, err := c.servers[id].observe()
-		if err != nil {
-			return nil, err
-		}
-		states = append(states, initialState{id, state, c.servers[id].fingerprint()})
+		state := c.observe(c.servers[id])
+		states = append(states, initialState{id, state, c.servers[id].fingerprint(state)})
 	}
-	return initOk{"init_ok", r.MsgID, "etcd raft 3.4", []string{}, []string{}, []string{"applied"}, states}, nil
+	reports := []string{"applied"}
+	if c.lags {
+		reports = append(reports, "disk")
+	}
+	return initOk{"init_ok", r.MsgID, "etcd raft 3.4", []string{}, []string{}, reports, states}, nil
 }
 
-// configure reads the options: pre_vote, check_quorum (true or false), max_size_per_msg (bytes). By
-// default a message has one entry, so that each entry is acknowledged separately. With larger
+// configure reads the options, which README.md lists.
+// By default a message has one entry, so that each entry is acknowledged separately. With larger
 // messages, a new leader's own entry is always acknowledged together with those before it, which
 // hides some bugs.
 func (c *cluster) configure(options map[string]string) error {
@@ -200,8 +178,15 @@ func (c *cluster) configure(options map[string]string) error {
 			c.config.CheckQuorum, err = strconv.ParseBool(value)
 		case "max_size_per_msg":
 			c.config.MaxSizePerMsg, err = strconv.ParseUint(value, 10, 64)
+		case "async_disk":
+			c.lags, err = strconv.ParseBool(value)
+		case "early":
+			c.early = value
+			if _, known := raftpb.MessageType_value[value]; !known {
+				err = fmt.Errorf("early: no type of message %s; try MsgAppResp", value)
+			}
 		default:
-			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, max_size_per_msg", name)
+			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, max_size_per_msg, async_disk, early", name)
 		}
 		if err != nil {
 			return unsupported{err.Error()}

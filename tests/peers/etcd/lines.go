@@ -27,12 +27,27 @@ type applied struct {
 	entry
 }
 
-type state struct {
+type stored struct {
 	CurrentTerm uint64  `json:"current_term"`
 	VotedFor    *uint64 `json:"voted_for"`
-	Role        string  `json:"role"`
 	Log         []entry `json:"log"`
-	CommitIndex uint64  `json:"commit_index"`
+}
+
+type outstanding struct {
+	Durable  stored    `json:"durable"`
+	Messages []message `json:"messages"`
+}
+
+type diskState struct {
+	Durable stored        `json:"durable"`
+	Writes  []outstanding `json:"writes"`
+}
+
+type state struct {
+	stored
+	Role        string     `json:"role"`
+	CommitIndex uint64     `json:"commit_index"`
+	Disk        *diskState `json:"disk,omitempty"`
 }
 
 type message struct {
@@ -90,10 +105,29 @@ type failure struct{ text string }
 func (f failure) Error() string { return f.text }
 
 // encodeMessage uses the paper's names for messages that mean the same.
-func encodeMessage(m raftpb.Message) (message, error) {
+func encodeMessage(m raftpb.Message) message {
 	bytes, err := m.Marshal()
+	if err != nil {
+		panic(err)
+	}
 	kind, fields := describe(m)
-	return message{m.From, m.To, kind, fields, hex.EncodeToString(bytes)}, err
+	return message{m.From, m.To, kind, fields, hex.EncodeToString(bytes)}
+}
+
+func encodeMessages(messages []raftpb.Message) []message {
+	encoded := []message{}
+	for _, m := range messages {
+		encoded = append(encoded, encodeMessage(m))
+	}
+	return encoded
+}
+
+func encodeStored(hard raftpb.HardState, entries []raftpb.Entry) stored {
+	encoded := stored{CurrentTerm: hard.Term, Log: encodeEntries(entries)}
+	if hard.Vote != 0 {
+		encoded.VotedFor = &hard.Vote
+	}
+	return encoded
 }
 
 func describe(m raftpb.Message) (string, map[string]interface{}) {

@@ -3,6 +3,7 @@ package main
 
 import (
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"sort"
@@ -17,33 +18,16 @@ var roles = map[raft.StateType]string{
 	raft.StateCandidate: "candidate", raft.StateLeader: "leader",
 }
 
-// observe reads the log from the disk, which is complete at the end of an event.
-func (s *server) observe() (state, error) {
+// observe returns the state in memory, and that of a disk that lags.
+func (c *cluster) observe(s *server) state {
 	status := s.node.BasicStatus()
-	entries, err := s.entries()
-	if err != nil {
-		return state{}, err
+	unstable := s.private("raftLog", "unstable", "entries").([]raftpb.Entry)
+	inMemory := encodeStored(status.HardState, s.logWith(unstable))
+	observed := state{stored: inMemory, Role: roles[status.RaftState], CommitIndex: status.Commit}
+	if c.lags {
+		observed.Disk = s.observeDisk(inMemory)
 	}
-	observed := state{
-		CurrentTerm: status.Term, Role: roles[status.RaftState],
-		Log: encodeEntries(entries), CommitIndex: status.Commit,
-	}
-	if status.Vote != raft.None {
-		observed.VotedFor = &status.Vote
-	}
-	return observed, nil
-}
-
-func (s *server) entries() ([]raftpb.Entry, error) {
-	first, err := s.disk.FirstIndex()
-	if err != nil {
-		return nil, err
-	}
-	last, err := s.disk.LastIndex()
-	if err != nil || last < first {
-		return nil, err
-	}
-	return s.disk.Entries(first, last+1, 1<<62)
+	return observed
 }
 
 // ignored are the fields of etcd's raft struct without influence on its behaviour here. These are
@@ -57,12 +41,12 @@ var ignored = map[string]bool{
 }
 
 // fingerprint returns the text of all other fields and of the disk.
-func (s *server) fingerprint() string {
+func (s *server) fingerprint(observed state) string {
 	var out strings.Builder
 	node := reflect.ValueOf(s.node).Elem().FieldByName("raft").Elem()
 	for i := 0; i < node.NumField(); i++ {
 		name := node.Type().Field(i).Name
-		if ignored[name] {
+		if ignored[name] || name == "msgs" { // the observed disk has each of the messages once
 			continue
 		}
 		out.WriteString(name)
@@ -75,8 +59,12 @@ func (s *server) fingerprint() string {
 		out.WriteByte(' ')
 	}
 	hard, _, _ := s.disk.InitialState()
-	entries, _ := s.entries()
-	fmt.Fprintf(&out, "disk={%d %d %d %v}", hard.Term, hard.Vote, hard.Commit, entries)
+	fmt.Fprintf(&out, "disk={%d %d %d %v}", hard.Term, hard.Vote, hard.Commit, s.logWith(nil))
+	if s.writing != nil {
+		writes, _ := json.Marshal(observed.Disk.Writes)
+		fmt.Fprintf(&out, " writing={%s %d %d %d}", writes, s.writing.Commit,
+			len(s.writing.Entries), len(s.writing.CommittedEntries))
+	}
 	return out.String()
 }
 

@@ -1,0 +1,149 @@
+"""An adapter for the core with a bug of the catalogue, to measure what ``raft-ref conform`` finds.
+
+    raft-ref conform --option mutant=ID -- python -m model_check.studies.mutant_adapter
+
+The core is configured as in the mutant's bounds. Without a mutant, it is the unchanged core, and
+``--option disk=async`` gives it an asynchronous disk.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import Any, cast
+
+from model_check.kernel.network import Replayable
+from model_check.raft.bounds import OF_THE_CORE, Bounds, DiskKind
+from model_check.raft.disk import with_disks
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.node import MutantNode
+from model_check.raft.system import RaftNode
+from raft_ref import (
+    Apply,
+    ClientRequest,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    Message,
+    NodeState,
+    NotLeader,
+    PersistentState,
+    Receive,
+    Restart,
+    role_name,
+)
+from raft_ref.codec import decode_message, dumps, encode, parse
+from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.tracing import message_part
+from spec.observation.disk import disk_of
+
+COMMAND = (sys.executable, "-m", "model_check.studies.mutant_adapter")
+
+_Part = dict[str, Any]
+
+
+class _Servers:
+    """All servers of the adapter."""
+
+    def __init__(self, count: int, options: Mapping[str, str]) -> None:
+        mutant = MUTANTS[options["mutant"]] if "mutant" in options else None
+        given = (
+            mutant.bounds if mutant else Bounds(disk=cast(DiskKind, options.get("disk", "sync")))
+        )
+        of_core = {name: getattr(given, name) for name in OF_THE_CORE}
+        bounds = Bounds(servers=count, max_writes=sys.maxsize, **of_core)
+        core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
+        self._node = with_disks(core, Replayable[Message]())
+        self._states = {node: self._node.initial(node) for node in range(1, count + 1)}
+        self.init = {
+            "name": mutant.id if mutant else "raft-ref's reference core",
+            "unobservable": [],
+            "unsupported": [],
+            "reports": ["applied", "redirect", *(["disk"] if bounds.disk == "async" else [])],
+            "states": [{"node": node, **_view(state)} for node, state in self._states.items()],
+        }
+
+    def answer(self, request: _Part) -> _Part:
+        """The fields of the reply to a request other than ``init``."""
+        node = request["node"]
+        if request["type"] == "crash":
+            return {}
+        if request["type"] == "reset":
+            self._states[node] = self._node.initial(node)
+            return {"messages": [], **_view(self._states[node])}
+        (outcome,) = self._node.outcomes(node, self._states[node], _event(request))
+        self._states[node] = outcome.state
+        reply = {"messages": list(map(_message, outcome.messages)), **_view(outcome.state)}
+        reply["applied"] = [
+            {"index": each.index, "term": each.entry.term, "command": each.entry.payload}
+            for each in outcome.outputs
+            if isinstance(each, Apply)
+        ]
+        if request["type"] == "propose":
+            named = (each.leader for each in outcome.outputs if isinstance(each, NotLeader))
+            reply["redirect"] = next(named, None)
+        return reply
+
+
+_EVENTS: Mapping[str, ServerEvent] = {
+    "election_timeout": ElectionTimeout(),
+    "heartbeat_timeout": HeartbeatTimeout(),
+    "restart": Restart(),
+    "persist": WriteCompleted(),
+}
+
+
+def _event(request: _Part) -> ServerEvent:
+    match request["type"]:
+        case "deliver":
+            return _arrival(request["payload"])
+        case "propose":
+            return ClientRequest(request["command"])
+        case kind:
+            return _EVENTS[kind]
+
+
+@lru_cache(maxsize=1 << 14)
+def _arrival(payload: str) -> Receive:
+    return Receive(decode_message(parse(payload)))
+
+
+@lru_cache(maxsize=1 << 14)
+def _message(message: Message) -> _Part:
+    return {**message_part(message), "payload": dumps(message)}
+
+
+@lru_cache(maxsize=1 << 14)
+def _view(state: NodeState) -> _Part:
+    shown = _stored(state.persistent)
+    shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
+    if (disk := disk_of(state)) is not None:
+        writes = [
+            {"durable": _stored(each.persistent), "messages": list(map(_message, each.messages))}
+            for each in disk.writes
+        ]
+        shown["disk"] = {"durable": _stored(disk.durable), "writes": writes}
+    return {"state": shown, "fingerprint": repr(state)}
+
+
+def _stored(state: PersistentState) -> _Part:
+    log = [encode(entry) for entry in state.log.entries]
+    return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log}
+
+
+def main() -> None:
+    """Answer the requests on standard input."""
+    servers = None
+    for request in map(json.loads, sys.stdin):
+        try:
+            servers = servers or _Servers(len(request["nodes"]), request["options"])
+            fields = servers.init if request["type"] == "init" else servers.answer(request)
+        except Exception as error:  # some bugs make the core raise
+            fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}
+        reply = {"type": f"{request['type']}_ok", "in_reply_to": request["msg_id"], **fields}
+        print(json.dumps(reply), flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,123 @@
+// A disk that lags: a Ready is written only on the event "persist", and the node goes on meanwhile.
+//
+// The library hands out one Ready at a time. That is the oldest outstanding write. Whatever the node
+// does until Advance goes into the next Ready, which is reported as a second write.
+package main
+
+import (
+	"reflect"
+	"sort"
+	"unsafe"
+
+	"go.etcd.io/etcd/raft"
+	"go.etcd.io/etcd/raft/raftpb"
+)
+
+// outputs is what leaves a server in one event.
+type outputs struct {
+	sent    []raftpb.Message
+	applied []raftpb.Entry
+}
+
+// complete does what users of the library must do with a Ready: write, then send and apply.
+func (s *server) complete(out *outputs) error {
+	ready := *s.writing
+	if err := s.disk.Append(ready.Entries); err != nil {
+		return err
+	}
+	if !raft.IsEmptyHardState(ready.HardState) {
+		if err := s.disk.SetHardState(ready.HardState); err != nil {
+			return err
+		}
+	}
+	out.sent = append(out.sent, ready.Messages...)
+	out.applied = append(out.applied, ready.CommittedEntries...)
+	s.node.Advance(ready)
+	s.writing = nil
+	return nil
+}
+
+// settle handles one Ready after the other, until one must wait for the disk.
+func (c *cluster) settle(s *server, out *outputs) error {
+	for s.writing == nil && s.node.HasReady() {
+		ready := s.node.Ready()
+		s.writing = &ready
+		if c.lags {
+			ready.Messages = c.holdBack(distinct(ready.Messages), out)
+			if ready.MustSync {
+				return nil
+			}
+		}
+		if err := s.complete(out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// holdBack returns the messages that wait for the disk. The option "early" lets others leave.
+func (c *cluster) holdBack(messages []raftpb.Message, out *outputs) (waiting []raftpb.Message) {
+	for _, m := range messages {
+		if m.Type.String() == c.early {
+			out.sent = append(out.sent, m)
+		} else {
+			waiting = append(waiting, m)
+		}
+	}
+	return waiting
+}
+
+// distinct returns each message once, in a fixed order. Otherwise every repeated request would
+// lead to a new state while the disk is busy.
+func distinct(messages []raftpb.Message) (found []raftpb.Message) {
+	byText, texts := map[string]raftpb.Message{}, []string{}
+	for _, m := range messages {
+		text := encodeMessage(m).Payload
+		if _, known := byText[text]; !known {
+			byText[text], texts = m, append(texts, text)
+		}
+	}
+	sort.Strings(texts)
+	for _, text := range texts {
+		found = append(found, byText[text])
+	}
+	return found
+}
+
+// observeDisk describes the disk of a server whose persistent state in memory is given.
+func (s *server) observeDisk(inMemory stored) *diskState {
+	hard, _, _ := s.disk.InitialState()
+	observed := &diskState{encodeStored(hard, s.logWith(nil)), []outstanding{}}
+	if s.writing == nil {
+		return observed
+	}
+	if !raft.IsEmptyHardState(s.writing.HardState) {
+		hard = s.writing.HardState
+	}
+	oldest := encodeStored(hard, s.logWith(s.writing.Entries))
+	observed.Writes = append(observed.Writes, outstanding{oldest, encodeMessages(s.writing.Messages)})
+	later := distinct(s.private("msgs").([]raftpb.Message))
+	if len(later) > 0 || !reflect.DeepEqual(oldest, inMemory) {
+		observed.Writes = append(observed.Writes, outstanding{inMemory, encodeMessages(later)})
+	}
+	return observed
+}
+
+// logWith returns the log on the disk, as it would be with these entries written.
+func (s *server) logWith(entries []raftpb.Entry) []raftpb.Entry {
+	last, _ := s.disk.LastIndex()
+	if len(entries) > 0 {
+		last = entries[0].Index - 1
+	}
+	kept, _ := s.disk.Entries(1, last+1, 1<<62) // the only error is that there are none
+	return append(append([]raftpb.Entry{}, kept...), entries...)
+}
+
+// private reads a field of etcd's raft struct that the library does not export.
+func (s *server) private(path ...string) interface{} {
+	value := reflect.ValueOf(s.node).Elem().FieldByName("raft")
+	for _, name := range path {
+		value = reflect.Indirect(value).FieldByName(name)
+	}
+	return reflect.NewAt(value.Type(), unsafe.Pointer(value.UnsafeAddr())).Elem().Interface()
+}
