@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import sqlite3
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import get_args
 
@@ -84,7 +86,7 @@ def trace_command(
         raise click.UsageError("a file is given twice")
     deadline = deadline_of(max_seconds)
     try:
-        with enforced(deadline), deadline.phase("reading the trace"):
+        with _temporary_files(), enforced(deadline), deadline.phase("reading the trace"):
             trace = read_trace(paths, trace_format)
     except TraceError as error:
         write_json(malformed_report(paths, trace_format, str(error)), json_path)
@@ -96,13 +98,24 @@ def trace_command(
         trace = trace.without_claims()
     chosen = PROFILES[profile or PROFILE_OF[trace_format]]
     steps = len(trace.steps)
-    with live_status("checking") as update, enforced(deadline):
+    with _temporary_files(), live_status("checking") as update, enforced(deadline):
         verdict = judge_trace(
             trace, chosen, deadline, lambda done: update(f"{done:,} of {steps:,} steps checked")
         )
     if write_json(trace_report(verdict, paths, trace_format), json_path):
         click.echo("\n".join(_lines(verdict)))
     return EXIT_CODES[verdict.verdict]
+
+
+@contextmanager
+def _temporary_files() -> Iterator[None]:
+    try:
+        yield
+    except sqlite3.OperationalError as error:
+        raise click.ClickException(
+            f"cannot keep the trace in temporary files: {error}; set TMPDIR to a directory with "
+            "more space"
+        ) from None
 
 
 def _lines(verdict: TraceVerdict) -> Iterator[str]:
@@ -188,6 +201,6 @@ def _describe_servers(trace: Trace, servers: Iterable[NodeId]) -> str:
 def _describe_gaps(trace: Trace) -> str:
     """The fields of the state that the trace does not show in every step."""
     steps = len(trace.steps)
-    gaps = {name: steps - times for name, times in trace.times_shown().items() if times < steps}
+    gaps = {name: steps - times for name, times in trace.steps.times_shown.items() if times < steps}
     parts = [f"{name} in {count / steps:.0%} of the steps" for name, count in gaps.items()]
     return ", ".join(parts)

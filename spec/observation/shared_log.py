@@ -3,36 +3,70 @@
 In a history of a hundred thousand steps, servers hold logs of tens of thousands of entries, and
 nearly always the same ones. A `Chain` is a log made of its last entry and the log before that
 entry. A `SharedLog` gives it the interface of `raft_ref.Log`, which rules and properties use.
+
+Only the chains that were used last stay in memory. The others are records in a `RecordStore`, which
+may be a file, and are loaded when a longer chain refers to them.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import cached_property
+from itertools import count
+from typing import NamedTuple, Protocol, TypeVar
+from weakref import WeakValueDictionary
 
 from raft_ref.types import Entry, Index, Log, Term
 
+LINKS_IN_MEMORY = 8192
+"""How many references from a chain to one of its prefixes are kept."""
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Chain:
-    """A log. Within one `Chains`, logs with the same contents are the same object."""
+_K_contra = TypeVar("_K_contra", contravariant=True)
+_V = TypeVar("_V")
+
+
+class RecordStore(Protocol[_K_contra, _V]):
+    """The part of a dictionary that `Chains` needs."""
+
+    def get(self, key: _K_contra, /) -> _V | None:
+        """The value of ``key``; None if it has none."""
+
+    def __setitem__(self, key: _K_contra, value: _V, /) -> None: ...
+
+
+class ChainRecord(NamedTuple):
+    """A `Chain` as it is stored: with the numbers of its prefixes, if it has any."""
 
     last_index: Index
     last_term: Term
-    entry: Entry | None
-    """The last entry; None at the beginning of the log, which may be a snapshot."""
-    parent: Chain | None
-    """The log before the last entry."""
-    _shortcut: Chain | None
-    """A much shorter prefix. As in random-access stacks (E. W. Myers, 1983), any prefix is reached
-    in a number of steps that is logarithmic in the length."""
-    _beginning: Chain | None
-    """The empty log, or the snapshot, that it starts with; None if that is itself."""
+    entry: Entry | None = None
+    parent: int | None = None
+    shortcut: int | None = None
+    beginning: int | None = None
 
-    @classmethod
-    def starting_at(cls, index: Index, term: Term) -> Chain:
-        """A log that starts with a snapshot up to ``index``; the empty log if that is 0."""
-        return cls(index, term, None, None, None, None)
+
+class Chain:
+    """A log. Within one `Chains`, logs with the same contents are the same object."""
+
+    def __init__(self, chains: Chains, number: int, record: ChainRecord) -> None:
+        self._chains, self._number, self._record = chains, number, record
+        self.last_index, self.last_term = record.last_index, record.last_term
+        self.entry = record.entry
+        """The last entry; None at the beginning of the log, which may be a snapshot."""
+        self._beginning = None if record.beginning is None else chains._load(record.beginning)
+
+    @cached_property
+    def parent(self) -> Chain | None:
+        """The log before the last entry."""
+        return self._chains._link(self, "parent", self._record.parent)
+
+    @cached_property
+    def _shortcut(self) -> Chain | None:
+        """A much shorter prefix. As in random-access stacks (E. W. Myers, 1983), any prefix is
+        reached in a number of steps that is logarithmic in the length."""
+        return self._chains._link(self, "_shortcut", self._record.shortcut)
 
     @property
     def beginning(self) -> Chain:
@@ -44,10 +78,10 @@ class Chain:
         """Whether the entry before the last one is covered by a snapshot."""
         return self.parent is not None and self.parent.entry is None and self.last_index > 1
 
-    def followed_by(self, entry: Entry) -> Chain:
-        """This log with ``entry`` appended; see `Chains.extended`."""
-        return Chain(
-            self.last_index + 1, entry.term, entry, self, self._next_shortcut(), self.beginning
+    def _followed_by(self, entry: Entry) -> ChainRecord:
+        prefixes = self, self._next_shortcut(), self.beginning
+        return ChainRecord(
+            self.last_index + 1, entry.term, entry, *(each._number for each in prefixes)
         )
 
     def _next_shortcut(self) -> Chain:
@@ -110,21 +144,50 @@ class Chain:
 class Chains:
     """All logs of a history."""
 
-    _beginnings: dict[tuple[Index, Term], Chain] = field(default_factory=dict)
-    _longer: dict[tuple[Chain, Entry], Chain] = field(default_factory=dict)
+    records: RecordStore[int, ChainRecord] = field(default_factory=dict)
+    """Every log, by its number."""
+    numbers: RecordStore[tuple[int, Entry | Term], int] = field(default_factory=dict)
+    """The number of a log, by that of its parent and its last entry; of a beginning, by its index
+    and term."""
+    _unused: Iterator[int] = field(default_factory=count)
+    _loaded: WeakValueDictionary[int, Chain] = field(default_factory=WeakValueDictionary)
+    _links: deque[tuple[Chain, str]] = field(default_factory=deque)
 
     def beginning(self, index: Index = 0, term: Term = 0) -> Chain:
         """A log that starts with a snapshot up to ``index``; by default, the empty log."""
-        return self._beginnings.setdefault((index, term), Chain.starting_at(index, term))
+        return self._known((index, term)) or self._add((index, term), ChainRecord(index, term))
 
     def extended(self, chain: Chain, *entries: Entry) -> Chain:
-        """``chain`` with ``entries`` appended."""
+        """``chain``, which is one of these logs, with ``entries`` appended."""
         for entry in entries:
-            known = self._longer.get((chain, entry))
-            if known is None:
-                known = self._longer[chain, entry] = chain.followed_by(entry)
-            chain = known
+            key = chain._number, entry
+            chain = self._known(key) or self._add(key, chain._followed_by(entry))
         return chain
+
+    def _known(self, key: tuple[int, Entry | Term]) -> Chain | None:
+        number = self.numbers.get(key)
+        return None if number is None else self._load(number)
+
+    def _add(self, key: tuple[int, Entry | Term], record: ChainRecord) -> Chain:
+        number = self.numbers[key] = next(self._unused)
+        self.records[number] = record
+        return self._load(number)
+
+    def _load(self, number: int) -> Chain:
+        chain = self._loaded.get(number)
+        if chain is None:
+            record = self.records.get(number)
+            assert record is not None
+            chain = self._loaded[number] = Chain(self, number, record)
+        return chain
+
+    def _link(self, chain: Chain, name: str, prefix: int | None) -> Chain | None:
+        """The value of the cached property ``name``. The oldest such value is dropped, since
+        otherwise each log would keep all its prefixes in memory."""
+        self._links.append((chain, name))
+        if len(self._links) > LINKS_IN_MEMORY:
+            delattr(*self._links.popleft())
+        return None if prefix is None else self._load(prefix)
 
 
 class SharedLog(Log):

@@ -12,23 +12,24 @@ from model_check.oracle.traces.native.reader import read as read_native
 from model_check.oracle.traces.steps import PlacedLines, Trace, TraceError
 from spec.monitor.profiles import ETCD as ETCD_PROFILE
 from spec.monitor.profiles import PAPER, Profile
-from tests.oracle.test_traces_etcd import IN_THE_WILD
 from tests.support.alterations import (
     ETCD,
     NATIVE,
     REASONS_ETCD,
     REASONS_NATIVE,
+    REASONS_UNCLAIMED,
     Alteration,
     alterations,
     reason_for,
 )
-from tests.support.etcd_traces import random_etcd_trace
+from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
 from tests.support.paths import TESTS
 from tests.support.recorded_runs import placed, random_trace
 
 LISTING = TESTS / "traces/etcd.alterations"
 """The accepted alterations of the beginning of the recorded trace of etcd, with reasons. To write
 the file anew, run this module as a program."""
+UNCLAIMED_LISTING = TESTS / "traces/etcd-without-claims.alterations"
 LISTED = 70
 """The number of lines that are altered."""
 
@@ -58,6 +59,28 @@ def listed() -> Iterator[str]:
 def test_accepted_alterations_of_a_recorded_trace_are_listed_with_reasons() -> None:
     found = list(listed())
     assert found == LISTING.read_text("utf-8").splitlines()
+    assert not [line for line in found if line.endswith(": None")]
+
+
+def listed_without_claims() -> Iterator[str]:
+    """The alterations that violate only if the trace claims to be complete and synchronous."""
+    lines = LISTING.with_suffix(".ndjson").read_bytes().splitlines(keepends=True)[:LISTED]
+    for alteration in alterations(lines, NATIVE):
+        trace = read_native(placed(alteration.lines))
+        found = judge_trace(trace.without_claims())
+        if found.verdict == "violates" or judge_trace(trace).verdict != "violates":
+            continue
+        if found.verdict == "conforms":
+            yield f"{alteration}: conforms: {reason_for(alteration, REASONS_UNCLAIMED)}"
+        else:
+            first = found.potential_violations[0]
+            yield f"{alteration}: still reported: {first.name} may be broken at {first.step.place}"
+
+
+@pytest.mark.slow
+def test_alterations_that_need_claims_are_listed_with_a_legal_run() -> None:
+    found = list(listed_without_claims())
+    assert found == UNCLAIMED_LISTING.read_text("utf-8").splitlines()
     assert not [line for line in found if line.endswith(": None")]
 
 
@@ -91,13 +114,13 @@ def test_accepted_alterations_of_longer_traces_have_reasons(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not IN_THE_WILD.is_dir(), reason="etcd's own traces are not here")
 @pytest.mark.parametrize("name", ["interaction_campaign", "interaction_checkquorum"])
 def test_accepted_alterations_of_traces_by_etcd_have_reasons(name: str) -> None:
-    lines = (IN_THE_WILD / f"{name}.ndjson").read_bytes().splitlines(keepends=True)
+    lines = written_by_etcd(name)
     for alteration in accepted(lines, read_etcd, ETCD, ETCD_PROFILE):
         assert reason_for(alteration, REASONS_ETCD) is not None, str(alteration)
 
 
 if __name__ == "__main__":
     LISTING.write_text("".join(f"{line}\n" for line in listed()), "utf-8")
+    UNCLAIMED_LISTING.write_text("".join(f"{line}\n" for line in listed_without_claims()), "utf-8")

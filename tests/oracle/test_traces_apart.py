@@ -8,9 +8,12 @@ from __future__ import annotations
 import json
 import random
 from collections.abc import Iterable
+from contextlib import suppress
 
 import pytest
 
+from model_check.oracle.traces.steps import TraceError
+from raft_ref import Window
 from raft_ref.tracing import EVENTS
 from tests.support.apart import CHANGES, Change
 from tests.support.paths import CASES, TRACES
@@ -70,7 +73,9 @@ def test_it_is_a_violation_if_each_line_shows_a_whole_step(name: str) -> None:
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("change", CHANGES, ids=[change.__name__ for change in CHANGES])
 def test_servers_with_threads_conform(change: Change, seed: int) -> None:
-    header, *lines = parsed(random_trace(3, 150, seed))
+    """Messages are lost, repeated and reordered; with odd seeds, batched and pipelined, too."""
+    options: Json = {"max_entries_per_append": 3, "pipelining": Window(6)} if seed % 2 else {}
+    header, *lines = parsed(random_trace(3, 150, seed, **options))
     del header["synchronous"]
     chance = random.Random(seed)  # noqa: S311
     found = verdict_on(encoded([header, *change(lines, chance)]))
@@ -191,7 +196,8 @@ def test_what_shows_late_or_is_lost_is_no_violation(
 
 
 def recorded() -> list[list[bytes]]:
-    traces = [path.read_bytes().splitlines(keepends=True) for path in TRACES.glob("*.ndjson")]
+    paths = sorted([*TRACES.glob("*.ndjson"), *CASES.glob("c*.ndjson")])
+    traces = [path.read_bytes().splitlines(keepends=True) for path in paths]
     return [trace for trace in traces if verdict_on(trace).verdict == "conforms"]
 
 
@@ -215,7 +221,7 @@ def test_any_line_of_a_recorded_trace_may_be_missing() -> None:
 
 def test_any_fields_and_the_lines_of_any_server_may_be_missing() -> None:
     chance = random.Random(1)  # noqa: S311
-    for lines in map(without_claims, [*recorded(), *map(lines_of, APART), random_trace(3, 90, 1)]):
+    for lines in map(without_claims, [*recorded(), random_trace(3, 90, 1)]):
         header, *others = parsed(lines)
         for server in header["servers"]:
             rest = [line for line in others if line["server"] != server]
@@ -223,6 +229,17 @@ def test_any_fields_and_the_lines_of_any_server_may_be_missing() -> None:
         for _ in range(4):
             some = [_without_some_fields(line, chance) for line in others if chance.random() < 0.9]
             assert verdict_on(encoded([header, *some])).violation is None
+
+
+def test_any_field_of_a_start_may_be_missing() -> None:
+    for lines in map(without_claims, recorded()):
+        header, *others = parsed(lines[:60])
+        for start in (line for line in others if line["event"] == "start"):
+            for name in start.get("state", ()):
+                state = {key: part for key, part in start["state"].items() if key != name}
+                rest = [start | {"state": state} if line is start else line for line in others]
+                with suppress(TraceError):  # refused, which accuses no server
+                    assert verdict_on(encoded([header, *rest])).violation is None
 
 
 def _without_some_fields(line: Json, chance: random.Random) -> Json:
@@ -286,6 +303,17 @@ def test_a_step_that_a_missing_line_may_explain_is_a_potential_violation() -> No
     assert [each.name for each in found.potential_violations] == ["ELECT-QUORUM"]
     votes = [START, TIMEOUT, granted(1), showing(BEAT, role="leader")]
     assert verdict_on(encoded([HEADER, *votes])).verdict == "conforms"
+
+
+def test_no_crash_makes_a_leader() -> None:
+    lines = [START, TIMEOUT, showing(RESTART, current_term=1, voted_for=1, role="leader")]
+    assert verdict_on(encoded([HEADER, *lines])).verdict == "inconclusive"
+    assert verdict_on(encoded([HEADER | {"complete": EVENTS}, *lines])).verdict == "violates"
+
+
+def test_a_term_that_was_read_from_the_disk_is_never_lost() -> None:
+    lines = [showing(RESTART, current_term=term, role="follower") for term in (2, 1)]
+    assert verdict_on(encoded([HEADER, START, *lines])).verdict == "violates"
 
 
 def test_a_claim_may_be_about_one_server() -> None:

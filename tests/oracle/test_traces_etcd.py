@@ -15,13 +15,11 @@ from model_check.oracle.traces.judge import NEVER_SENT, WITHIN, judge_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
 from spec.monitor.profiles import ETCD
-from tests.support.etcd_traces import random_etcd_trace
-from tests.support.paths import ROOT
+from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
 from tests.support.recorded_runs import placed
 
 Json: TypeAlias = dict[str, Any]
 SEEDS = range(12)
-IN_THE_WILD = ROOT.parent / "shared/traces/etcd"
 
 
 def verdict_on(lines: list[bytes]) -> TraceVerdict:
@@ -263,11 +261,10 @@ KNOWN: dict[str, tuple[str, int, int | None]] = {
 """By trace: a feature that the rules do not cover, the number of steps before it, and its line."""
 
 
-@pytest.mark.skipif(not IN_THE_WILD.is_dir(), reason="etcd's own traces are not here")
 @pytest.mark.parametrize("name", KNOWN)
 def test_traces_by_etcd_conform_as_far_as_the_rules_cover_them(name: str) -> None:
     feature, steps, line = KNOWN[name]
-    found = verdict_on((IN_THE_WILD / f"{name}.ndjson").read_bytes().splitlines(keepends=True))
+    found = verdict_on(written_by_etcd(name))
     assert found.violation is None
     assert found.matched == steps
     assert (found.inconclusive and found.inconclusive.step.place.number) == line

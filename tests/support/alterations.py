@@ -240,6 +240,27 @@ REASONS_NATIVE = (
         "a server may commit an entry at any time after it is allowed to", _is_of("commit_index")
     ),
 )
+REASONS_UNCLAIMED = (
+    Reason(
+        "the candidate enters its term, writes the line, and then votes for itself",
+        _all(_is_at("election_timeout"), _is_of("voted_for"), lambda each: each.new is None),
+    ),
+    Reason(
+        "the server stores the next term, and crashes before it writes a line",
+        _all(_is_at("restart"), _is_of("current_term"), lambda each: not _falls(each)),
+    ),
+    Reason(
+        "a server may always send a refusal; a line of this or of the original message is lost",
+        lambda each: "fields" in each.path and _rejects(each),
+    ),
+    Reason(
+        "the sender made this message in the earlier term; it is late, and a line of it or of the "
+        "original message is lost",
+        _all(_is_at("send", "receive"), _is_of("term"), _falls),
+    ),
+)
+"""Legal runs for alterations of a trace that may miss lines, and whose steps may come apart."""
+
 REASONS_ETCD = (
     Reason(
         "the state in this line is not reliable",

@@ -130,6 +130,47 @@ def forwarded_proposals(lines: Lines, _: random.Random) -> Iterator[Json]:
         yield {**kept, "event": "receive", "message": message}
 
 
+def late_applying(lines: Lines, chance: random.Random) -> Iterator[Json]:
+    """A thread applies the entries, long after they were committed. A crash loses its queue."""
+    queues: dict[int, list[Json]] = {}
+    for line in lines:
+        queue = queues.setdefault(line["server"], [])
+        if line["event"] == "apply":
+            queue.append(line)
+            continue
+        if line["event"] == "restart":
+            queue.clear()
+        yield line
+        while queue and chance.random() < 0.2:
+            yield queue.pop(0)
+
+
+def heartbeats_apart(lines: Lines, chance: random.Random) -> Iterator[Json]:
+    """A thread sends heartbeats that compare no logs, also to a server that was removed. It notices
+    late that the leadership has ended."""
+    led: dict[int, int] = {}
+    for line in lines:
+        yield line
+        server = line["server"]
+        if line.get("state", {}).get("role") == "leader":
+            led[server] = line["state"]["current_term"]
+        elif line["event"] == "restart":
+            led.pop(server, None)
+        if server in led and chance.random() < 0.1:
+            fields = {"term": led[server], "entries": [], "leader_commit": 0}
+            fields |= {"prev_log_index": 0, "prev_log_term": 0}
+            way = {"from": server, "to": chance.choice([server % 3 + 1, 9])}
+            message = {**way, "kind": "AppendEntries", "fields": fields}
+            yield {"event": "send", "server": server, "message": message}
+
+
+def all_threads(lines: Lines, chance: random.Random) -> Iterator[Json]:
+    """Sending, applying and heartbeats each have a thread, and votes take two steps."""
+    for change in (votes_after_terms, heartbeats_apart, late_applying, late_messages):
+        lines = list(change(lines, chance))
+    yield from lines
+
+
 CHANGES: tuple[Change, ...] = (
     late_messages,
     votes_after_terms,
@@ -138,4 +179,7 @@ CHANGES: tuple[Change, ...] = (
     crashes_before_the_line,
     own_messages,
     forwarded_proposals,
+    late_applying,
+    heartbeats_apart,
+    all_threads,
 )

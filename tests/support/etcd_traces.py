@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 from collections.abc import Iterable, Iterator
 from typing import Any, TypeAlias
@@ -26,6 +27,7 @@ from raft_ref import (
     Send,
 )
 from spec.property_forms import Step
+from tests.support.paths import TRACES
 from tests.support.recorded_runs import random_run
 
 Json: TypeAlias = dict[str, Any]
@@ -144,3 +146,9 @@ def _particulars(message: Message) -> Json:
             }
         case AppendEntriesReply(success=success, match_index=index):
             return {"type": "MsgAppResp", "reject": not success, "index": index}
+
+
+def written_by_etcd(name: str) -> list[bytes]:
+    """The lines of a trace that etcd's Raft itself has written."""
+    packed = (TRACES / "by_etcd" / f"{name}.ndjson.gz").read_bytes()
+    return gzip.decompress(packed).splitlines(keepends=True)

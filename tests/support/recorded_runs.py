@@ -10,6 +10,7 @@ import sys
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
+from typing import Any
 
 from model_check.oracle.traces.steps import Place
 from raft_ref import (
@@ -49,14 +50,15 @@ def random_run(
     seed: int,
     weather: Weather = STORMY,
     learners: Collection[NodeId] = (),
+    **options: Any,
 ) -> Iterator[Step[NodeState, Event, Output]]:
     """A random run in which messages are lost, repeated and reordered.
 
-    The servers in ``learners`` never start an election.
+    The servers in ``learners`` never start an election. ``options`` are those of `Config`.
     """
     chance = random.Random(seed)  # noqa: S311
     everyone = frozenset(range(1, servers + 1))
-    configs = {server: Config(id=server, servers=everyone) for server in everyone}
+    configs = {server: Config(id=server, servers=everyone, **options) for server in everyone}
     states = {server: NodeState() for server in everyone}
     in_flight: deque[Message] = deque(maxlen=100)
     for number in range(steps):
@@ -70,9 +72,13 @@ def random_run(
         yield Step(server, before, event, transition.state, transition.outputs)
 
 
-def random_trace(servers: int, steps: int, seed: int, weather: Weather = STORMY) -> list[bytes]:
+def random_trace(
+    servers: int, steps: int, seed: int, weather: Weather = STORMY, **options: Any
+) -> list[bytes]:
     """The lines of the trace of a random run."""
-    return list(recorded((NodeState(),) * servers, random_run(servers, steps, seed, weather)))
+    return list(
+        recorded((NodeState(),) * servers, random_run(servers, steps, seed, weather, **options))
+    )
 
 
 def placed(lines: Iterable[bytes]) -> Iterator[tuple[Place, bytes]]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeAlias
 
 from model_check.oracle.traces.judge import judge_trace
@@ -52,7 +52,7 @@ def arrival(*, term: int, entries: list[Json], leader_commit: int) -> Json:
     return {"event": "receive", "server": 1, "message": message}
 
 
-def encoded(lines: Iterable[Json]) -> list[bytes]:
+def encoded(lines: Iterable[Mapping[str, object]]) -> list[bytes]:
     """``lines`` as bytes."""
     return [json.dumps(line).encode() + b"\n" for line in lines]
 

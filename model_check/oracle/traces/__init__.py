@@ -26,6 +26,8 @@ a broken promise (`promises`), or two servers that contradict each other.
 on what all beliefs of a server agree on, in time linear in the length of the trace
 (`cluster_properties`).
 
+**Memory.** Steps, messages and old entries are kept in temporary files (`spilling`).
+
 Read the modules in this order: `claims`, `steps`, `native.lines`, `native.reader`, `delivery`,
 `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`, `promises`, `server`,
 `inconclusive`, `cluster_properties`, `judge`.

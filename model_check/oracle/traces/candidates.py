@@ -12,7 +12,7 @@ Most candidates break a rule; `estimator` rejects those.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import product
 from typing import TypeVar, get_args
@@ -60,8 +60,8 @@ class StepContext:
     step: TraceStep
     event: ObservedEvent
     upcoming: Upcoming
-    entries: Mapping[tuple[Index, Term], Entry]
-    """By index and term: the entries that were observed anywhere in the trace."""
+    entry: Callable[[Index, Term], Entry | None]
+    """By index and term: the entry that was observed anywhere in the trace."""
     chains: Chains
     has_late_outputs: bool = False
     """Whether its messages may have been made earlier, so that they say nothing of this step."""
@@ -222,4 +222,4 @@ def _new_entries(context: StepContext, log: Chain, count: int, term: Term) -> It
     for number in range(count):
         index = log.last_index + 1 + number
         command = event.command if isinstance(event, ClientRequest) and number == 0 else ""
-        yield context.entries.get((index, term)) or Entry(term, command)
+        yield context.entry(index, term) or Entry(term, command)

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
+from model_check.oracle.traces.spilling import SpillingDict, SpillingList
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     ObservedFields,
@@ -88,11 +89,12 @@ class LastCertain:
 class ClusterProperties:
     """The part of the history that the properties need."""
 
-    _leaders: dict[Term, NodeId] = field(default_factory=dict)
-    _votes: dict[tuple[Term, NodeId], NodeId] = field(default_factory=dict)
-    _positions: dict[tuple[Index, Term], LogPosition] = field(default_factory=dict)
-    _committed: dict[Index, FirstCommit] = field(default_factory=dict)
-    _applied: dict[Index, Entry] = field(default_factory=dict)
+    _leaders: SpillingDict[Term, NodeId] = field(default_factory=SpillingDict)
+    _votes: SpillingDict[tuple[Term, NodeId], NodeId] = field(default_factory=SpillingDict)
+    _positions: SpillingDict[tuple[Index, Term], LogPosition] = field(default_factory=SpillingDict)
+    _committed: SpillingDict[Index, FirstCommit] = field(default_factory=SpillingDict)
+    _committed_indexes: SpillingList[Index] = field(default_factory=SpillingList)
+    _applied: SpillingDict[Index, Entry] = field(default_factory=SpillingDict)
     _elected: list[LeaderOfTerm] = field(default_factory=list)
     """In ascending order of terms."""
     _committed_log: Chain | None = None
@@ -225,6 +227,8 @@ class ClusterProperties:
             first = self._committed.get(log.last_index)
             if first is None or new.term < first.term:
                 self._committed[log.last_index] = new
+                if first is None:
+                    self._committed_indexes.append(log.last_index)
                 yield from self._leaders_without(log.last_index, new)
 
     def _known(self, term: Term, committed_log: Chain) -> Index:
@@ -284,16 +288,18 @@ class ClusterProperties:
         """Whether a new leader lacks an entry that was committed in an earlier term."""
         assert self._committed_log is not None, "it is set with the first change of any server"
         log, committed_log = elected.log, self._committed_log
-        indexes: Iterable[Index] = sorted(self._committed)
+        indexes: Iterable[Index] = self._committed_indexes
         if self._is_consistent and log.beginning is committed_log.beginning:
             indexes = range(log.meeting(committed_log) + 1, committed_log.last_index + 1)
-        for index in indexes:
-            committed = self._committed.get(index)
-            if committed is None or committed.term >= elected.term:
-                continue
-            if _lacks(log, index, committed.entry):
-                yield _incomplete(index, committed, elected)
-                return
+        lacking = (
+            index
+            for index in indexes
+            if (committed := self._committed.get(index)) is not None
+            and committed.term < elected.term
+            and _lacks(log, index, committed.entry)
+        )
+        if (first := min(lacking, default=None)) is not None:
+            yield _incomplete(first, self._committed[first], elected)
 
 
 def _committed_in(seen: ObservedFields) -> Iterator[tuple[Index, Entry]]:

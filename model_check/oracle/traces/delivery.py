@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cache
 from typing import TypeAlias
 
 from msgspec import UnsetType
 
+from model_check.oracle.traces.spilling import SpillingDict
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     MessageArrival,
     MessageSent,
     ObservedMessage,
     OpaqueMessage,
-    Start,
     Trace,
     TraceStep,
     source_of,
@@ -44,36 +44,43 @@ def in_order(trace: Trace) -> Iterator[TraceStep]:
     Otherwise they keep the order of their lines, which threads or several files may have mixed. A
     message that was never sent is not waited for.
     """
-    waiting: dict[NodeId, deque[TraceStep]] = {}
-    for step in trace.steps:
-        waiting.setdefault(step.server, deque()).append(step)
-    ever_sent = {key for step in trace.steps for key in _keys_sent(step)}
-    sent: set[MessageKey] = set()
+    rest = {server: iter(steps) for server, steps in trace.steps.by_server.items()}
+    heads = {server: next(steps) for server, steps in rest.items()}
+    sent: SpillingDict[MessageKey, bool] = SpillingDict()
     delivery = Delivery.of(trace)
-    while waiting:
-        heads = [queue[0] for queue in waiting.values()]
-        ready = [head for head in heads if not _must_wait(head, sent, ever_sent, delivery)]
-        step = min(ready or heads, key=lambda head: head.place)
+
+    @cache  # reads the whole trace, which is not needed as long as its lines are in order
+    def ever_sent() -> SpillingDict[MessageKey, bool]:
+        keys: SpillingDict[MessageKey, bool] = SpillingDict()
+        for step in trace.steps:
+            _add_keys(step, keys)
+        return keys
+
+    def is_ready(head: TraceStep) -> bool:
+        key = _awaited(head, delivery)
+        return key is None or sent.get(key) or not ever_sent().get(key)
+
+    while heads:
+        ordered = sorted(heads.values(), key=lambda head: head.place)
+        step = next(filter(is_ready, ordered), ordered[0])
         yield step
-        sent.update(_keys_sent(step))
-        waiting[step.server].popleft()
-        if not waiting[step.server]:
-            del waiting[step.server]
+        _add_keys(step, sent)
+        del heads[step.server]
+        if (following := next(rest[step.server], None)) is not None:
+            heads[step.server] = following
 
 
-def _keys_sent(step: TraceStep) -> list[MessageKey]:
-    return [key_of(sent.message, sent.digest) for sent in step.sent]
+def _add_keys(step: TraceStep, keys: SpillingDict[MessageKey, bool]) -> None:
+    for sent in step.sent:
+        keys[key_of(sent.message, sent.digest)] = True
 
 
-def _must_wait(
-    head: TraceStep, sent: set[MessageKey], ever_sent: set[MessageKey], delivery: Delivery
-) -> bool:
-    """Whether a message arrives in a step that is sent only later."""
+def _awaited(head: TraceStep, delivery: Delivery) -> MessageKey | None:
+    """The message that arrives in a step, if another server must have a line for sending it."""
     if not isinstance(head.cause, MessageArrival) or delivery.may_be_unlogged(head.cause.message):
-        return False
-    key = key_of(head.cause.message, head.cause.digest)
+        return None
     is_own = source_of(head.cause.message) == head.server
-    return not is_own and key in ever_sent and key not in sent
+    return None if is_own else key_of(head.cause.message, head.cause.digest)
 
 
 @dataclass(slots=True)
@@ -83,8 +90,8 @@ class Delivery:
     first_terms: Mapping[NodeId, Term]
     """The servers whose sends all have a line, each with its term at its start. Messages up to that
     term may have been sent before the trace began."""
-    _sent: dict[MessageKey, set[Message] | None] = field(default_factory=dict)
-    """By key: the messages that were sent; None if it is not known with which entries."""
+    _sent: SpillingDict[MessageKey, frozenset[Message]] = field(default_factory=SpillingDict)
+    """By key: the messages that were sent; empty if it is not known with which entries."""
 
     @classmethod
     def of(cls, trace: Trace) -> Delivery:
@@ -94,19 +101,17 @@ class Delivery:
         torn = {place.file for place in trace.torn if place.file}
         terms = (
             (step.server, step.observed.current_term)
-            for step in trace.steps
-            if isinstance(step.cause, Start)
-            and trace.claims_of(step.server).has_all_sends
-            and step.place.file not in torn
+            for step in trace.steps.starts
+            if trace.claims_of(step.server).has_all_sends and step.place.file not in torn
         )
         return cls({server: 0 if isinstance(term, UnsetType) else term for server, term in terms})
 
     def add(self, sent: MessageSent, possible: Iterable[Message]) -> None:
-        """Add a message that is sent; ``is_possible`` are all the messages that it may be."""
-        key, messages = key_of(sent.message, sent.digest), set(possible)
-        known = self._sent.setdefault(key, set())
-        if known is not None:
-            self._sent[key] = known | messages if len(messages) == 1 else None
+        """Add a message that is sent; ``possible`` are all the messages that it may be."""
+        key, messages = key_of(sent.message, sent.digest), frozenset(possible)
+        known = self._sent.get(key)
+        is_known = len(messages) == 1 and known != frozenset()
+        self._sent[key] = messages.union(known or ()) if is_known else frozenset()
 
     def may_be_unlogged(self, message: ObservedMessage) -> bool:
         """Whether a message may have been sent without a line in the trace."""
@@ -118,15 +123,15 @@ class Delivery:
         if self.may_be_unlogged(arrival.message):
             return True
         key = key_of(arrival.message, arrival.digest)
-        known = self._sent.get(key, set())
-        if isinstance(arrival.message, AppendEntries):
-            return known is None or arrival.message in known
-        return key in self._sent
+        known = self._sent.get(key)
+        if known and isinstance(arrival.message, AppendEntries):
+            return arrival.message in known
+        return known is not None
 
     def full_message(self, arrival: MessageArrival) -> Message | None:
         """The message with its entries; None if these are not known, or it is opaque."""
         message = arrival.message
         if isinstance(message, ElidedEntries):
-            known = self._sent.get(key_of(message, arrival.digest)) or set()
+            known = self._sent.get(key_of(message, arrival.digest)) or frozenset()
             return next(iter(known)) if len(known) == 1 else None
         return None if isinstance(message, OpaqueMessage) else message

@@ -27,6 +27,7 @@ from model_check.oracle.traces.late import in_time
 from model_check.oracle.traces.lookahead import Lookahead, end_of
 from model_check.oracle.traces.outputs import COVERED_ENTRY, reaches_into_snapshot, with_entries
 from model_check.oracle.traces.server import TracedServer
+from model_check.oracle.traces.spilling import SpillingDict
 from model_check.oracle.traces.steps import (
     NOTHING_OBSERVED,
     ElidedEntries,
@@ -50,6 +51,8 @@ from raft_ref import (
     NodeState,
     Receive,
     RequestVote,
+    RequestVoteReply,
+    Restart,
     Send,
 )
 from raft_ref.disk import WriteCompleted
@@ -119,7 +122,7 @@ def judge_trace(
         if step is None:
             raise
         unclear = InconclusiveStep(step, deadline.interrupted(interrupt), is_final=True)
-    if step is not None and all(isinstance(each.cause, Start) for each in trace.steps):
+    if step is not None and len(trace.steps.starts) == len(trace.steps):
         reason = "the trace shows how servers started, and nothing that they did"
         unclear = unclear or InconclusiveStep(step, reason, is_final=False)
     matched = checked - len(potential)
@@ -135,7 +138,7 @@ class _TraceMonitor:
     delivery: Delivery
     potential: list[TraceViolation]
     """The steps that would be violations if no line were missing, and no step came apart."""
-    chains: Chains = field(default_factory=Chains)
+    chains: Chains = field(default_factory=lambda: Chains(SpillingDict(), SpillingDict()))
     properties: ClusterProperties = field(default_factory=ClusterProperties)
     servers: dict[NodeId, TracedServer] = field(default_factory=dict)
     lookahead: Lookahead = field(init=False)
@@ -219,8 +222,8 @@ class _TraceMonitor:
         self, step: TraceStep, event: ObservedEvent
     ) -> TraceViolation | InconclusiveStep | None:
         server = self.servers[step.server]
-        upcoming, entries = self.lookahead.upcoming(step), self.lookahead.entries
-        context = StepContext(step, event, upcoming, entries, self.chains)
+        upcoming = self.lookahead.upcoming(step)
+        context = StepContext(step, event, upcoming, self.lookahead.entry, self.chains)
         allowed = server.allowed_steps(context)
         if not allowed:
             return self._check_broken(context)
@@ -234,7 +237,7 @@ class _TraceMonitor:
         was_undecided = all(each.undecided for each in server.estimated.beliefs)
         server.take(context, passing)
         self._add_sent(step, passing)
-        premature = server.premature(step)
+        premature = server.premature(step, passing)
         if premature is not None:
             return TraceViolation(step, premature[0].id, str(premature[1]))
         violation = self._check_properties(step, passing) if server.is_certain else None
@@ -303,6 +306,8 @@ class _TraceMonitor:
         if broken is not None:
             rule, mismatch = broken
             return TraceViolation(step, rule.id, str(mismatch))
+        if isinstance(step.cause, Restart) and step.observed.role == "follower":
+            server.promises.add_stored(step.observed)  # it was read from the disk
         return _violation(step, next(self.properties.show(step), None))
 
     # --- properties ---
@@ -348,8 +353,10 @@ class _TraceMonitor:
                 return None  # an unlisted address may be another name of a server
 
     def _check_request(self, step: TraceStep, message: ObservedMessage) -> TraceViolation | None:
-        """Check a request whose sender has no line for it; otherwise, it was checked there."""
-        if not isinstance(message, RequestVote | AppendEntries):
+        """Check a request or a vote whose sender has no line for it; others were checked there."""
+        if not isinstance(message, RequestVote | RequestVoteReply | AppendEntries):
+            return None
+        if isinstance(message, RequestVoteReply) and not message.vote_granted:
             return None
         if not self.delivery.may_be_unlogged(message):
             return None

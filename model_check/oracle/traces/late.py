@@ -20,10 +20,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
+from msgspec import UNSET, UnsetType
+
 from model_check.oracle.traces.belief import Belief, as_observed
 from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.outputs import outputs_of
+from model_check.oracle.traces.promises import last_index
 from model_check.oracle.traces.steps import ElidedEntries, ObservedMessage, TraceStep, term_of
 from raft_ref import (
     AppendEntries,
@@ -74,18 +77,25 @@ class Past:
     """By term and role, the last possible states in it; the latest come last."""
     _stored: Chain | None = None
     """The part of its log that a crash must leave; None if no message has promised any."""
+    _logs: deque[Chain] = field(default_factory=lambda: deque(maxlen=MAX_MESSAGES))
+    """Its log, then the earlier ones that were truncated: a disk may still be writing them."""
 
     def add(
         self, context: StepContext, allowed: Sequence[CheckedStep], server: EstimatedServer
     ) -> None:
         """Add a step that was taken in one of the ``allowed`` ways; ``server`` is as after it."""
         logs = {each.after.log for each in allowed}
-        if len(logs) == 1:
-            self.store(logs.pop(), _promised(context.step, allowed[0]))
-        if isinstance(context.event, Receive):
-            self._received.appendleft(context.event)
         if isinstance(context.event, Restart):
             self._received.clear()
+            self._logs.clear()
+        if len(logs) == 1:
+            log = logs.pop()
+            self.store(log, _promised(context.step, allowed[0]))
+            if self._logs and log.meeting(self._logs[0]) == self._logs[0].last_index:
+                self._logs.popleft()
+            self._logs.appendleft(log)
+        if isinstance(context.event, Receive):
+            self._received.appendleft(context.event)
         latest: dict[tuple[Term, RoleName], list[Belief]] = {}
         for belief in server.beliefs:
             latest.setdefault((belief.current_term, belief.role), []).append(belief)
@@ -99,6 +109,13 @@ class Past:
         """The log is now as given, and its entries up to ``promised`` are durable, or must be."""
         kept = 0 if self._stored is None else self._stored.meeting(log)
         self._stored = log.until(max(kept, promised))
+
+    def written(self, now: Chain, end: Index, last_term: Term | None) -> list[Chain]:
+        """The logs that a disk may have stored if its last entry is as given; the newest first."""
+        logs = (each.until(end) for each in (now, *self._logs))
+        return [
+            each for each in logs if each.last_index == end and last_term in (None, each.last_term)
+        ]
 
     def _may_be_left(self, log: Chain) -> bool:
         """Whether a crash may leave this log."""
@@ -129,10 +146,14 @@ class Past:
         """The events that may have caused the step, each with the server before it."""
         yield server, context.event
         if isinstance(context.event, Restart):
-            seen, chains = context.step.observed, context.chains
+            # No disk stores a role, so the rules decide whether the server may have it.
+            seen, chains = replace(context.step.observed, role=UNSET), context.chains
             left = dict.fromkeys(as_observed(each, seen, chains) for each in server.beliefs)
             possible = tuple(each for each in left if self._may_be_left(each.log))
-            yield replace(server, beliefs=possible), context.event
+            end, committed = last_index(seen), seen.commit_index
+            # A stored commit index is a promise, too: that the entries up to it are stored.
+            if end is None or isinstance(committed, UnsetType) or committed <= end:
+                yield replace(server, beliefs=possible), context.event
             return
         match context.event:
             case Receive(AppendEntries(entries=entries) as request) if entries:

@@ -7,13 +7,14 @@ had of which only the number was logged.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import assert_never
 
 from msgspec import UNSET, UnsetType
 
+from model_check.oracle.traces.spilling import SpillingDict, SpillingList
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     MessageArrival,
@@ -34,7 +35,6 @@ from raft_ref import (
     Entry,
     HeartbeatTimeout,
     Index,
-    NodeId,
     RequestVote,
     RequestVoteReply,
     Restart,
@@ -96,36 +96,61 @@ class Upcoming:
         return 0 if isinstance(log, UnsetType) else log.start - 1
 
 
-@dataclass(frozen=True)
 class Lookahead:
     """For each step of a trace, the observations in the rest of it."""
 
-    trace: Trace
-    _upcoming: dict[Place, Upcoming] = field(default_factory=dict, init=False)
-
-    def __post_init__(self) -> None:
-        later: dict[NodeId, Upcoming] = {}
-        for step in reversed(self.trace.steps):
-            upcoming = _from_step_on(step, later.get(step.server, Upcoming()))
-            self._upcoming[step.place] = upcoming
-            later[step.server] = _before_step(step, upcoming)
+    def __init__(self, trace: Trace) -> None:
+        self._steps = trace.steps
+        self._upcoming = {
+            server: _forwards(steps) for server, steps in trace.steps.by_server.items()
+        }
 
     def upcoming(self, step: TraceStep) -> Upcoming:
-        """The observations of the server from ``step`` on."""
-        return self._upcoming[step.place]
+        """The observations of the server from ``step`` on. Its steps must come in their order."""
+        return next(each for place, each in self._upcoming[step.server] if place == step.place)
 
-    @cached_property
-    def entries(self) -> Mapping[tuple[Index, Term], Entry]:
-        """By index and term: the entries that were observed anywhere.
+    def entry(self, index: Index, term: Term) -> Entry | None:
+        """The entry with this index and term, if it was observed anywhere.
 
         Logs that agree on both hold the same entry (Log Matching, §5.3). If a trace shows two, this
-        has the first.
+        is the first.
         """
-        found: dict[tuple[Index, Term], Entry] = {}
-        for step in self.trace.steps:
+        return self._entries.get((index, term))
+
+    @cached_property
+    def _entries(self) -> SpillingDict[tuple[Index, Term], Entry]:
+        found: SpillingDict[tuple[Index, Term], Entry] = SpillingDict()
+        for step in self._steps:
             for index, entry in _observed_entries(step):
                 found.setdefault((index, entry.term), entry)
         return found
+
+
+def _forwards(steps: SpillingList[TraceStep]) -> Iterator[tuple[Place, Upcoming]]:
+    """The observations from each step of one server on.
+
+    They can only be computed backwards. A first pass keeps those at the end of each page; the
+    others are computed again when their page is reached.
+    """
+    after: SpillingDict[int, Upcoming] = SpillingDict(in_memory=2)
+    after[steps.pages - 1] = Upcoming()
+    for page in range(steps.pages - 1, 0, -1):
+        after[page - 1], _ = _backwards(steps.page(page), after[page])
+    for page in range(steps.pages):
+        _, found = _backwards(steps.page(page), after[page])
+        yield from reversed(found)
+
+
+def _backwards(
+    steps: Sequence[TraceStep], later: Upcoming
+) -> tuple[Upcoming, list[tuple[Place, Upcoming]]]:
+    """The observations before ``steps``, and those from each on, the last first."""
+    found = []
+    for step in reversed(steps):
+        upcoming = _from_step_on(step, later)
+        found.append((step.place, upcoming))
+        later = _before_step(step, upcoming)
+    return later, found
 
 
 def _from_step_on(step: TraceStep, later: Upcoming) -> Upcoming:

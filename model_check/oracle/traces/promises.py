@@ -82,13 +82,15 @@ class Promises:
         if isinstance(seen.current_term, UnsetType) or seen.current_term > self.term:
             return None
         if seen.current_term < self.term:
-            expected = f"at least {self.term}, in which it has sent a vote or an acknowledgement"
+            expected = f"at least {self.term}, which it has stored or promised in a message"
             mismatch = Mismatch("the term", expected, str(seen.current_term))
             return restart_term if is_restart else term_monotonic, mismatch
         if self.voted_for is not None and seen.voted_for not in (UNSET, self.voted_for):
             found = "none" if seen.voted_for is None else f"for S{seen.voted_for}"
             mismatch = Mismatch(
-                f"the vote in term {self.term}", f"for S{self.voted_for}, as it has told", found
+                f"the vote in term {self.term}",
+                f"for S{self.voted_for}, as it has stored or told",
+                found,
             )
             return restart_vote if is_restart else vote_once, mismatch
         end = last_index(seen)
@@ -104,3 +106,10 @@ def last_index(seen: ObservedFields) -> Index | None:
     if not isinstance(seen.log, UnsetType):
         return seen.log.start - 1 + len(seen.log.entries)
     return None if isinstance(seen.last_log_index, UnsetType) else seen.last_log_index
+
+
+def last_term(seen: ObservedFields) -> Term | None:
+    """The term of the last entry, if a line shows it."""
+    if not isinstance(seen.log, UnsetType) and seen.log.entries:
+        return seen.log.entries[-1].term
+    return None if isinstance(seen.last_log_term, UnsetType) else seen.last_log_term

@@ -13,7 +13,7 @@ from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.claims import WHOLE_STEP_RULES, Claims
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.late import VOTES_LATER, Past, is_late, may_only_be_late
-from model_check.oracle.traces.promises import Promises, last_index
+from model_check.oracle.traces.promises import Promises, last_index, last_term
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     ObservedFields,
@@ -30,6 +30,7 @@ from raft_ref import (
     RequestVoteReply,
     Restart,
 )
+from raft_ref.disk import AsyncDisk
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.observation.evidence import ObservedEvent
@@ -37,6 +38,7 @@ from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chains, SharedLog
 from spec.rules import RULES
 from spec.rules.apply import apply_order
+from spec.rules.commit import commit_quorum
 from spec.rules.disk import ack_durable, vote_durable, vote_request_durable
 from spec.rules.rule import Mismatch, Rule
 
@@ -156,18 +158,24 @@ class TracedServer:
         self.promises.add_stored(stored)
         now = self.estimated.beliefs[0]
         end = last_index(stored)
-        if end is not None and len(self.estimated.beliefs) == 1:
-            self._past.store(now.log, min(end, now.log.last_index))
+        logs = [] if end is None else self._past.written(now.log, end, last_term(stored))
+        # In doubt, a crash must keep the least of these, and a message may promise the most.
+        if logs and len(self.estimated.beliefs) == 1:
+            self._past.store(now.log, min(map(now.log.meeting, logs)))
+        if end is not None and (not logs or last_term(stored) is None):
+            logs = [now.log.until(end)]
         if self.durable is not None:
             term, vote = stored.current_term, stored.voted_for
             self.durable = PersistentState(
                 self.durable.current_term if isinstance(term, UnsetType) else term,
                 self.durable.voted_for if isinstance(vote, UnsetType) else vote,
-                self.durable.log if end is None else SharedLog(now.log.until(end)),
+                SharedLog(logs[0]) if logs else self.durable.log,
             )
 
-    def premature(self, step: TraceStep) -> tuple[Rule, Mismatch] | None:
-        """The rule that a step breaks with a message whose promise is not durable yet."""
+    def premature(
+        self, step: TraceStep, allowed: Sequence[CheckedStep]
+    ) -> tuple[Rule, Mismatch] | None:
+        """The rule that a step breaks since a message or a commit relies on what is not durable."""
         if self.durable is None:
             return None
         now = self.estimated.beliefs[0]
@@ -182,7 +190,16 @@ class TracedServer:
             mismatch = self.estimated.sent_before_durable(sent.message, self.durable, rule)
             if mismatch is not None:
                 return rule, mismatch
-        return None
+        is_shown = not isinstance(step.observed.commit_index, UnsetType)
+        if not (is_shown and self.is_certain and len(self.estimated.beliefs) == 1):
+            return None
+        disk, ways = AsyncDisk(self.durable), (each.observed for each in allowed)
+        found = [
+            self.checker.check(commit_quorum, [replace(way, after=replace(way.after, disk=disk))])
+            for way in ways
+        ]
+        broken = [each for each in found if isinstance(each, Mismatch)]
+        return (commit_quorum, broken[0]) if broken == found else None
 
     # --- after a step ---
 

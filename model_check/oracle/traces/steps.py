@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from heapq import merge
 from typing import TypeAlias, assert_never
 
 from msgspec import UNSET, UnsetType
 
 from model_check.oracle.traces.claims import ALL_CLAIMS, NO_CLAIMS, Claims
+from model_check.oracle.traces.spilling import SpillingList
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -234,14 +237,41 @@ class TraceStep:
         return self.place if self.last_line is None else self.last_line
 
 
+class TraceSteps:
+    """The steps of all servers, which may be more than fit into memory."""
+
+    def __init__(self) -> None:
+        self.by_server: dict[NodeId, SpillingList[TraceStep]] = defaultdict(SpillingList)
+        self.starts: list[TraceStep] = []
+        """The steps in which a server starts."""
+        self.times_shown = dict.fromkeys(
+            ("current_term", "voted_for", "role", "commit_index", "log"), 0
+        )
+        """By field of a server's state: the number of steps in which it was observed."""
+
+    def append(self, step: TraceStep) -> None:
+        """Add the next step of a server."""
+        self.by_server[step.server].append(step)
+        if isinstance(step.cause, Start):
+            self.starts.append(step)
+        for name in self.times_shown:
+            self.times_shown[name] += getattr(step.observed, name) is not UNSET
+
+    def __iter__(self) -> Iterator[TraceStep]:
+        """In the order of their lines."""
+        return merge(*self.by_server.values(), key=lambda step: step.place)
+
+    def __len__(self) -> int:
+        return sum(map(len, self.by_server.values()))
+
+
 @dataclass(frozen=True, slots=True)
 class Trace:
     """A trace that has been read."""
 
     servers: frozenset[NodeId]
     """The servers that have a vote. A majority is a majority of these."""
-    steps: tuple[TraceStep, ...]
-    """The steps of all servers, in the order of their lines."""
+    steps: TraceSteps
     lines: int
     names: Mapping[NodeId, str]
     """The names, in the trace, of all servers of the first line and all addresses of messages."""
@@ -264,13 +294,6 @@ class Trace:
     def unlisted(self) -> frozenset[NodeId]:
         """The addresses of messages that are neither servers nor learners of the trace."""
         return frozenset(self.names) - self.servers - self.learners
-
-    def times_shown(self) -> dict[str, int]:
-        """By field of a server's state: the number of steps in which it was observed."""
-        return {
-            name: sum(getattr(step.observed, name) is not UNSET for step in self.steps)
-            for name in ("current_term", "voted_for", "role", "commit_index", "log")
-        }
 
 
 PlacedLines: TypeAlias = Iterable[tuple[Place, bytes]]

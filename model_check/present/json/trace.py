@@ -135,7 +135,7 @@ def trace_report(
         lines=trace.lines,
         torn=[_place(place) for place in trace.torn],
         steps=len(trace.steps),
-        steps_showing=trace.times_shown(),
+        steps_showing=trace.steps.times_shown,
         steps_allowed=verdict.matched,
         last_allowed=None if verdict.last is None else _place(verdict.last),
         violation=None if verdict.violation is None else _violation(verdict.violation),

@@ -18,19 +18,22 @@ They were made for validation against a TLA+ model, and each line shows less tha
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
 from model_check.oracle.traces.etcd.lines import MAX_DIGITS, EtcdEvent, number_of
 from model_check.oracle.traces.etcd.steps import StepAssembler
+from model_check.oracle.traces.spilling import SpillingDict, SpillingList
 from model_check.oracle.traces.steps import (
     Place,
     PlacedLines,
     Start,
     Trace,
     TraceError,
+    TraceStep,
+    TraceSteps,
     UnmodelledEvent,
 )
 from raft_ref import (
@@ -59,25 +62,36 @@ def read(lines: PlacedLines) -> Trace:
     Raises:
         TraceError: if there are no events, or they contradict each other.
     """
-    found = [(place, event) for place, line in lines if (event := _event(place, line)) is not None]
+    found = SpillingList(
+        (place, event) for place, line in lines if (event := _event(place, line)) is not None
+    )
     if not found:
         raise TraceError(
             "no line has an event of etcd's, which writes them if it is built with the tag with_tla"
         )
     servers = _first_configuration(event for _, event in found)
+    steps, members, addresses = TraceSteps(), set(servers), set(servers)
+    for step in _steps(found, servers):
+        steps.append(step)
+        addresses |= {step.server, *step.addresses}
+        if not isinstance(step.cause, _NO_MEMBER_NEEDED):
+            members.add(step.server)
+    names = {server: str(server) for server in sorted(addresses)}
+    return Trace(servers, steps, len(found), names, frozenset(members) - servers)
+
+
+def _steps(
+    found: SpillingList[tuple[Place, EtcdEvent]], servers: frozenset[NodeId]
+) -> Iterator[TraceStep]:
+    term_at = _snapshot_terms(event for _, event in found)
     assemblers: dict[NodeId, StepAssembler] = {}
     for place, event in found:
         server = number_of(place, event.nid)
-        assembler = assemblers.setdefault(server, StepAssembler(server, servers))
+        assembler = assemblers.setdefault(server, StepAssembler(server, servers, term_at))
         assembler.add(place, event)
-    terms = _snapshot_terms([event for _, event in found])
-    steps = [step for assembler in assemblers.values() for step in assembler.trace_steps(terms)]
-    steps.sort(key=lambda step: step.place)
-    members = (step.server for step in steps if not isinstance(step.cause, _NO_MEMBER_NEEDED))
-    learners = frozenset(members) - servers
-    addresses = (address for step in steps for address in step.addresses)
-    names = {server: str(server) for server in (*servers, *assemblers, *addresses)}
-    return Trace(servers, tuple(steps), len(found), names, learners)
+        yield from assembler.take_steps()
+    for assembler in assemblers.values():
+        yield from assembler.take_steps(at_end=True)
 
 
 def _event(place: Place, line: bytes) -> EtcdEvent | None:
@@ -102,18 +116,17 @@ def _first_configuration(events: Iterable[EtcdEvent]) -> frozenset[NodeId]:
     return frozenset(map(int, numbers))
 
 
-def _snapshot_terms(events: Sequence[EtcdEvent]) -> dict[tuple[str, Index], Term]:
+def _snapshot_terms(events: Iterable[EtcdEvent]) -> Callable[[str, Index], Term]:
     """By server and index: the term of the entry there.
 
     It is taken from the first message that names the entry: one of the server itself if there is
     one, otherwise of any server.
     """
-    own: dict[tuple[str, Index], Term] = {}
-    any_server: dict[Index, Term] = {}
+    own: SpillingDict[tuple[str, Index], Term] = SpillingDict()
+    any_server: SpillingDict[Index, Term] = SpillingDict()
     for event in events:
         message = event.msg
         if message is not None and message.type in ("MsgVote", "MsgApp"):
             any_server.setdefault(message.index, message.log_term)
             own.setdefault((message.source, message.index), message.log_term)
-    servers = {event.nid for event in events}
-    return {(server, index): term for server in servers for index, term in any_server.items()} | own
+    return lambda server, index: own.setdefault((server, index), any_server.get(index) or 0)

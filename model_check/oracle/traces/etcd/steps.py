@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 
 from msgspec import UNSET
@@ -52,12 +52,15 @@ class StepAssembler:
 
     server: NodeId
     servers: frozenset[NodeId]
+    term_at: Callable[[str, Index], Term]
+    """Gives the term of a snapshot's last entry, by server and index."""
     steps: list[_EtcdStepDraft] = field(default_factory=list)
+    """The steps that have not been taken out yet."""
     is_open: bool = False
     """Whether more lines may belong to the last step."""
     is_starting: bool = False
     durable: int = 0
-    """The number of steps that were durable at the last ``Ready``."""
+    """The number of these that were durable at the last ``Ready``."""
 
     def add(self, place: Place, event: EtcdEvent) -> None:
         """Add the next line of the server."""
@@ -140,20 +143,21 @@ class StepAssembler:
         self.steps.append(_EtcdStepDraft(place, cause))
         self.is_open = True
 
-    def trace_steps(self, terms: dict[tuple[str, Index], Term]) -> Iterator[TraceStep]:
-        """The steps of the server; ``terms`` are the terms of snapshots, by server and index."""
-        for draft in self.steps:
+    def take_steps(self, *, at_end: bool = False) -> Iterator[TraceStep]:
+        """Take out the steps that no later line can change: all, ``at_end`` of the trace."""
+        count = len(self.steps) if at_end else max(self.durable - 1, 0)
+        taken, self.steps[:count] = self.steps[:count], []
+        self.durable -= count
+        for draft in taken:
             if isinstance(draft.cause, Start):
-                yield from self._starting(draft, terms)
+                yield from self._starting(draft)
             else:
                 yield self._trace_step(draft)
 
-    def _starting(
-        self, draft: _EtcdStepDraft, terms: dict[tuple[str, Index], Term]
-    ) -> Iterator[TraceStep]:
+    def _starting(self, draft: _EtcdStepDraft) -> Iterator[TraceStep]:
         """A start. If the next step shows the state again, a step without a cause follows."""
         *_, (place, event) = (each for each in draft.lines if each[1].name != "Ready")
-        base = LogBase(event.log, terms.get((event.nid, event.log), 0))
+        base = LogBase(event.log, self.term_at(event.nid, event.log))
         state = replace(_state_in(event), last_log_index=UNSET, base=base if base.index else UNSET)
         yield TraceStep(draft.place, self.server, draft.cause, state)
         if draft.next is not None:

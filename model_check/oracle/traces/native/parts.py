@@ -178,6 +178,9 @@ def _require_complete(place: Place, part: ObservedFieldsPart) -> None:
     beginning = 0 if isinstance(part.snapshot_index, UnsetType) else part.snapshot_index
     if isinstance(part.log, UnsetType) and part.last_log_index != beginning:
         missing.append("log")
+    if beginning or (not isinstance(part.log, UnsetType) and part.log.start > 1):
+        base = ("snapshot_index", "snapshot_term")
+        missing += [name for name in base if isinstance(getattr(part, name), UnsetType)]
     if missing and part != ObservedFieldsPart():
         raise TraceError(
             f"{place}: the state at a start lacks {', '.join(missing)}; it must be complete, or "

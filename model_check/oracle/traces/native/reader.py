@@ -38,6 +38,7 @@ from model_check.oracle.traces.steps import (
     Trace,
     TraceError,
     TraceStep,
+    TraceSteps,
     UnmodelledEvent,
 )
 from raft_ref import HeartbeatTimeout, Index, NodeId
@@ -155,7 +156,8 @@ class _Reader:
     _claims: dict[NodeId, Claims] = field(init=False)
     _unknown: UnmodelledEvent | None = field(init=False)
     """The event of a line that cannot be read, if the trace uses features that are not known."""
-    _steps: list[_StepDraft] = field(default_factory=list)
+    _steps: TraceSteps = field(default_factory=TraceSteps)
+    """The steps to which no more lines can belong."""
     _last: dict[NodeId, _StepDraft] = field(default_factory=dict)
     """By server: its last step."""
     _log_ends: dict[NodeId, Index | None] = field(default_factory=dict)
@@ -195,12 +197,14 @@ class _Reader:
             self._begin(TraceStep(place, server, self._unknown))
 
     def trace(self) -> Trace:
-        """The trace of all lines."""
+        """The trace of all lines; no line may be added after this."""
+        for draft in self._last.values():
+            self._steps.append(draft.step)
         numbers = self._parts.numbers
         return Trace(
             servers=frozenset(numbers[name] for name in self.header.servers),
             learners=frozenset(numbers[name] for name in self.header.learners),
-            steps=tuple(draft.step for draft in self._steps),
+            steps=self._steps,
             lines=self._lines,
             names={number: str(name) for name, number in numbers.items()},
             claims=self._claims,
@@ -236,8 +240,9 @@ class _Reader:
             )
 
     def _begin(self, step: TraceStep) -> None:
-        draft = self._last[step.server] = _StepDraft(step)
-        self._steps.append(draft)
+        if step.server in self._last:
+            self._steps.append(self._last[step.server].step)
+        self._last[step.server] = _StepDraft(step)
 
     def _require_log(self, place: Place, server: NodeId, name: Name, state: ObservedFields) -> None:
         """A change of a log begins no later than just after its last index, if that is known."""

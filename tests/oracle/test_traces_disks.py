@@ -1,0 +1,182 @@
+"""Traces of the core on asynchronous disks: it is never accused, and its bugs are."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+
+import pytest
+
+from model_check.kernel.network import Replayable
+from model_check.raft.bounds import Bounds
+from model_check.raft.disk import with_disks
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.node import MutantNode
+from model_check.raft.system import RaftNode
+from raft_ref import Apply, ElectionTimeout, Message, NodeState, Receive, Restart, Send
+from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.tracing import EVENTS, TracePart, event_line, output_lines, start_line, state_part
+from spec.observation.disk import disk_of
+from tests.oracle.test_traces_apart import (
+    ACKNOWLEDGES,
+    HOLDS,
+    LED,
+    NOTHING,
+    ONE,
+    PROPOSE,
+    WRITES,
+    persists,
+)
+from tests.support.trace_lines import (
+    ENTRY,
+    RESTART,
+    SECOND,
+    START,
+    UNCLAIMED,
+    Json,
+    encoded,
+    receives,
+    request,
+    sends,
+    showing,
+    verdict_on,
+)
+
+BOUNDS = Bounds(disk="async", max_writes=999, max_term=99, max_log=99, max_entries=2, restarts=True)
+WEIGHTS: dict[type, float] = {Restart: 0.05, ElectionTimeout: 0.12, WriteCompleted: 1.5}
+HEADER: Json = UNCLAIMED | {"servers": [1, 2, 3]}
+EVERYTHING: Json = HEADER | {"complete": [*EVENTS, "persist"]}
+
+
+def random_lines(seed: int, mutant: str | None = None, log: str = "log") -> Iterator[TracePart]:
+    """The lines of a random run; those of writes show the ``log``, or its ``last_log_index``."""
+    chance = random.Random(seed)  # noqa: S311
+    core = RaftNode(BOUNDS) if mutant is None else MutantNode(BOUNDS, MUTANTS[mutant])
+    node = with_disks(core, Replayable[Message]())
+    states = {server: node.initial(server) for server in (1, 2, 3)}
+    yield from (start_line(server, state_part(each, start=1)) for server, each in states.items())
+    in_flight: list[Message] = []
+    for _ in range(250):
+        events: list[tuple[int, ServerEvent]] = [node.arrival(each) for each in in_flight[-8:]]
+        events += [(at, each) for at, state in states.items() for each in node.events(at, state)]
+        weights = [WEIGHTS.get(type(each), 0.4) for _, each in events]
+        ((server, event),) = chance.choices(events, weights)
+        if isinstance(event, Receive) and chance.random() < 0.9:
+            in_flight.remove(event.message)
+        (outcome,) = node.outcomes(server, states[server], event)
+        states[server] = outcome.state
+        in_flight += outcome.messages
+        yield line_of(server, event, outcome.state, log)
+        for output in outcome.outputs:
+            yield from output_lines(server, output) if isinstance(output, Apply) else ()
+        for message in outcome.messages:
+            yield from output_lines(server, Send(message))
+
+
+def line_of(server: int, event: ServerEvent, state: NodeState, log: str) -> TracePart:
+    if not isinstance(event, WriteCompleted):
+        return event_line(server, event, state_part(state, start=1))
+    disk = disk_of(state)
+    assert disk is not None
+    shown = dict(state_part(NodeState(disk.durable), start=1))
+    shown["last_log_index"] = disk.durable.log.last_index
+    durable = {name: shown[name] for name in ("current_term", "voted_for", log)}
+    return {"event": "persist", "server": server, "durable": durable}
+
+
+@pytest.mark.parametrize(
+    "seed", [*range(4), *(pytest.param(each, marks=pytest.mark.slow) for each in range(4, 24))]
+)
+def test_a_correct_use_of_the_disk_is_not_accused(seed: int) -> None:
+    mutant = "leader-writes-in-parallel" if seed & 1 else None
+    lines = list(random_lines(seed, mutant, "log" if seed & 2 else "last_log_index"))
+    without_writes = [line for line in lines if line["event"] != "persist"]
+    for trace in (
+        [EVERYTHING, *lines],
+        [HEADER, *lines],
+        [HEADER | {"complete": EVENTS}, *without_writes],
+    ):
+        found = verdict_on(encoded(trace))
+        assert (found.violation, found.reason) == (None, None)
+
+
+@pytest.mark.parametrize(
+    "bug",
+    [
+        "vote-sent-before-it-is-durable",
+        "vote-requested-before-own-is-durable",
+        "vote-sent-between-two-writes",
+        "vote-cleared-before-term-is-stored",
+        "entries-acknowledged-before-durable",
+    ],
+)
+def test_a_misuse_of_the_disk_violates(bug: str) -> None:
+    """Random runs rarely show the other four bugs; their traces are below."""
+    traces = (encoded([EVERYTHING, *random_lines(seed, bug)]) for seed in range(10))
+    assert any(verdict_on(each).violation for each in traces)
+
+
+def acknowledgement(source: int) -> Json:
+    return receives("AppendEntriesReply", source, term=1, success=True, match_index=1)
+
+
+REPLACES = showing(request(2, [SECOND], 0), current_term=2, log={"from": 1, "entries": [SECOND]})
+ACKNOWLEDGES_SECOND = sends("AppendEntriesReply", term=2, success=True, match_index=1)
+APPENDS = [*LED, persists(current_term=1, voted_for=1), showing(PROPOSE, **ONE)]
+LEADER: Json = {"current_term": 1, "voted_for": 1, "role": "leader", **ONE}
+COMMITS = showing(acknowledgement(2), commit_index=1, **LEADER)
+FOLLOWS = showing(request(1, [ENTRY], 1), current_term=1, commit_index=1, **ONE)
+
+
+@pytest.mark.parametrize(
+    ("lines", "rule"),
+    [
+        pytest.param(
+            [HOLDS, persists(last_log_index=1), ACKNOWLEDGES],
+            "ACK-DURABLE",
+            id="entries-before-their-term",
+        ),
+        pytest.param(
+            [HOLDS, REPLACES, persists(current_term=2, **ONE), ACKNOWLEDGES_SECOND],
+            "ACK-DURABLE",
+            id="only-the-replaced-entry-is-durable",
+        ),
+        pytest.param(
+            [HOLDS, REPLACES, persists(current_term=2, last_log_index=1), ACKNOWLEDGES_SECOND],
+            None,
+            id="either-entry-may-be-durable",
+        ),
+        pytest.param(
+            [
+                HOLDS,
+                REPLACES,
+                persists(current_term=1, last_log_index=1),
+                showing(RESTART, current_term=1, **ONE),
+            ],
+            None,
+            id="a-crash-brings-the-replaced-entry-back",
+        ),
+        pytest.param([*APPENDS, COMMITS], "COMMIT-QUORUM", id="a-leader-counts-itself-too-early"),
+        pytest.param(
+            [*APPENDS, persists(last_log_index=1), COMMITS], None, id="a-leader-counts-itself"
+        ),
+        pytest.param(
+            [*APPENDS, showing(acknowledgement(3), commit_index=0, **LEADER), COMMITS],
+            None,
+            id="a-leader-counts-the-others",
+        ),
+        pytest.param(
+            [FOLLOWS, showing(RESTART, current_term=1, commit_index=1, **NOTHING)],
+            "RESTART-LOG",
+            id="a-commit-index-without-its-entries",
+        ),
+        pytest.param(
+            [FOLLOWS, showing(RESTART, current_term=1, commit_index=0, **NOTHING)],
+            None,
+            id="both-are-lost",
+        ),
+    ],
+)
+def test_entries_count_once_they_are_durable(lines: list[Json], rule: str | None) -> None:
+    found = verdict_on(encoded([WRITES, START, *lines]))
+    assert (found.violation and found.violation.name, found.reason) == (rule, None)

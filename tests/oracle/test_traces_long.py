@@ -1,0 +1,53 @@
+"""Long traces spill to temporary files: the verdict is the same, and memory does not grow."""
+
+from __future__ import annotations
+
+import gc
+
+import pytest
+
+from model_check.oracle.traces import spilling
+from model_check.oracle.traces.etcd.reader import read as read_etcd
+from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.native.reader import read as read_native
+from model_check.oracle.traces.steps import TraceStep
+from raft_ref import AppendEntries, Entry
+from spec.observation import shared_log
+from tests.support.etcd_traces import random_etcd_trace
+from tests.support.paths import TRACES
+from tests.support.recorded_runs import CALM, placed, random_trace
+
+
+def spill_early(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(spilling, "ITEMS_IN_MEMORY", 2)
+    monkeypatch.setattr(spilling, "PAGE", 3)
+    monkeypatch.setattr(shared_log, "LINKS_IN_MEMORY", 4)
+
+
+def test_spilling_changes_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+    traces = [path.read_bytes().splitlines() for path in TRACES.glob("*.ndjson")]
+    traces += [random_trace(3, 300, 1), random_etcd_trace(3, 200, 2)]
+
+    def verdicts() -> list[object]:
+        read = (
+            (read_etcd if b'"nid"' in each[0] else read_native)(placed(each)) for each in traces
+        )
+        return [(each.matched, each.violation, each.reason) for each in map(judge_trace, read)]
+
+    in_memory = verdicts()
+    spill_early(monkeypatch)
+    assert verdicts() == in_memory
+
+
+def test_steps_messages_and_entries_leave_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+    spill_early(monkeypatch)
+    kinds, alive = {TraceStep, AppendEntries, Entry, shared_log.Chain}, []
+
+    def count(checked: int) -> None:
+        if checked in (200, 1500):
+            gc.collect()
+            alive.append(sum(type(each) in kinds for each in gc.get_objects()))
+
+    trace = read_native(placed(random_trace(3, 1500, 1, CALM)))
+    assert judge_trace(trace, on_progress=count).verdict == "conforms"
+    assert alive[1] < alive[0] + 100
