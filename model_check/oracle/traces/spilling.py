@@ -8,12 +8,15 @@ short trace never creates one.
 
 from __future__ import annotations
 
+import io
 import pickle
 import sqlite3
 import weakref
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import fields, is_dataclass
+from functools import cache
 from itertools import chain, islice
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -71,7 +74,7 @@ class SpillingDict(Generic[K, V]):
             weakref.finalize(self, self._file.close)
             self._file.execute("CREATE TABLE items (key TEXT PRIMARY KEY, value BLOB)")
         older = list(islice(self._recent, len(self._recent) // 2))
-        rows = [(repr(key), pickle.dumps(self._recent.pop(key))) for key in older]
+        rows = [(repr(key), _pickled(self._recent.pop(key))) for key in older]
         self._file.executemany("INSERT OR REPLACE INTO items VALUES (?, ?)", rows)
 
 
@@ -102,3 +105,32 @@ class SpillingList(Generic[V]):
 
     def __len__(self) -> int:
         return (self.pages - 1) * PAGE + len(self._last)
+
+
+def _pickled(value: object) -> bytes:
+    _DataclassPickler(file := io.BytesIO()).dump(value)
+    return file.getvalue()
+
+
+class _DataclassPickler(pickle.Pickler):
+    """By default, the fields of a frozen dataclass are looked up anew for each instance. That took
+    a third of the time to check a long trace."""
+
+    def reducer_override(self, value: object) -> Any:
+        kind: type = type(value)
+        names = _field_names(kind)
+        if not names:
+            return NotImplemented
+        return _instance, (kind, names, [getattr(value, name) for name in names])
+
+
+@cache
+def _field_names(kind: type) -> tuple[str, ...]:
+    return tuple(each.name for each in fields(kind)) if is_dataclass(kind) else ()
+
+
+def _instance(kind: type, names: Sequence[str], values: Sequence[object]) -> object:
+    instance: object = object.__new__(kind)
+    for position, name in enumerate(names):
+        object.__setattr__(instance, name, values[position])
+    return instance
