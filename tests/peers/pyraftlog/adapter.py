@@ -14,13 +14,11 @@ import sys
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shared"))
-
 from pyraftlog import message as wire
 from pyraftlog.node import NODE_MODE_ACTIVE, Node
 from pyraftlog.state import STATE_ROLE_CANDIDATE, STATE_ROLE_FOLLOWER, STATE_ROLE_LEADER
 from pyraftlog.storage import Storage
-from serve import Json, Server, Unsupported, serve
+from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 logging.disable()  # nobody reads the logs
 
@@ -73,7 +71,7 @@ class CrashableNode(Node):  # type: ignore[misc]  # the library has no types
     def __del__(self) -> None: ...
 
 
-class PyraftlogServer(Server):
+class PyraftlogServer(AdapterServer):
     """A server of the library."""
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
@@ -122,9 +120,6 @@ class PyraftlogServer(Server):
         elif message.procedure == wire.APPEND_RESPONSE:
             self._send_missing(message.sender)
         return self._settle()
-
-    def crash(self) -> None:
-        """The durable state is in `Memory`."""
 
     def restart(self) -> list[Json]:
         self._start()

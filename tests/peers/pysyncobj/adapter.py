@@ -15,8 +15,6 @@ import sys
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shared"))
-
 import pysyncobj.journal
 import pysyncobj.syncobj
 from pysyncobj import SyncObj, SyncObjConf, replicated
@@ -24,7 +22,7 @@ from pysyncobj.journal import Journal
 from pysyncobj.node import Node
 from pysyncobj.transport import Transport
 from pysyncobj.version import VERSION
-from serve import Json, Server, Unsupported, serve
+from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 logging.disable()  # nobody reads the logs
 
@@ -98,7 +96,7 @@ class Replicated(SyncObj):  # type: ignore[misc]  # the library has no types
         """A command."""
 
 
-class PySyncObjServer(Server):
+class PySyncObjServer(AdapterServer):
     """A server of the library."""
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
@@ -148,9 +146,6 @@ class PySyncObjServer(Server):
         (node,) = (other for other in self._others if other.id == source)
         self._outbox.receive(node, ast.literal_eval(payload))
         return self._tick()
-
-    def crash(self) -> None:
-        """The durable state is in the files."""
 
     def restart(self) -> list[Json]:
         self._start()

@@ -15,13 +15,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shared"))
-
 import raftos.state
 import raftos.storage
 from raftos.conf import configure
 from raftos.serializers import JSONSerializer
-from serve import Json, Server, Unsupported, serve
+from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 LOOP = asyncio.new_event_loop()
 asyncio.set_event_loop(LOOP)
@@ -91,7 +89,7 @@ class Wire:
             asyncio.ensure_future(self.send(data, destination), loop=LOOP)
 
 
-class RaftosServer(Server):
+class RaftosServer(AdapterServer):
     """A server of the library."""
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
@@ -127,9 +125,6 @@ class RaftosServer(Server):
             if not self._goes_on:
                 raise
         return self._settle()
-
-    def crash(self) -> None:
-        """The durable state is in the files."""
 
     def restart(self) -> list[Json]:
         self._start()

@@ -7,9 +7,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shared"))
-
-from serve import Json, Server, Unsupported, serve
+from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 from raft_ref import (
     Apply,
@@ -28,7 +26,7 @@ from raft_ref import (
 from raft_ref.codec import decode_message, dumps, encode, parse
 
 
-class ReferenceServer(Server):
+class ReferenceServer(AdapterServer):
     """A server of the core."""
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
@@ -55,9 +53,6 @@ class ReferenceServer(Server):
     def deliver(self, source: int, payload: str) -> list[Json]:
         return self._step(Receive(decode_message(parse(payload))))
 
-    def crash(self) -> None:
-        pass
-
     def restart(self) -> list[Json]:
         return self._step(Restart())
 
@@ -74,7 +69,7 @@ class ReferenceServer(Server):
     def fingerprint(self) -> str:
         return dumps(self._state)
 
-    def take_applied(self) -> list[Json]:
+    def applied(self) -> list[Json]:
         applied, self._applied = self._applied, []
         return applied
 
@@ -103,4 +98,4 @@ class ReferenceServer(Server):
 
 
 if __name__ == "__main__":
-    serve("raft-ref's reference core", ReferenceServer, reports=("applied", "redirect"))
+    serve("raft-ref's reference core", ReferenceServer)

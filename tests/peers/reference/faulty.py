@@ -11,14 +11,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
 from adapter import ReferenceServer
-from serve import serve
+from raft_ref.adapter import Json, serve
 
 from raft_ref import Event, Follower, Leader
 
-Json = dict[str, Any]
 
 
 class FaultyServer(ReferenceServer):
@@ -26,13 +23,14 @@ class FaultyServer(ReferenceServer):
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
         self._fault = options.get("fault", "")
+        self._reports = options.get("reports", "applied,redirect").split(",")
         super().__init__(node, nodes, {})
         self._late: list[Json] = []
         self._former: int | None = None
         """The last leader it followed, in any term."""
 
-    def take_applied(self) -> list[Json]:
-        applied: list[Json] = super().take_applied()
+    def applied(self) -> list[Json]:
+        applied: list[Json] = super().applied()
         if self._fault == "skips":
             return [each for each in applied if each["index"] != 1]
         if self._fault == "twice":
@@ -65,15 +63,9 @@ class FaultyServer(ReferenceServer):
     def fingerprint(self) -> str:
         return f"{super().fingerprint()} {self._late} {self._former}"
 
-
-def with_first(first: Json) -> Iterator[str]:
-    """All requests; the first has already been read."""
-    yield json.dumps(first)
-    yield from sys.stdin
+    def provides(self, method: str) -> bool:
+        return method not in ("applied", "redirect") or method in self._reports
 
 
 if __name__ == "__main__":
-    init = json.loads(sys.stdin.readline())
-    reports = init["options"].get("reports", "applied,redirect")
-    chosen = tuple(name for name in reports.split(",") if name)
-    serve("faulty", FaultyServer, reports=chosen, lines=with_first(init))
+    serve("faulty", FaultyServer)

@@ -1,0 +1,256 @@
+"""The checks of the self-test.
+
+Each repeats recorded steps, and changes one thing more than the check before it: the process, then
+a reset, then the other servers, then the way to a state. So the first that fails names the cause.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass, replace
+from itertools import chain
+from typing import Literal, TypeAlias
+
+from model_check.kernel.deadline import Deadline
+from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState, understood
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.protocol import AdapterReply, InitOk
+from model_check.oracle.describe import describe_event
+from model_check.oracle.learn.difference import difference
+from model_check.oracle.learn.table import LearntStep, Table
+from model_check.oracle.self_test.recording import EVENTS, RecordedStep, RunRecorder, step_in
+from raft_ref import HeartbeatTimeout, Leader, NodeId, Restart
+from raft_ref.disk import WriteCompleted
+
+AdapterCheck: TypeAlias = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
+SelfTestVerdict: TypeAlias = Literal["passed", "adapter-failed", "inconclusive"]
+
+CHECKS: dict[AdapterCheck, str] = {
+    "protocol": "every reply is valid",
+    "determinism": "a new process does the same",
+    "reset": "a server does the same after a reset",
+    "isolation": "a server does the same without the others",
+    "fingerprint": "the same events lead to the same fingerprint, and it determines the next step",
+}
+"""The claim of each check, in their order."""
+
+_NOT_DETERMINISTIC = (
+    "a new process does not do the same: fix seeds, clocks, and the order of sets and maps"
+)
+_NOT_RESET = "a reset leaves something behind: reset the disk and global variables, too"
+_NOT_ISOLATED = "a server depends on the others in the process: let them share no variable or file"
+_UNSTABLE = "the same events lead to another fingerprint: leave out addresses, times and statistics"
+_INCOMPLETE = "two different states have the same fingerprint: add what distinguishes them"
+
+RANDOM_RUNS = 3
+REPETITIONS = 12
+"""An event that leads to a new fingerprint so often in a row probably does so for ever."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class SelfTest:
+    """The result of a self-test."""
+
+    adapter: Adapter
+    init: InitOk | None = None
+    """None if the adapter did not start."""
+    hidden: frozenset[str] = frozenset()
+    """The fields of states and replies that the adapter does not give."""
+    steps: tuple[RecordedStep, ...] = ()
+    passed: tuple[AdapterCheck, ...] = ()
+    failure: AdapterFailed | None = None
+    """The fault of the adapter, in the first check that it has not passed."""
+    shortfalls: tuple[str, ...] = ()
+    """The reasons why the runs tested too little. The Raft may be at fault, or the adapter."""
+    warnings: tuple[str, ...] = ()
+
+    @property
+    def verdict(self) -> SelfTestVerdict:
+        """The verdict on the adapter; it says nothing about the Raft."""
+        if self.failure is not None:
+            return "adapter-failed"
+        return "inconclusive" if self.shortfalls else "passed"
+
+    @property
+    def can_be_played(self) -> bool:
+        """Whether runs can be played. Only exploration needs isolation and fingerprints."""
+        return "reset" in self.passed
+
+    @property
+    def events(self) -> dict[str, int]:
+        """How often each event was caused."""
+        kinds = {name: type(event) for name, event in EVENTS.items()}
+        kinds |= {"deliver": Arrival, "persist": WriteCompleted}
+        caused = [type(step.history[-1]) for step in self.steps]
+        return {name: caused.count(kind) for name, kind in kinds.items() if kind in caused}
+
+    @property
+    def kinds(self) -> dict[str, bool]:
+        """The kinds of the messages sent, and whether the rules can read each."""
+        messages = (each for step in self.steps for each in step.result.messages)
+        return {each.kind: understood(each) is not None for each in messages}
+
+
+def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
+    """Test ``adapter`` in two processes, one after the other, up to its first fault.
+
+    Raises:
+        OutOfTime: at the deadline.
+    """
+    result, check_time = SelfTest(adapter=adapter), (deadline or Deadline()).check
+    try:
+        with closing(adapter.start()) as cluster:
+            table = Table.of(adapter, cluster)
+            result = replace(result, init=table.init, hidden=table.hidden)
+            runs, failed = _record(cluster, table.initial, check_time)
+        result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
+        result = replace(result, shortfalls=failed or tuple(_shortfalls(result)))
+        with closing(adapter.start()) as cluster:
+            repeater = _Repeater(cluster, table.initial, check_time)
+            for name in repeater.checks(Table.of(adapter, cluster).initial, runs):
+                result = replace(result, passed=(*result.passed, name))
+            return replace(result, warnings=tuple(_endless_fingerprints(cluster, result.steps)))
+    except AdapterFailed as failure:
+        return replace(result, failure=failure)
+    except StepFailed as failure:
+        return replace(result, failure=failure.as_adapters_fault())
+
+
+def _record(
+    cluster: Cluster, initial: tuple[ObservedState, ...], check_time: Callable[[], None]
+) -> tuple[list[list[RecordedStep]], tuple[str, ...]]:
+    """The runs, up to the failure of a server; and that failure, as a shortfall."""
+    runs: list[list[RecordedStep]] = []
+    try:
+        for seed in range(RANDOM_RUNS + 1):
+            recorder = RunRecorder(cluster, initial)
+            runs.append([])
+            for step in recorder.random(seed) if seed else recorder.orderly():
+                runs[-1].append(step)
+                check_time()
+            for node in range(1, len(initial) + 1):
+                cluster.perform(node, [], from_start=True)
+    except StepFailed as failed:
+        if failed.position == RESET:
+            raise
+        return runs, (f"server {failed.node} failed on an event: {failed.description}",)
+    return runs, ()
+
+
+def _shortfalls(result: SelfTest) -> Iterator[str]:
+    states = [step.result.state for step in result.steps]
+    if not result.kinds and result.adapter.servers > 1:
+        yield "no server sent a message: election_timeout must start an election"
+    elif "role" not in result.hidden and not any(isinstance(each.role, Leader) for each in states):
+        yield "no leader was elected, although all messages were delivered"
+    elif "commit_index" not in result.hidden and not any(
+        step.result.state.commit_index > step.before.commit_index for step in result.steps
+    ):
+        yield "no entry was committed, although all messages were delivered"
+
+
+class _Repeater:
+    """Repeats recorded steps on a new process, and raises `AdapterFailed` at a difference."""
+
+    def __init__(
+        self, cluster: Cluster, initial: tuple[ObservedState, ...], check_time: Callable[[], None]
+    ) -> None:
+        self._cluster, self._check_time = cluster, check_time
+        self._initial = dict(enumerate(map(LearntStep, initial), start=1))
+        self._unstable: AdapterFailed | None = None
+        """The first difference of fingerprints alone, which only the last check reports."""
+
+    def checks(
+        self, initial: Sequence[ObservedState], runs: Sequence[Sequence[RecordedStep]]
+    ) -> Iterator[AdapterCheck]:
+        """The checks as they are passed. ``initial`` are the states of the new process."""
+        for node, state in enumerate(initial, start=1):
+            pair = self._initial[node], LearntStep(state)
+            self._compare(*pair, f"{_NOT_DETERMINISTIC}. At init", self._cluster.init)
+        for run in runs:
+            self._repeat(run, _NOT_DETERMINISTIC)
+            for node in self._initial:
+                self._cluster.perform(node, [], from_start=True)
+        yield "determinism"
+        for run in runs:
+            for node in self._initial:
+                self._reset(node)
+            self._repeat(run, _NOT_RESET)
+        yield "reset"
+        for run in runs:
+            for node in self._initial:
+                self._reset(node)
+                self._repeat([step for step in run if step.node == node], _NOT_ISOLATED)
+        yield "isolation"
+        self._exchange_histories([*chain(*runs)])
+        yield "fingerprint"
+
+    def _reset(self, node: NodeId) -> None:
+        (reply,) = self._cluster.perform(node, [], from_start=True)
+        now = LearntStep(step_in(reply, node, self._cluster).state)
+        self._compare(self._initial[node], now, f"{_NOT_RESET}. At S{node}", reply)
+
+    def _repeat(self, steps: Sequence[RecordedStep], fault: str) -> None:
+        for step in steps:
+            (reply,) = self._cluster.perform(step.node, step.history[-1:], from_start=False)
+            now = step_in(reply, step.node, self._cluster)
+            self._compare(step.result, now, f"{fault}. {_when(step)}", reply)
+
+    def _compare(self, then: LearntStep, now: LearntStep, fault: str, reply: AdapterReply) -> None:
+        self._check_time()
+        if _visible(then) != _visible(now):
+            changed = difference(_visible(then), _visible(now))
+            raise self._cluster.failed(f"{fault}: {changed}", reply)
+        if then != now and self._unstable is None:
+            self._unstable = self._cluster.failed(f"{_UNSTABLE}; {difference(then, now)}", reply)
+
+    def _exchange_histories(self, steps: Sequence[RecordedStep]) -> None:
+        """Take each step again after the shortest history that leads to the same fingerprint."""
+        if self._unstable is not None:
+            raise self._unstable
+        shortest: dict[tuple[NodeId, str], tuple[tuple[ForeignEvent, ...], ObservedState]] = {
+            (node, each.state.fingerprint): ((), each.state) for node, each in self._initial.items()
+        }
+        for step in sorted(steps, key=lambda each: len(each.history)):
+            state = step.result.state
+            _, other = shortest.setdefault((step.node, state.fingerprint), (step.history, state))
+            if other != state:
+                changed = difference(LearntStep(other), LearntStep(state))
+                raise AdapterFailed(f"{_INCOMPLETE}. At S{step.node}: {changed}")
+        for step in steps:
+            self._check_time()
+            history = (*shortest[step.node, step.before.fingerprint][0], step.history[-1])
+            if history != step.history:
+                *_, reply = self._cluster.perform(step.node, history, from_start=True)
+                if changed := difference(step.result, step_in(reply, step.node, self._cluster)):
+                    raise self._cluster.failed(f"{_INCOMPLETE}. {_when(step)}: {changed}", reply)
+
+
+def _endless_fingerprints(cluster: Cluster, steps: Sequence[RecordedStep]) -> Iterator[str]:
+    """A warning if a repeated event changes the fingerprint each time, and nothing that bounds
+    limit."""
+    for kind in (HeartbeatTimeout, Restart):
+        step = next((each for each in steps if isinstance(each.history[-1], kind)), None)
+        if step is None:
+            continue
+        history = step.history + step.history[-1:] * REPETITIONS
+        with suppress(StepFailed):  # a new step, so a matter of the Raft
+            replies = cluster.perform(step.node, history, from_start=True)[-REPETITIONS:]
+            states = [LearntStep(step_in(each, step.node, cluster).state) for each in replies]
+            if len(set(states)) < REPETITIONS or len(set(map(_visible, states))) > 1:
+                continue
+            yield (
+                f"{_when(step)}, the fingerprint is new each of {REPETITIONS} times, so an "
+                f"exploration may never end; {difference(*states[-2:])}"
+            )
+        return
+
+
+def _visible(step: LearntStep) -> LearntStep:
+    return replace(step, state=replace(step.state, fingerprint=""))
+
+
+def _when(step: RecordedStep) -> str:
+    return f"When {describe_event(step.node, step.history[-1])}"

@@ -1,0 +1,125 @@
+"""Runs of the self-test. No property or rule is checked on them.
+
+Messages arrive in order and once, and only restarts lose them, so the runs suit every network.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from random import Random
+from typing import NamedTuple
+
+from model_check.oracle.adapter.cluster import Cluster
+from model_check.oracle.adapter.observed import (
+    Arrival,
+    ForeignEvent,
+    ForeignMessage,
+    ObservedState,
+    foreign_message,
+    observed_state,
+    reported_outputs,
+)
+from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply
+from model_check.oracle.learn.table import LearntStep
+from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout, Leader, NodeId, Restart
+from raft_ref.disk import WriteCompleted
+
+MOST_DELIVERIES = 40
+"""After one event, since some servers answer each other for ever."""
+RANDOM_STEPS = 40
+
+EVENTS: dict[str, ForeignEvent] = {
+    "election_timeout": ElectionTimeout(),
+    "heartbeat_timeout": HeartbeatTimeout(),
+    "propose": ClientRequest("v1"),
+    "restart": Restart(),
+}
+
+
+class RecordedStep(NamedTuple):
+    """An event at a server, and its reply."""
+
+    node: NodeId
+    before: ObservedState
+    history: tuple[ForeignEvent, ...]
+    """All events of the server in this run; the last one is that of this step."""
+    result: LearntStep
+
+
+def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> LearntStep:
+    """The step in a reply of the last exchange, without trusting its fingerprint.
+
+    Raises:
+        AdapterFailed: if the reply violates the protocol.
+    """
+    provided = cluster.init.provided
+    try:
+        return LearntStep(
+            observed_state(reply.state, reply.fingerprint, provided),
+            tuple(foreign_message(part, node) for part in reply.messages),
+            *reported_outputs(reply, provided),
+        )
+    except AdapterProtocolError as error:
+        raise cluster.failed(str(error), reply) from None
+
+
+class RunRecorder:
+    """Takes one run on servers that are in their ``initial`` states, and yields its steps."""
+
+    def __init__(self, cluster: Cluster, initial: tuple[ObservedState, ...]) -> None:
+        self._cluster = cluster
+        self._states = dict(enumerate(initial, start=1))
+        self._histories: dict[NodeId, tuple[ForeignEvent, ...]] = dict.fromkeys(self._states, ())
+        self._in_flight: list[ForeignMessage] = []
+
+    def orderly(self) -> Iterator[RecordedStep]:
+        """An election, a command, restarts of all servers, and the same with another leader."""
+        for node in (1, len(self._states)):
+            for name in ("election_timeout", "propose", *["heartbeat_timeout"] * 3):
+                yield from self._cause(node, name)
+                for _ in range(MOST_DELIVERIES):
+                    yield from (self._take(*each) for each in self._pending()[:1])
+            for each in self._states:
+                yield from self._cause(each, "restart")
+
+    def random(self, seed: int) -> Iterator[RecordedStep]:
+        """A random walk, which reaches the same states in other ways."""
+        choices = Random(seed)  # noqa: S311 - no secret
+        for _ in range(RANDOM_STEPS):
+            pending = self._pending()
+            if pending and choices.random() < 0.7:
+                yield self._take(*choices.choice(pending))
+                continue
+            node = choices.choice([*self._states])
+            leads = isinstance(self._states[node].role, Leader)
+            names = ("propose", "heartbeat_timeout") if leads else ("election_timeout", "restart")
+            yield from self._cause(node, choices.choice(names))
+
+    def _pending(self) -> list[tuple[NodeId, ForeignEvent]]:
+        """The oldest write of each server, then the oldest message of each link."""
+        oldest: dict[tuple[NodeId, NodeId], ForeignMessage] = {}
+        for message in self._in_flight:
+            oldest.setdefault((message.source, message.destination), message)
+        writing = (node for node, state in self._states.items() if state.outstanding_writes)
+        return [
+            *((node, WriteCompleted()) for node in writing),
+            *((message.destination, Arrival(message)) for message in oldest.values()),
+        ]
+
+    def _cause(self, node: NodeId, name: str) -> Iterator[RecordedStep]:
+        if name in self._cluster.init.provided:
+            yield self._take(node, EVENTS[name])
+
+    def _take(self, node: NodeId, event: ForeignEvent) -> RecordedStep:
+        if isinstance(event, Arrival):
+            self._in_flight.remove(event.message)
+        if isinstance(event, Restart):
+            self._in_flight = [
+                each for each in self._in_flight if node not in (each.source, each.destination)
+            ]
+        (reply,) = self._cluster.perform(node, [event], from_start=False)
+        result = step_in(reply, node, self._cluster)
+        self._in_flight += (each for each in result.messages if each.destination in self._states)
+        self._histories[node] += (event,)
+        before, self._states[node] = self._states[node], result.state
+        return RecordedStep(node, before, self._histories[node], result)

@@ -1,0 +1,75 @@
+"""The known bugs that an adapter's reports could show.
+
+The recorded run of each bug is taken on its mutant, and checked with only the properties, rules and
+events that the adapter provides. Another run may show a bug that this one does not. Whether a
+search comes upon the run is another question.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import cache
+from typing import get_args
+
+from model_check.kernel.actions import Occur
+from model_check.kernel.counterexample import replay
+from model_check.oracle.adapter.protocol import BASIC_NAMES, OptionalName
+from model_check.oracle.self_test.recording import EVENTS
+from model_check.oracle.setup import JUDGED_AS_RULES, judgeable
+from model_check.raft.check import RaftReplay, Setup
+from model_check.raft.known_runs import recorded_runs
+from model_check.raft.monitored import core_steps
+from model_check.raft.mutants import MUTANTS
+from spec.monitor.run import RuleViolation, rule_violations
+from spec.properties import PROPERTIES
+
+
+@dataclass(frozen=True, kw_only=True)
+class Visibility:
+    """The cost of what an adapter does not provide."""
+
+    known: int
+    """The number of known bugs that have a recorded run."""
+    invisible: tuple[str, ...]
+    """The ids of those that their run does not show through this adapter."""
+    costs: dict[str, tuple[str, ...]]
+    """For each field or event that it lacks: the bugs that this lack alone would hide."""
+
+
+def visibility(provided: Iterable[str]) -> Visibility:
+    """The visibility through an adapter that provides these fields and events."""
+    lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
+    return Visibility(
+        known=len(recorded_runs()),
+        invisible=_invisible(lacking),
+        costs={name: _invisible(frozenset({name})) for name in sorted(lacking)},
+    )
+
+
+def _invisible(lacking: frozenset[str]) -> tuple[str, ...]:
+    return tuple(bug for bug in recorded_runs() if not _is_visible(bug, lacking))
+
+
+def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
+    if MUTANTS[bug].is_of_disk and "disk" in lacking:
+        return False
+    run, breaches = _checked_run(bug)
+    unsupported = tuple(type(event) for name, event in EVENTS.items() if name in lacking)
+    is_possible = [
+        not (isinstance(each.action, Occur) and isinstance(each.action.event, unsupported))
+        for each in run.moments
+    ]
+    if any(all(is_possible[: each.action]) and not each.rule.observes & lacking for each in breaches):
+        return True
+    judged, _ = judgeable(PROPERTIES, lacking | {"last_applied"})
+    names = {each.name for each in judged} - JUDGED_AS_RULES
+    return all(is_possible) and run.violation is not None and run.violation.property in names
+
+
+@cache
+def _checked_run(bug: str) -> tuple[RaftReplay, tuple[RuleViolation, ...]]:
+    mutant = MUTANTS[bug]
+    setup = Setup(bounds=mutant.bounds, properties=mutant.violable, mutant=bug)
+    run = replay(setup.system(), recorded_runs()[bug])
+    return run, tuple(rule_violations(run.initial, core_steps(run.moments)))

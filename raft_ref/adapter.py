@@ -1,0 +1,195 @@
+"""An adapter for a Raft in Python: subclass `AdapterServer`, implement five methods, call `serve`.
+
+This module speaks the protocol of ``spec/formats/adapter_protocol.md``. An adapter declares
+nothing: an optional event or report is provided if its method is overridden, and a field of the
+state is observable if `AdapterServer.state` has it.
+
+``raft-ref adapter new --lang python DIR`` writes an example. This file imports only the standard
+library, so a copy of it works where raft-ref is not installed.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import traceback
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from typing import Any, TypeAlias
+
+Json: TypeAlias = dict[str, Any]
+
+_NOT_SUPPORTED, _MALFORMED_REQUEST, _CRASH = 10, 12, 13
+_STATE_FIELDS = ("current_term", "voted_for", "role", "log", "commit_index")
+_EVENTS = ("election_timeout", "heartbeat_timeout", "propose", "restart")
+_REPORTS = ("applied", "redirect")
+
+
+class Unsupported(Exception):
+    """The adapter does not know an option or an event. Any other exception in an event counts as a
+    failure of the implementation."""
+
+
+class AdapterServer(ABC):
+    """One server of the implementation. A new instance is in the initial state, with a new disk.
+
+    The method of an event returns the messages that the server sent; see `sent`.
+    """
+
+    @abstractmethod
+    def election_timeout(self) -> list[Json]:
+        """Let the election timer fire."""
+
+    @abstractmethod
+    def propose(self, command: str) -> list[Json]:
+        """Pass a client's command to the server."""
+
+    @abstractmethod
+    def deliver(self, source: int, payload: str) -> list[Json]:
+        """Pass a message of another server to it."""
+
+    @abstractmethod
+    def state(self) -> Json:
+        """Those of ``current_term``, ``voted_for``, ``role``, ``log`` and ``commit_index`` that can
+        be observed; and ``disk``, if the server goes on while it writes."""
+
+    @abstractmethod
+    def fingerprint(self) -> str:
+        """A text with everything that can influence the server's future behaviour."""
+
+    # --- optional --------------------------------------------------------------------------------
+
+    def heartbeat_timeout(self) -> list[Json]:
+        """Let the heartbeat timer fire."""
+        raise Unsupported("the adapter has no method heartbeat_timeout")
+
+    def restart(self) -> list[Json]:
+        """Lose the volatile state and the outstanding writes, and start again from the disk."""
+        raise Unsupported("the adapter has no method restart")
+
+    def persist(self) -> list[Json]:
+        """Complete the oldest outstanding write. Needed if `state` has ``disk``."""
+        raise Unsupported("the state has a disk, but the adapter has no method persist")
+
+    def applied(self) -> list[Json]:
+        """The entries applied since the last call, each with ``index``, ``term``, ``command``."""
+        raise Unsupported("the adapter has no method applied")
+
+    def redirect(self) -> int | None:
+        """The leader that the server named to the client of the last `propose`."""
+        raise Unsupported("the adapter has no method redirect")
+
+    def close(self) -> None:  # noqa: B027 - most servers have nothing to release
+        """Release resources other than memory. Called before a reset replaces this instance."""
+
+    def provides(self, method: str) -> bool:
+        """Whether the method of an event or report may be called. Override this if it depends on
+        an option."""
+        return getattr(type(self), method) is not getattr(AdapterServer, method)
+
+
+StartServer: TypeAlias = Callable[[int, list[int], dict[str, str]], AdapterServer]
+"""Makes a server from its number, the numbers of all servers, and the values of ``--option``."""
+
+
+def sent(to: int, kind: str, payload: str, /, **fields: object) -> Json:
+    """A message that a server sent. The receiver gets ``payload``; the rules read ``fields``.
+
+    >>> sent(2, "RequestVoteReply", "yes 1", term=1, vote_granted=True)["fields"]
+    {'term': 1, 'vote_granted': True}
+    """
+    return {"to": to, "kind": kind, "fields": fields, "payload": payload}
+
+
+def serve(name: str, start: StartServer) -> None:
+    """Answer the requests on standard input until it ends.
+
+    Everything else that the process prints goes to standard error, also from libraries in C.
+    """
+    with open(os.dup(1), "w", encoding="utf-8") as replies:
+        os.dup2(2, 1)
+        sys.stdout = sys.stderr
+        host = _AdapterHost(name, start)
+        for line in sys.stdin.buffer:
+            print(host.reply(json.loads(line)), file=replies, flush=True)
+
+
+class _AdapterHost:
+    """All servers of an adapter."""
+
+    def __init__(self, name: str, start: StartServer) -> None:
+        self._name, self._start = name, start
+        self._servers: dict[int, AdapterServer] = {}
+        self._options: dict[str, str] = {}
+
+    def reply(self, request: Json) -> str:
+        kind = request["type"]
+        reply = {"type": f"{kind}_ok", "in_reply_to": request["msg_id"]}
+        code = _CRASH
+        try:
+            answer = self._init(request) if kind == "init" else self._event(request)
+            code = _MALFORMED_REQUEST  # from here on, only the adapter's own code can fail
+            if kind not in ("init", "crash"):
+                answer |= self._view(request["node"])
+            return json.dumps(reply | answer)
+        except Unsupported as error:
+            code, text = _NOT_SUPPORTED, str(error)
+        except Exception as error:
+            traceback.print_exc()
+            text = f"{type(error).__name__}: {error}"
+        return json.dumps(reply | {"type": "error", "code": code, "text": text})
+
+    def _init(self, request: Json) -> Json:
+        if request["protocol_version"] != 1:
+            raise Unsupported(f"version {request['protocol_version']} of the protocol")
+        nodes, self._options = request["nodes"], request["options"]
+        self._servers = {each: self._start(each, [*nodes], {**self._options}) for each in nodes}
+        states: list[Json] = [{"node": node, **self._view(node)} for node in nodes]
+        server, state = self._servers[nodes[0]], states[0]["state"]
+        return {
+            "name": self._name,
+            "unobservable": [field for field in _STATE_FIELDS if field not in state],
+            "unsupported": [event for event in _EVENTS if not server.provides(event)],
+            "reports": [*filter(server.provides, _REPORTS), *(["disk"] if "disk" in state else [])],
+            "states": states,
+        }
+
+    def _event(self, request: Json) -> Json:
+        kind, node = request["type"], request["node"]
+        server = self._servers[node]
+        match kind:
+            case "crash":  # nothing happens to a server until its restart
+                return {}
+            case "reset":
+                server.close()
+                self._servers[node] = self._start(node, [*self._servers], {**self._options})
+                return {"messages": []}
+            case "propose":
+                messages = server.propose(request["command"])
+            case "deliver":
+                messages = server.deliver(request["from"], request["payload"])
+            case "election_timeout" | "heartbeat_timeout" | "restart" | "persist":
+                messages = getattr(server, kind)()
+            case _:
+                raise Unsupported(f"no request {kind!r}")
+        if not isinstance(messages, list):
+            raise Unsupported(f"{kind} must return the list of messages sent, not {messages!r}")
+        answer: Json = {"messages": _from(node, messages)}
+        if server.provides("applied"):
+            answer["applied"] = server.applied()
+        if kind == "propose" and server.provides("redirect"):
+            answer["redirect"] = server.redirect()
+        return answer
+
+    def _view(self, node: int) -> Json:
+        server = self._servers[node]
+        state = server.state()
+        if disk := state.get("disk"):
+            writes = [each | {"messages": _from(node, each["messages"])} for each in disk["writes"]]
+            state = state | {"disk": disk | {"writes": writes}}
+        return {"state": state, "fingerprint": server.fingerprint()}
+
+
+def _from(node: int, messages: list[Json]) -> list[Json]:
+    return [{"from": node} | message for message in messages]
