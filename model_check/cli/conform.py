@@ -11,9 +11,9 @@ from typing import Any, TypeVar
 
 import click
 
+from model_check.cli.adapter_options import adapter_from, adapter_options
 from model_check.cli.command import LongCommand
 from model_check.cli.options import (
-    POSITIVE,
     beam_options,
     budget_from,
     budget_options,
@@ -28,8 +28,7 @@ from model_check.cli.options import (
 from model_check.cli.output import STARTING, live_progress, live_status, require_writable, usable
 from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
+from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import Conformance, conform
@@ -77,16 +76,6 @@ _Result = TypeVar("_Result", Conformance, Campaign)
 # --- options -------------------------------------------------------------------------------------
 
 
-def _adapter_options(
-    _context: object, _option: object, texts: tuple[str, ...]
-) -> tuple[tuple[str, str], ...]:
-    pairs = [text.partition("=") for text in texts]
-    for name, equals, _ in pairs:
-        if not name or not equals:
-            raise click.BadParameter("an option of an adapter looks like NAME=VALUE")
-    return tuple(sorted((name, value) for name, _, value in pairs))
-
-
 def _common_options(command: _F) -> _F:
     """Give ``command`` the adapter as its last argument, and the options for judging it."""
     return with_options(
@@ -99,24 +88,8 @@ def _common_options(command: _F) -> _F:
             help="Allow what this implementation does differently on purpose (see raft-ref "
             "rules profiles).",
         ),
-        click.option(
-            "--option",
-            "adapter_options",
-            metavar="NAME=VALUE",
-            multiple=True,
-            callback=_adapter_options,
-            help="Pass an option to the adapter; may be repeated.",
-        ),
-        click.option(
-            "--step-timeout",
-            type=POSITIVE,
-            default=STEP_TIMEOUT,
-            help="Seconds that the adapter has to answer a request.",
-        ),
+        adapter_options,
         sink_options,
-        click.argument(
-            "command", metavar="-- COMMAND...", nargs=-1, required=True, type=click.UNPROCESSED
-        ),
     )
 
 
@@ -264,12 +237,7 @@ def conform_replay_command(context: click.Context, /, *, path: Path, **_: object
 def foreign_setup(context: click.Context) -> ForeignSetup:
     """The implementation that the options name, and what to check of it."""
     params, space = context.params, setup_from(context)
-    adapter = Adapter(
-        command=params["command"],
-        servers=space.bounds.servers,
-        options=params["adapter_options"],
-        step_timeout=params["step_timeout"],
-    )
+    adapter = adapter_from(context, space.bounds.servers)
     return ForeignSetup(adapter=adapter, space=space, profile=PROFILES[params["profile"]])
 
 

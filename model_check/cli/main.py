@@ -42,6 +42,7 @@ _PLACES = {
     "conform play": "model_check.cli.conform:conform_play_command",
     "conform explore": "model_check.cli.conform:conform_explore_command",
     "conform replay": "model_check.cli.conform:conform_replay_command",
+    "adapter": "model_check.cli.adapter:adapter_command",
     "trace": "model_check.cli.trace:trace_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",
     "mutants": "model_check.cli.mutants:mutants_command",

@@ -51,6 +51,7 @@ from model_check.present.json.rules import (
     RulesReport,
     SufficiencyReport,
 )
+from model_check.present.json.self_test import SelfTestReport
 from model_check.present.json.trace import MalformedTraceReport, TraceReport
 from model_check.present.json.vectors import VectorsReport
 from spec import formats
@@ -104,6 +105,7 @@ SCHEMAS: Mapping[str, Schema] = {
         description="Explained in spec/formats/vectors.md. A field of a part of the core that is "
         "not required belongs to an extension, which is off where the field is missing.",
     ),
+    "adapter_test_report": Schema("Report of raft-ref adapter test", (SelfTestReport,)),
     "bench_cluster_report": Schema("Report of raft-ref bench cluster", (ClusterBenchReport,)),
     "bench_report": Schema("Report of raft-ref bench", (BenchReport,)),
     "check_report": Schema("Report of raft-ref check", (CheckReport,)),

@@ -23,6 +23,9 @@ from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.properties import PROPERTIES
+from spec.rules import RULES_BY_ID
+
+_BUGS = tuple(each.id for each in MUTANTS.values() if each.kind == "bug")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,7 +33,7 @@ class Visibility:
     """The cost of what an adapter does not provide."""
 
     known: int
-    """The number of known bugs that have a recorded run."""
+    """The number of known bugs."""
     invisible: tuple[str, ...]
     """The ids of those that their run does not show through this adapter."""
     costs: dict[str, tuple[str, ...]]
@@ -41,26 +44,30 @@ def visibility(provided: Iterable[str]) -> Visibility:
     """The visibility through an adapter that provides these fields and events."""
     lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
     return Visibility(
-        known=len(recorded_runs()),
+        known=len(_BUGS),
         invisible=_invisible(lacking),
         costs={name: _invisible(frozenset({name})) for name in sorted(lacking)},
     )
 
 
 def _invisible(lacking: frozenset[str]) -> tuple[str, ...]:
-    return tuple(bug for bug in recorded_runs() if not _is_visible(bug, lacking))
+    return tuple(bug for bug in _BUGS if not _is_visible(bug, lacking))
 
 
 def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
-    if MUTANTS[bug].is_of_disk and "disk" in lacking:
-        return False
+    if MUTANTS[bug].is_of_disk:  # recorded runs have no writes: go by the rule that it breaks
+        return lacking.isdisjoint(
+            {"disk", *EVENTS, *RULES_BY_ID[MUTANTS[bug].breaks or ""].observes}
+        )
     run, breaches = _checked_run(bug)
     unsupported = tuple(type(event) for name, event in EVENTS.items() if name in lacking)
     is_possible = [
         not (isinstance(each.action, Occur) and isinstance(each.action.event, unsupported))
         for each in run.moments
     ]
-    if any(all(is_possible[: each.action]) and not each.rule.observes & lacking for each in breaches):
+    if any(
+        all(is_possible[: each.action]) and not each.rule.observes & lacking for each in breaches
+    ):
         return True
     judged, _ = judgeable(PROPERTIES, lacking | {"last_applied"})
     names = {each.name for each in judged} - JUDGED_AS_RULES

@@ -10,14 +10,13 @@ from __future__ import annotations
 import json
 import logging
 import pickle
-import sys
-from pathlib import Path
 from typing import Any
 
 from pyraftlog import message as wire
 from pyraftlog.node import NODE_MODE_ACTIVE, Node
 from pyraftlog.state import STATE_ROLE_CANDIDATE, STATE_ROLE_FOLLOWER, STATE_ROLE_LEADER
 from pyraftlog.storage import Storage
+
 from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 logging.disable()  # nobody reads the logs

@@ -11,8 +11,6 @@ from __future__ import annotations
 import ast
 import logging
 import pickle
-import sys
-from pathlib import Path
 from typing import Any
 
 import pysyncobj.journal
@@ -22,6 +20,7 @@ from pysyncobj.journal import Journal
 from pysyncobj.node import Node
 from pysyncobj.transport import Transport
 from pysyncobj.version import VERSION
+
 from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 logging.disable()  # nobody reads the logs

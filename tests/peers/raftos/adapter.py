@@ -10,15 +10,14 @@ from __future__ import annotations
 import asyncio
 import io
 import json
-import sys
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import raftos.state
 import raftos.storage
 from raftos.conf import configure
 from raftos.serializers import JSONSerializer
+
 from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 LOOP = asyncio.new_event_loop()

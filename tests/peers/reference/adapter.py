@@ -3,11 +3,7 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
 from typing import Any
-
-from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
 from raft_ref import (
     Apply,
@@ -23,6 +19,7 @@ from raft_ref import (
     Send,
     step,
 )
+from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 from raft_ref.codec import decode_message, dumps, encode, parse
 
 

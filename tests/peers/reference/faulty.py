@@ -5,17 +5,10 @@
 
 from __future__ import annotations
 
-import json
-import sys
-from collections.abc import Iterator
-from pathlib import Path
-from typing import Any
-
 from adapter import ReferenceServer
-from raft_ref.adapter import Json, serve
 
 from raft_ref import Event, Follower, Leader
-
+from raft_ref.adapter import Json, serve
 
 
 class FaultyServer(ReferenceServer):

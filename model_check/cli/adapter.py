@@ -1,0 +1,93 @@
+"""``raft-ref adapter``: write an adapter, and test it."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+import click
+
+from model_check.cli.adapter_options import adapter_from, adapter_options
+from model_check.cli.options import json_option, options_from
+from model_check.cli.output import require_writable, usable, write_json
+from model_check.oracle.self_test.checks import SelfTestVerdict, self_test
+from model_check.oracle.self_test.visibility import visibility
+from model_check.oracle.skeletons import SKELETONS, skeleton_files
+from model_check.present.json.self_test import self_test_report
+from model_check.present.text.self_test import describe_self_test
+from model_check.present.text.summary import as_rows
+from model_check.raft.bounds import Bounds
+from spec import formats
+
+EXIT_CODES: dict[SelfTestVerdict, int] = {"passed": 0, "adapter-failed": 3, "inconclusive": 4}
+
+
+@click.group("adapter", invoke_without_command=True)
+@click.pass_context
+def adapter_command(context: click.Context) -> None:
+    """Write and test an adapter, through which raft-ref conform drives your Raft."""
+    if context.invoked_subcommand is None:
+        click.echo(context.get_help())
+
+
+@adapter_command.command("new")
+@click.option(
+    "--lang", type=click.Choice([*SKELETONS]), required=True, help="The language of your Raft."
+)
+@click.argument("directory", metavar="DIR", type=click.Path(file_okay=False, path_type=Path))
+def new_command(*, lang: str, directory: Path) -> None:
+    """Write an adapter to start from into DIR.
+
+    It works as it is written: it has a small Raft, which you replace with yours. No file is
+    overwritten.
+
+    Exit codes: 0 it was written, 2 usage error.
+    """
+    skeleton = SKELETONS[lang]
+    texts = {directory / name: text for name, text in skeleton_files(lang).items()}
+    with usable(directory):
+        for path in texts:
+            if path.exists():
+                raise click.ClickException(f"{path} exists: delete it, or choose another directory")
+        directory.mkdir(parents=True, exist_ok=True)
+        for path, text in texts.items():
+            path.write_text(text, "utf-8")
+    rows = (
+        ("needs", skeleton.needs),
+        ("go there", f"cd {shlex.quote(str(directory))}"),
+        ("build", skeleton.build),
+        ("test", f"raft-ref adapter test -- {skeleton.run}"),
+        ("check", f"raft-ref conform -- {skeleton.run}"),
+    )
+    click.echo("\n".join([f"wrote {', '.join(map(str, texts))}", *as_rows(rows)]))
+
+
+@adapter_command.command("test")
+@options_from(Bounds, "servers")
+@adapter_options
+@json_option
+@click.pass_context
+def self_test_command(
+    context: click.Context, /, *, servers: int, json_path: Path | None, **_: object
+) -> int:
+    """Test an adapter, not the Raft behind it.
+
+    COMMAND starts the adapter. A few runs cause each event. They are repeated in a new process,
+    after resets, server by server, and from other states with the same fingerprint. The result also
+    says what the adapter does not provide, and how many known bugs that hides.
+
+    Exit codes: 0 it passed, 2 usage error, 3 the adapter failed, 4 inconclusive: no leader was
+    elected, nothing was committed, or a server failed.
+    """
+    require_writable(json_path)
+    result = self_test(adapter_from(context, servers))
+    visible = visibility(result.init.provided) if result.init and not result.failure else None
+    if write_json(self_test_report(result, visible), json_path):
+        click.echo(describe_self_test(result, visible))
+    return EXIT_CODES[result.verdict]
+
+
+@adapter_command.command("protocol")
+def protocol_command() -> None:
+    """Print the definition of the adapter protocol."""
+    click.echo(formats.page("adapter_protocol"), nl=False)

@@ -1,0 +1,54 @@
+"""Adapters to start from, one directory for each language.
+
+Each has the same small, correct Raft in the place of the user's, so it conforms as it is written.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from importlib.resources import files
+
+
+@dataclass(frozen=True, kw_only=True)
+class Skeleton:
+    """The commands for a skeleton, to be run in its directory."""
+
+    needs: str
+    build: str = ""
+    run: str
+
+
+_GSON = "/usr/share/java/gson.jar"
+
+SKELETONS = {
+    "c": Skeleton(
+        needs="a C compiler and Jansson (Debian: gcc libjansson-dev)",
+        build="cc -Wall -Wextra -o adapter adapter.c -ljansson",
+        run="./adapter",
+    ),
+    "erlang": Skeleton(
+        needs="Erlang and Jiffy (Debian: erlang-base erlang-jiffy)", run="escript adapter.erl"
+    ),
+    "go": Skeleton(
+        needs="Go (Debian: golang-go)", build="go build -o adapter adapter.go", run="./adapter"
+    ),
+    "java": Skeleton(
+        needs="Java 17 and Gson (Debian: default-jdk-headless libgoogle-gson-java)",
+        build=f"javac -cp {_GSON} Adapter.java",
+        run=f"java -cp {_GSON}:. Adapter",
+    ),
+    "javascript": Skeleton(needs="Node.js (Debian: nodejs)", run="node adapter.mjs"),
+    "python": Skeleton(needs="raft-ref, installed for this Python", run="python3 adapter.py"),
+    "rust": Skeleton(
+        needs="Cargo, which fetches serde_json (Debian: cargo)",
+        build="cargo build",
+        run="target/debug/adapter",
+    ),
+}
+"""By language."""
+
+
+def skeleton_files(language: str) -> dict[str, str]:
+    """The text of each file of a skeleton, by name."""
+    found = sorted(files(__name__).joinpath(language).iterdir(), key=lambda each: each.name)
+    return {each.name: each.read_text("utf-8") for each in found if each.is_file()}

@@ -1,0 +1,42 @@
+"""The report of ``raft-ref adapter test``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Literal
+
+from model_check.oracle.self_test.checks import AdapterCheck, SelfTest, SelfTestVerdict
+from model_check.oracle.self_test.visibility import Visibility
+from model_check.present.json.report import Count, Report, ReportPart, part_from
+
+
+class AdapterFaultPart(ReportPart, frozen=True, kw_only=True):
+    """A fault of the adapter, with the lines that show it, if there are any."""
+
+    reason: str
+    request: str
+    reply: str
+    stderr: Sequence[str]
+
+
+class SelfTestReport(Report, frozen=True, kw_only=True):
+    """The self-test of an adapter."""
+
+    command: Literal["adapter test"] = "adapter test"
+    verdict: SelfTestVerdict
+    passed: Sequence[AdapterCheck]
+    failure: AdapterFaultPart | None
+    shortfalls: Sequence[str]
+    """The reasons why the runs tested too little."""
+    warnings: Sequence[str]
+    events: Mapping[str, Count]
+    """How often each event was caused."""
+    kinds: Mapping[str, bool]
+    """The kinds of the messages sent, and whether the rules can read each."""
+    visibility: Visibility | None
+    """Null if the adapter failed."""
+
+
+def self_test_report(result: SelfTest, visible: Visibility | None) -> SelfTestReport:
+    """The report of a self-test."""
+    return part_from(SelfTestReport, result, visibility=visible)

@@ -1,0 +1,98 @@
+"""The self-test names each mistake of an adapter, and never blames it for a bug of its Raft."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+from jsonschema import Draft202012Validator
+
+from model_check.cli.main import run
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.protocol import BASIC_NAMES
+from model_check.oracle.self_test.checks import CHECKS, SelfTest, self_test
+from model_check.oracle.self_test.visibility import visibility
+from spec import formats
+from tests.support.paths import PEERS, SUPPORT
+
+CARELESS = SUPPORT / "careless_adapter.py"
+
+
+def result_of(program: Path, servers: int = 3, **options: str) -> SelfTest:
+    command = (sys.executable, str(program))
+    return self_test(
+        Adapter(command=command, servers=servers, options=(*options.items(),), step_timeout=30)
+    )
+
+
+@pytest.mark.parametrize(
+    ("mistake", "check", "words"),
+    [
+        ("state-raises", "protocol", "KeyError: 'log'"),
+        ("random-token", "determinism", "messages[0].payload"),
+        ("keeps-disk", "reset", "state.log[0]"),
+        ("shared-counter", "isolation", "messages[0].payload"),
+        ("address", "fingerprint", "leave out addresses"),
+        ("omits-term", "fingerprint", "state.current_term"),
+        ("omits-match", "fingerprint", "prev_log_index"),
+    ],
+)
+def test_a_mistake_fails_its_own_check(mistake: str, check: str, words: str) -> None:
+    result = result_of(CARELESS, mistake=mistake)
+    assert (result.verdict, [*CHECKS][len(result.passed)]) == ("adapter-failed", check)
+    assert words in str(result.failure)
+    assert result.can_be_played == (check in ("isolation", "fingerprint"))
+
+
+@pytest.mark.parametrize(
+    ("mistake", "words"),
+    [("deaf", "no leader"), ("never-replicates", "no entry"), ("raises", "no heartbeat")],
+)
+def test_runs_that_test_too_little_are_inconclusive(mistake: str, words: str) -> None:
+    result = result_of(CARELESS, mistake=mistake)
+    assert (result.verdict, result.can_be_played) == ("inconclusive", True)
+    assert words in result.shortfalls[0]
+
+
+def test_a_counter_in_the_fingerprint_is_a_warning() -> None:
+    result = result_of(CARELESS, mistake="counts")
+    assert result.verdict == "passed"
+    assert "may never end" in result.warnings[0]
+
+
+def test_printing_does_no_harm_with_a_single_server() -> None:
+    result = result_of(CARELESS, servers=1, mistake="prints")
+    assert (result.verdict, result.warnings) == ("passed", ())
+
+
+def test_a_bug_of_the_raft_is_no_fault_of_the_adapter() -> None:
+    assert result_of(PEERS / "toy/adapter.py", bug="forgets-vote").verdict == "passed"
+
+
+def test_an_adapter_that_provides_everything_can_show_every_bug() -> None:
+    assert visibility({*BASIC_NAMES, "applied", "redirect", "disk"}).invisible == ()
+    blind = visibility(())
+    assert len(blind.invisible) == blind.known
+
+
+@pytest.mark.parametrize("name", ["restart", "commit_index"])
+def test_the_cost_of_a_lack_is_reported(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    options = ["--json", "-", "--option", f"mistake=no-{name}"]
+    assert run(["adapter", "test", *options, "--", sys.executable, str(CARELESS)]) == 0
+    report = json.loads(capsys.readouterr().out)
+    Draft202012Validator(formats.schema("adapter_test_report")).validate(report)
+    assert report["visibility"]["costs"][name]
+    assert name not in report["events"]
+
+
+def test_an_adapter_that_does_not_start_fails(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["adapter", "test", "--", "./no-such-adapter"]) == 3
+    assert capsys.readouterr().out.startswith("adapter-failed: cannot start")
+
+
+def test_a_skeleton_overwrites_nothing(tmp_path: Path) -> None:
+    (tmp_path / "adapter.rs").write_text("mine")
+    assert run(["adapter", "new", "--lang", "rust", str(tmp_path)]) == 2
+    assert [each.read_text() for each in tmp_path.iterdir()] == ["mine"]

@@ -1,0 +1,63 @@
+"""The Python skeleton, with the mistake that ``--option mistake=NAME`` selects."""
+
+from __future__ import annotations
+
+import json
+import os
+import runpy
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from raft_ref.adapter import Json, serve
+
+if TYPE_CHECKING:
+    from model_check.oracle.skeletons.python.adapter import ExampleServer
+else:  # without importing the checker, which takes longer than the test
+    SKELETON = Path(__file__).parents[2] / "model_check/oracle/skeletons/python/adapter.py"
+    ExampleServer = runpy.run_path(str(SKELETON))["ExampleServer"]
+
+LOGS: dict[int, list[Json]] = {}
+SENT: list[int] = []
+
+
+class CarelessServer(ExampleServer):
+    def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
+        super().__init__(node, nodes, options)
+        self.mistake, self.heartbeats = options["mistake"], 0
+        SENT.clear()
+        if self.mistake == "keeps-disk":
+            self.log = LOGS.setdefault(node, [])
+        if self.mistake == "prints":
+            print("from Python")
+            os.write(1, b"from C\n")
+
+    def heartbeat_timeout(self) -> list[Json]:
+        self.heartbeats += self.mistake == "counts"
+        if self.mistake == "raises":
+            raise RuntimeError("no heartbeat")
+        return [] if self.mistake == "never-replicates" else super().heartbeat_timeout()
+
+    def deliver(self, source: int, payload: str) -> list[Json]:
+        return [] if self.mistake == "deaf" else super().deliver(source, payload.split("#")[0])
+
+    def _message(self, to: int, kind: str, **fields: object) -> Json:
+        message = super()._message(to, kind, **fields)
+        SENT.append(to)
+        token = {"random-token": os.getpid(), "shared-counter": len(SENT)}.get(self.mistake)
+        return message | {"payload": f"{message['payload']}#{token}"}
+
+    def state(self) -> Json:
+        if self.mistake == "state-raises" and self.log:
+            raise KeyError("log")
+        return {key: each for key, each in super().state().items() if self.provides(key)}
+
+    def provides(self, method: str) -> bool:
+        return method != "redirect" and self.mistake != f"no-{method}"
+
+    def fingerprint(self) -> str:
+        fields = {key: each for key, each in vars(self).items() if self.mistake != f"omits-{key}"}
+        return json.dumps([fields, self.mistake == "address" and os.getpid()])
+
+
+if __name__ == "__main__":
+    serve("careless", CarelessServer)
