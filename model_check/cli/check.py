@@ -22,6 +22,7 @@ from model_check.cli.output import STARTING, live_progress, require_writable, us
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError, Verdict
+from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import GRAPH_LIMIT, WRITERS, GraphTooLarge, write_graph
 from model_check.present.json.check import parse_report, replay_report, report
 from model_check.present.pytest_file import as_pytest
@@ -89,6 +90,12 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
 @show_option
 @json_option
 @click.option(
+    "--save-schedule",
+    "schedule_path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write the counterexample to this file, for raft-ref schedule.",
+)
+@click.option(
     "--graph",
     "graph_path",
     type=click.Path(dir_okay=False, path_type=Path),
@@ -104,6 +111,7 @@ def check_command(
     show: Rendering,
     json_path: Path | None,
     graph_path: Path | None,
+    schedule_path: Path | None,
     **_: object,
 ) -> int:
     """Explore the reference core exhaustively within bounds.
@@ -117,7 +125,7 @@ def check_command(
     """
     setup, means, budget = setup_from(context), means_from(context), budget_from(context)
     refuse_to_share_stdout(show, json_path)
-    require_writable(json_path, graph_path)
+    require_writable(json_path, graph_path, schedule_path)
     if graph_path is not None:
         _write_graph(setup, graph_path, budget)
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
@@ -129,6 +137,9 @@ def check_command(
             raise click.UsageError(f"--forget is not possible: {error}") from None
     if write_json(report(result), json_path):
         _show(result, show)
+    if schedule_path is not None and result.counterexample is not None:
+        with usable(schedule_path):
+            schedule_path.write_text(core_schedule_text(setup, result.counterexample), "utf-8")
     return EXIT_CODES[result.exploration.verdict]
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from copy import copy
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
@@ -29,18 +28,16 @@ from model_check.cli.output import STARTING, live_progress, live_status, require
 from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import AdapterProtocolError
-from model_check.oracle.adapter.schedule import Schedule, parse_schedule, write_schedule
+from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.finding import Finding
-from model_check.oracle.learn.replay import replay_schedule
 from model_check.oracle.learn.table import TableError
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import SCHEDULE_KINDS, Plan, ScheduleKind
+from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, schedule_of
 from model_check.present.json.conform import (
     campaign_report,
-    conform_replay_report,
     conform_report,
     failure_report,
 )
@@ -51,9 +48,7 @@ from model_check.present.text.verdict_text import (
     VerdictText,
     annotate,
     show_failure,
-    show_replay,
     text_of_failure,
-    text_of_replay,
 )
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
@@ -76,7 +71,7 @@ _Result = TypeVar("_Result", Conformance, Campaign)
 # --- options -------------------------------------------------------------------------------------
 
 
-def _common_options(command: _F) -> _F:
+def common_options(command: _F) -> _F:
     """Give ``command`` the adapter as its last argument, and the options for judging it."""
     return with_options(
         command,
@@ -101,7 +96,8 @@ def _finding_options(command: _F) -> _F:
             "--save-schedule",
             "schedule_path",
             type=click.Path(dir_okay=False, path_type=Path),
-            help="Write the first counterexample to this file, for raft-ref conform replay.",
+            help="Write the first counterexample to this file, for raft-ref conform replay: as "
+            "text, or with the exact payloads if the name ends in .json.",
         ),
         click.option(
             "--github", is_flag=True, help="Also print counterexamples as GitHub annotations."
@@ -113,7 +109,7 @@ def _finding_options(command: _F) -> _F:
 
 
 @click.command("conform play", cls=LongCommand)
-@_common_options
+@common_options
 @click.option(
     "--schedules",
     type=click.Choice(SCHEDULE_KINDS),
@@ -167,7 +163,7 @@ conform_play_command.hidden = True
 
 
 @click.command("conform explore", cls=LongCommand)
-@_common_options
+@common_options
 @options_from(Bounds, *(name for name in options_of(Bounds) if name not in OF_THE_CORE))
 @options_from(Setup, "network", "max_in_flight", "loss")
 @options_from(Means, "engine", "workers", "eager")
@@ -205,32 +201,6 @@ def conform_explore_command(
         raise click.ClickException(str(error)) from None
 
 
-@click.command("conform replay", cls=LongCommand)
-@click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
-@_common_options
-@click.pass_context
-def conform_replay_command(context: click.Context, /, *, path: Path, **_: object) -> int:
-    """Play a saved counterexample on an implementation again.
-
-    FILE is a schedule that --save-schedule has written; COMMAND starts an adapter, as for raft-ref
-    conform. An --option given here replaces the one in the schedule.
-
-    Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
-    failed, 4 inconclusive: the implementation does not take the run to its end.
-    """
-    sinks, schedule = sinks_from(context), _read_schedule(path)
-    setup = _scheduled_setup(schedule, foreign_setup(context))
-    try:
-        redone = replay_schedule(setup, schedule)
-    except AdapterFailed as failed:
-        return _adapter_failed(failed, setup, context, sinks)
-    text = text_of_replay(redone)
-    sinks.write(partial(conform_replay_report, redone), text)
-    if not sinks.has_report_on_stdout:
-        show_replay(text, sinks.rendering)
-    return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
-
-
 # --- parts ---------------------------------------------------------------------------------------
 
 
@@ -254,7 +224,7 @@ def _judge(
     try:
         result = judge(setup)
     except AdapterFailed as failed:
-        return _adapter_failed(failed, setup, context, sinks)
+        return adapter_failed(failed, setup, context, sinks)
     sinks.show(partial(report_of, result), text_of(result))
     if context.params["github"]:
         annotate(result.findings, err=sinks.reserves_stdout)
@@ -267,43 +237,16 @@ def _save(setup: ForeignSetup, findings: Sequence[Finding], path: Path | None) -
     """Write the run to the first finding, if there is one."""
     if path is not None and findings:
         with usable(path):
-            schedule = schedule_of(setup, findings[0].run)
-            path.write_text(write_schedule(schedule), "utf-8")
+            run, is_json = findings[0].run, path.suffix == ".json"
+            text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
+            path.write_text(text, "utf-8")
 
 
-def _adapter_failed(
+def adapter_failed(
     failed: AdapterFailed, setup: ForeignSetup, context: click.Context, sinks: Sinks
 ) -> int:
+    """Report the fault of an adapter, and return the exit code."""
     text = text_of_failure(setup, failed)
     sinks.write(partial(failure_report, context.command.name or "", failed), text)
     show_failure(text, err=sinks.reserves_stdout)
     return EXIT_CODES["adapter-failed"]
-
-
-def _read_schedule(path: Path) -> Schedule:
-    try:
-        return parse_schedule(path.read_bytes())
-    except OSError as error:
-        raise click.ClickException(f"cannot read {path}: {error.strerror}") from None
-    except AdapterProtocolError as error:
-        raise click.ClickException(f"{path} is not a schedule: {error}") from None
-
-
-def _scheduled_setup(schedule: Schedule, given: ForeignSetup) -> ForeignSetup:
-    """The setup of ``schedule``, with the adapter, properties and rules of the command line."""
-    network, adapter = schedule.network, given.adapter
-    return replace(
-        given,
-        adapter=replace(
-            adapter,
-            servers=schedule.servers,
-            options=tuple(sorted({**schedule.options, **dict(adapter.options)}.items())),
-        ),
-        space=replace(
-            given.space,
-            bounds=Bounds(servers=schedule.servers),
-            network=network.name,
-            max_in_flight=network.max_in_flight,
-            loss=network.loss,
-        ),
-    )

@@ -23,12 +23,12 @@ from msgspec import Struct
 
 from model_check.cli.conform import conform_command, foreign_setup
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.plan import SCHEDULE_KINDS, Plan, named_runs
 from model_check.oracle.play.player import Player
-from model_check.oracle.setup import foreign_milestones, judged_vacuously, schedule_of
+from model_check.oracle.schedules.writer import schedule_text
+from model_check.oracle.setup import foreign_milestones, judged_vacuously
 from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.campaign import coverage_rows
 from model_check.present.text.runs import as_mermaid
@@ -201,7 +201,7 @@ class _PlayedRuns:
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
             text=f"{describe_finding(finding)}\n\n{as_mermaid(finding.run)}",
-            schedule=write_schedule(schedule_of(setup, finding.run)),
+            schedule=schedule_text(setup, finding.run),
             replay_options=[
                 *(() if profile == "paper" else ("--profile", profile)),
                 "--",

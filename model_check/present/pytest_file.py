@@ -104,7 +104,7 @@ RAFT_REF = shutil.which("raft-ref", path=SCRIPTS) or shutil.which("raft-ref") or
 
 def redo(schedule: str, profile: str, directory: Path) -> int:
     """The exit code of `raft-ref conform replay`."""
-    file = directory / "schedule.json"
+    file = directory / "schedule.txt"
     file.write_text(schedule)
     command = [RAFT_REF, "conform", "replay", file, "--profile", profile, "--", *ADAPTER]
     return subprocess.run(command).returncode

@@ -3,7 +3,7 @@
     raft-ref conform --option mutant=ID -- python -m model_check.studies.mutant_adapter
 
 The core is configured as in the mutant's bounds. Without a mutant, it is the unchanged core, and
-``--option disk=async`` gives it an asynchronous disk.
+``--option disk=async`` gives it an asynchronous disk. Its other settings are options, too.
 """
 
 from __future__ import annotations
@@ -12,13 +12,16 @@ import json
 import sys
 from collections.abc import Mapping
 from functools import lru_cache
-from typing import Any, cast
+from typing import Any, get_type_hints
+
+import msgspec
 
 from model_check.kernel.network import Replayable
-from model_check.raft.bounds import OF_THE_CORE, Bounds, DiskKind
+from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
-from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.mutants.node import MutantNode
+from model_check.raft.own_core import mutant_named
 from model_check.raft.system import RaftNode
 from raft_ref import (
     Apply,
@@ -43,16 +46,30 @@ COMMAND = (sys.executable, "-m", "model_check.studies.mutant_adapter")
 _Part = dict[str, Any]
 
 
+def configured(servers: int, options: Mapping[str, str]) -> tuple[Mutant | None, Bounds]:
+    """The mutant and the configuration of the core that ``options`` name.
+
+    Raises:
+        ValueError: if there is no such option, value or mutant.
+    """
+    mutant = mutant_named(options["mutant"]) if "mutant" in options else None
+    of_core = {name: getattr(mutant.bounds if mutant else Bounds(), name) for name in OF_THE_CORE}
+    for name in sorted(options.keys() - {"mutant"}):
+        if name not in of_core:
+            raise ValueError(f"the core has no option {name!r}; it has {', '.join(of_core)}")
+        try:
+            kind = get_type_hints(Bounds)[name]
+            of_core[name] = msgspec.convert(options[name], kind, strict=False)
+        except msgspec.ValidationError as error:
+            raise ValueError(f"option {name}: {error}") from None
+    return mutant, Bounds(servers=servers, max_writes=sys.maxsize, **of_core)
+
+
 class _Servers:
     """All servers of the adapter."""
 
     def __init__(self, count: int, options: Mapping[str, str]) -> None:
-        mutant = MUTANTS[options["mutant"]] if "mutant" in options else None
-        given = (
-            mutant.bounds if mutant else Bounds(disk=cast(DiskKind, options.get("disk", "sync")))
-        )
-        of_core = {name: getattr(given, name) for name in OF_THE_CORE}
-        bounds = Bounds(servers=count, max_writes=sys.maxsize, **of_core)
+        mutant, bounds = configured(count, options)
         core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
         self._states = {node: self._node.initial(node) for node in range(1, count + 1)}

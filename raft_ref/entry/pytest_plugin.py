@@ -204,7 +204,7 @@ class RaftRun(pytest.Item):
         Raises:
             OSError: if neither can be written.
         """
-        name = f"{self.name.replace('[', '-').rstrip(']')}.json"
+        name = f"{self.name.replace('[', '-').rstrip(']')}.txt"
         cache: pytest.Cache | None = getattr(self.config, "cache", None)
         if cache is not None:
             try:

@@ -46,9 +46,7 @@ class Judgement(NamedTuple):
 
 
 def judge(directory: Path, *arguments: str, adapter: tuple[str, ...] = TOY) -> Judgement:
-    page, report, schedule = (
-        directory / name for name in ("page.html", "report.json", "kept.json")
-    )
+    page, report, schedule = (directory / name for name in ("page.html", "report.json", "kept.txt"))
     saved = [] if "replay" in arguments else ["--save-schedule", str(schedule)]
     outputs = ["--html", str(page), "--json", str(report), *saved]
     code = run(["conform", *arguments, *outputs, "--", *adapter])
@@ -162,7 +160,7 @@ def test_several_findings_are_listed_and_linked(tmp_path: Path) -> None:
     ]
     page = judgement.page
     assert {"#finding-1", "#finding-2"} <= set(page.values("href"))
-    assert page.values("download") == ["schedule-1.json", "schedule-2.json"]
+    assert page.values("download") == ["schedule-1.txt", "schedule-2.txt"]
     assert "FOLLOWER-SPLICE-CONFLICT is violated" not in page.words, "it is the diagnosis"
 
 
@@ -191,7 +189,7 @@ def test_the_command_has_the_options_that_the_schedule_lacks(tmp_path: Path) -> 
     assert judgement.report["verdict"] == "failed-step"
     words = [*chosen, "--step-timeout", "7.5", "--", *TOY]
     page = judgement.page
-    assert f"conform replay schedule-1.json {shlex.join(words)}" in page.words
+    assert f"conform replay schedule-1.txt {shlex.join(words)}" in page.words
     assert "toy: failed-step" in page.words
     assert "The first rule to be broken" not in page.text
     assert "RuntimeError" in page.text

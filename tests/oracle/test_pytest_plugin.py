@@ -174,7 +174,7 @@ def test_without_a_cache_a_finding_is_saved_elsewhere(cache: str, tmp_path: Path
     code, out = pytest_in(tmp_path, *some, TMPDIR=str(temporary))
     assert code == 1
     assert "RESTART-VOTE" in out
-    (schedule,) = temporary.glob("raft-ref-*/mutants-*.json")
+    (schedule,) = temporary.glob("raft-ref-*/mutants-*.txt")
     assert f"to do it again: raft-ref conform replay {schedule} -- " in out
 
 

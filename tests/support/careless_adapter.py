@@ -59,5 +59,42 @@ class CarelessServer(ExampleServer):
         return json.dumps([fields, self.mistake == "address" and os.getpid()])
 
 
+class SlowDiskServer(ExampleServer):
+    """No mistake: its messages about votes wait for an asynchronous disk."""
+
+    def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
+        self.durable: Json = {"current_term": 0, "voted_for": None, "log": []}
+        super().__init__(node, nodes, options)
+
+    def restart(self) -> list[Json]:
+        self.writes: list[Json] = []
+        self.term, self.vote = self.durable["current_term"], self.durable["voted_for"]
+        return super().restart()
+
+    def election_timeout(self) -> list[Json]:
+        return self._submit(super().election_timeout())
+
+    def deliver(self, source: int, payload: str) -> list[Json]:
+        return self._submit(super().deliver(source, payload))
+
+    def _submit(self, messages: list[Json]) -> list[Json]:
+        stored = {"current_term": self.term, "voted_for": self.vote, "log": [*self.log]}
+        self.writes.append({"durable": stored, "messages": messages})
+        return []
+
+    def persist(self) -> list[Json]:
+        write = self.writes.pop(0)
+        self.durable = write["durable"]
+        return [*write["messages"]]
+
+    def state(self) -> Json:
+        return super().state() | {"disk": {"durable": self.durable, "writes": self.writes}}
+
+
+def start(node: int, nodes: list[int], options: dict[str, str]) -> ExampleServer:
+    kind = SlowDiskServer if options["mistake"] == "slow-disk" else CarelessServer
+    return kind(node, nodes, options)
+
+
 if __name__ == "__main__":
-    serve("careless", CarelessServer)
+    serve("careless", start)

@@ -51,6 +51,7 @@ from model_check.present.json.rules import (
     RulesReport,
     SufficiencyReport,
 )
+from model_check.present.json.schedule import PlayedScheduleReport
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.json.trace import MalformedTraceReport, TraceReport
 from model_check.present.json.vectors import VectorsReport
@@ -114,7 +115,7 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "conform_report": Schema(
         "Report of raft-ref conform",
-        (ExploredReport, CampaignReport, ScheduleReport, FailureReport),
+        (ExploredReport, CampaignReport, ScheduleReport, PlayedScheduleReport, FailureReport),
     ),
     "linearizable_report": Schema(
         "Report of raft-ref linearizable",

@@ -83,6 +83,10 @@ class Player:
         """End the process."""
         self._cluster.close()
 
+    def begin(self, before_each: Callable[[], None] = lambda: None) -> LiveRun:
+        """Reset the servers, and begin a run."""
+        return LiveRun(self._system, self._servers, self._checker, before_each)
+
     def play(
         self, actions: Sequence[RaftAction], before_each: Callable[[], None] = lambda: None
     ) -> Played:
@@ -105,7 +109,7 @@ class Player:
     def _play(
         self, actions: Iterable[RaftAction], before_each: Callable[[], None], *, slow_disks: bool
     ) -> Played:
-        run = LiveRun(self._system, self._servers, self._checker, before_each)
+        run = self.begin(before_each)
         translation = Translation(run, self._first_term, slow_disks=slow_disks)
         for action in actions:
             run.coverage.actions += 1
@@ -133,7 +137,7 @@ class Player:
         """Repeat exactly these actions, on a new process."""
         self._cluster.close()
         self._start()
-        run = LiveRun(self._system, self._servers, self._checker, before_each)
+        run = self.begin(before_each)
         for action in actions:
             if not run.take(action):
                 break

@@ -9,10 +9,10 @@ from pathlib import Path
 
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.adapter.protocol import StateField
-from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.describe import server_name
 from model_check.oracle.learn.finding import Finding
-from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup, schedule_of
+from model_check.oracle.schedules.writer import schedule_text
+from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
 from model_check.present.html.diagram import alarms_of, diagram
 from model_check.present.html.environment import describe_log, environment
 from model_check.present.text.runs import RunRow, rows_of
@@ -37,7 +37,7 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         statement_of=statement_of,
         diagram_of=lambda finding: diagram(finding.run, alarms_of(finding.run, finding.breach)),
         actions_of=lambda finding: _actions(finding, text.hidden),
-        schedule_of=lambda finding: write_schedule(schedule_of(text.setup, finding.run)),
+        schedule_of=lambda finding: schedule_text(text.setup, finding.run),
         link_to=_link_to,
         command_with=lambda file: shlex.join(_again(text.setup, file)),
     )
@@ -69,7 +69,7 @@ def _then(state: NodeState, hidden: frozenset[str]) -> str:
 
 def _link_to(schedule: str) -> str:
     """A schedule as a data URL."""
-    return f"data:application/json;base64,{b64encode(schedule.encode()).decode()}"
+    return f"data:text/plain;base64,{b64encode(schedule.encode()).decode()}"
 
 
 def _again(setup: ForeignSetup, file: str) -> Iterator[str]:

@@ -192,7 +192,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
 class FailureReport(Report, frozen=True, kw_only=True):
     """The adapter is at fault."""
 
-    command: Annotated[str, Meta(pattern="^conform (explore|play|replay)$")]
+    command: Annotated[str, Meta(pattern="^(conform (explore|play|replay)|schedule)$")]
     verdict: Literal["adapter-failed"] = "adapter-failed"
     reason: str
     request: str

@@ -15,9 +15,7 @@ def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
     reason = (
         result.failure
         or "; ".join(result.shortfalls)
-        or (
-            f"no fault of the adapter in {len(result.steps):,} steps; its Raft was not checked"
-        )
+        or (f"no fault of the adapter in {len(result.steps):,} steps; its Raft was not checked")
     )
     rows = [*_rows(result), *(_costs(visible) if visible else ())]
     warnings = (f"warning: {each}" for each in result.warnings)

@@ -9,13 +9,13 @@ from dataclasses import dataclass, field
 import click
 
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.describe import server_name
 from model_check.oracle.learn.exploration import Conformance
 from model_check.oracle.learn.finding import Finding
 from model_check.oracle.learn.replay import ReplayResult
 from model_check.oracle.play.campaign import Campaign
-from model_check.oracle.setup import ForeignSetup, schedule_of
+from model_check.oracle.schedules.writer import schedule_text
+from model_check.oracle.setup import ForeignSetup
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import as_rows, describe_unreproduced, describe_violation
@@ -101,9 +101,7 @@ def show_findings(text: VerdictText, rendering: Rendering) -> None:
 
 def _as_pytest(setup: ForeignSetup, findings: Sequence[Finding]) -> str:
     runs = [
-        Redoing(
-            finding.violation, write_schedule(schedule_of(setup, finding.run)), setup.profile.name
-        )
+        Redoing(finding.violation, schedule_text(setup, finding.run), setup.profile.name)
         for finding in findings
     ]
     return as_foreign_pytest(runs, setup.adapter.command)

@@ -1,0 +1,156 @@
+"""``raft-ref schedule`` and ``raft-ref conform replay``: play the one run in a file."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import click
+
+from model_check.cli.command import LongCommand
+from model_check.cli.conform import EXIT_CODES, adapter_failed, common_options, foreign_setup
+from model_check.cli.options import given, refuse
+from model_check.cli.sinks import Sinks, sinks_from
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.protocol import AdapterProtocolError
+from model_check.oracle.adapter.schedule import Schedule, parse_schedule
+from model_check.oracle.learn.replay import replay_schedule
+from model_check.oracle.schedules.interpreter import ScheduleVerdict, play_schedule
+from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.oracle.schedules.steps import TextSchedule
+from model_check.oracle.setup import ForeignSetup
+from model_check.present.json.conform import conform_replay_report
+from model_check.present.json.schedule import played_schedule_report
+from model_check.present.text.runs import as_mermaid, as_table
+from model_check.present.text.schedule import text_of_schedule
+from model_check.present.text.tables import show_table
+from model_check.present.text.verdict_text import show_replay, text_of_replay
+from model_check.raft.bounds import Bounds
+from model_check.studies import mutant_adapter
+
+_EXIT_CODES: dict[ScheduleVerdict, int] = {
+    "played": 0,
+    "violates": 1,
+    "failed-step": 1,
+    "unexpected": 1,
+    "inconclusive": 4,
+}
+_file_argument = click.argument(
+    "path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path)
+)
+
+
+@click.command("schedule", cls=LongCommand)
+@_file_argument
+@click.option(
+    "--mutant",
+    metavar="ID|FILE.py:FUNCTION",
+    help="Play it on the core with a bug, as for raft-ref check.",
+)
+@common_options
+@click.pass_context
+def schedule_command(
+    context: click.Context, /, *, path: Path, mutant: str | None, **_: object
+) -> int:
+    """Play a schedule on the core, on a mutant, or on the adapter that COMMAND starts.
+
+    FILE has one step a line, such as "timeout 1", "deliver newest AppendEntries 1 -> 2", "request 1
+    x130", "crash 3", "settle" or "expect leader 1"; see spec/formats/schedule_format.md. Every step
+    is checked against the properties and rules. With --show, a run without a finding is shown, too.
+
+    Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
+    2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
+    """
+    schedule, setup = _read_schedule(path), foreign_setup(context)
+    if setup.adapter.command:
+        refuse(given(context, ["mutant"]), "changes the core: leave it out, or the adapter")
+        return _play(context, schedule, setup)
+    if isinstance(schedule, Schedule):
+        raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
+    options = schedule.core | dict(setup.adapter.options) | ({"mutant": mutant} if mutant else {})
+    try:
+        mutant_adapter.configured(schedule.servers, options)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    core = replace(setup.adapter, command=mutant_adapter.COMMAND)
+    return _play(context, replace(schedule, options=options), replace(setup, adapter=core))
+
+
+(_adapter,) = (each for each in schedule_command.params if each.name == "command")
+_adapter.required, _adapter.metavar = False, "[-- COMMAND...]"
+
+
+@click.command("conform replay", cls=LongCommand)
+@_file_argument
+@common_options
+@click.pass_context
+def conform_replay_command(context: click.Context, /, *, path: Path, **_: object) -> int:
+    """Play a saved counterexample on an implementation again.
+
+    FILE is a schedule that --save-schedule has written; COMMAND starts an adapter, as for raft-ref
+    conform. An --option given here replaces the one in the schedule.
+
+    Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
+    failed, 4 inconclusive: the implementation does not take the run to its end.
+    """
+    return _play(context, _read_schedule(path), foreign_setup(context))
+
+
+def _play(context: click.Context, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
+    sinks, setup = sinks_from(context), scheduled_setup(schedule, named)
+    try:
+        if isinstance(schedule, Schedule):
+            return _replay_exactly(schedule, setup, sinks)
+        played = play_schedule(setup, schedule)
+    except AdapterFailed as failed:
+        return adapter_failed(failed, setup, context, sinks)
+    sinks.show(partial(played_schedule_report, played), text_of_schedule(played))
+    is_wanted = played.verdict != "played" or given(context, ["show"])
+    if is_wanted and not played.replay.findings and not sinks.has_report_on_stdout:
+        if sinks.rendering == "mermaid":
+            click.echo(as_mermaid(played.replay.run), nl=False)
+        elif sinks.rendering == "table":
+            show_table(as_table(played.replay.run))
+    return _EXIT_CODES[played.verdict]
+
+
+def _replay_exactly(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> int:
+    redone = replay_schedule(setup, schedule)
+    text = text_of_replay(redone)
+    sinks.write(partial(conform_replay_report, redone), text)
+    if not sinks.has_report_on_stdout:
+        show_replay(text, sinks.rendering)
+    return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
+
+
+def _read_schedule(path: Path) -> Schedule | TextSchedule:
+    try:
+        data = path.read_bytes()
+        if data.lstrip().startswith(b"{"):
+            return parse_schedule(data)
+        return parse_text_schedule(data.decode("utf-8-sig"))
+    except OSError as error:
+        raise click.ClickException(f"cannot read {path}: {error.strerror}") from None
+    except (AdapterProtocolError, ScheduleError, UnicodeError) as error:
+        raise click.ClickException(f"{path} is not a schedule: {error}") from None
+
+
+def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> ForeignSetup:
+    """The setup of ``schedule``, with the adapter, properties and rules of the command line."""
+    network, adapter = schedule.network, named.adapter
+    return replace(
+        named,
+        adapter=replace(
+            adapter,
+            servers=schedule.servers,
+            options=tuple(sorted({**schedule.options, **dict(adapter.options)}.items())),
+        ),
+        space=replace(
+            named.space,
+            bounds=Bounds(servers=schedule.servers),
+            network=network.name,
+            max_in_flight=network.max_in_flight,
+            loss=network.loss,
+        ),
+    )

@@ -1,0 +1,230 @@
+"""Playing a schedule on the servers behind an adapter.
+
+A run goes on past a broken rule, up to a violated property, so that it shows what comes of it.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.oracle.adapter.observed import ForeignMessage, understood
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.schedule import ForeignAction
+from model_check.oracle.describe import describe_message
+from model_check.oracle.learn.difference import first_difference
+from model_check.oracle.learn.finding import cut_after
+from model_check.oracle.learn.replay import ReplayResult
+from model_check.oracle.play.live_run import LiveRun
+from model_check.oracle.play.player import Player
+from model_check.oracle.play.translation import MOST_UNKNOWN
+from model_check.oracle.schedules.mailbox import Mailbox, link_of
+from model_check.oracle.schedules.steps import (
+    OBSERVATIONS,
+    WRITES,
+    EventStep,
+    ExpectStep,
+    MessageStep,
+    ScheduleStep,
+    SettleStep,
+    TextSchedule,
+)
+from model_check.oracle.setup import ForeignSetup, judgeable, unjudged
+from raft_ref import ElectionTimeout, HeartbeatTimeout, Leader
+from raft_ref.disk import WriteCompleted
+
+ScheduleVerdict: TypeAlias = Literal[
+    "played", "violates", "failed-step", "unexpected", "inconclusive"
+]
+MOST_SETTLED = 5000
+"""The deliveries of one ``settle``, since some servers answer each other for ever."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PlayedSchedule:
+    """The result of playing a schedule."""
+
+    replay: ReplayResult
+    verdict: ScheduleVerdict
+    line: int | None
+    """The number of the line at which the run ended early."""
+    reason: str
+    """That line, and why it was not met or could not be played; otherwise empty."""
+    skipped: tuple[int, ...]
+    """The lines about writes or kinds of messages that the implementation does not have."""
+
+
+class _EndOfRun(Exception):
+    def __init__(self, verdict: ScheduleVerdict, reason: str = "") -> None:
+        super().__init__(verdict, reason)
+        self.verdict, self.reason = verdict, reason
+
+
+def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+    """Play ``schedule``; after a finding, do so again on a new process.
+
+    Raises:
+        AdapterFailed: if the adapter is at fault.
+    """
+    played = play_once(setup, schedule)
+    if played.replay.findings:
+        again = play_once(setup, schedule)
+        if changed := first_difference(played.replay.run.moments, again.replay.run.moments):
+            raise AdapterFailed(f"a new process does not do the same, at {changed}")
+    return played
+
+
+def play_once(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+    """As `play_schedule`, without confirming a finding."""
+    verdict: ScheduleVerdict = "played"
+    number, reason, skipped = None, "", []
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        live, hidden = player.begin(), player.table.hidden
+        interpreter = _Interpreter(live, schedule, hidden)
+        for line in schedule.lines:
+            if interpreter.is_foreign(line.step):
+                skipped.append(line.number)
+                continue
+            try:
+                for _ in range(line.times):
+                    interpreter.play(line.step)
+            except _EndOfRun as end:
+                verdict, number = end.verdict, line.number
+                reason = end.reason and f"line {number}, {line.text}: {end.reason}"
+                break
+    run = live.so_far()
+    replay = ReplayResult(
+        setup=setup,
+        name=player.table.init.name,
+        run=cut_after(run, live.breach) if live.breach and not run.violation else run,
+        breach=live.breach,
+        judged=tuple(each.name for each in judgeable(setup.space.chosen_properties, hidden)[0]),
+        unjudged={**live.coverage.undecided, **unjudged(setup.space, hidden)},
+        hidden=hidden,
+    )
+    for finding in replay.findings:
+        verdict = "failed-step" if finding.is_failure else "violates"
+    return PlayedSchedule(
+        replay=replay, verdict=verdict, line=number, reason=reason, skipped=tuple(skipped)
+    )
+
+
+class _Interpreter:
+    """Takes the steps of one run, and raises `_EndOfRun` where it cannot go on."""
+
+    def __init__(self, run: LiveRun, schedule: TextSchedule, hidden: frozenset[str]) -> None:
+        self._run, self._manual, self._hidden = run, schedule.manual, hidden
+        self._mailbox = Mailbox(schedule.network)
+
+    def is_foreign(self, step: ScheduleStep) -> bool:
+        """Whether a step is about something that only another implementation has."""
+        if isinstance(step, MessageStep):
+            return step.kind in self._manual and step.kind not in self._run.coverage.sent
+        is_write = isinstance(step, EventStep) and isinstance(step.event, WriteCompleted)
+        return is_write and "disk" in self._hidden
+
+    def play(self, step: ScheduleStep) -> None:
+        match step:
+            case EventStep():
+                self._cause(step)
+            case MessageStep():
+                for message in self._messages(step):
+                    self._carry(message, is_lost=step.verb == "lose")
+            case SettleStep(nodes):
+                self._settle(nodes)
+            case ExpectStep(node, test):
+                field, observe = OBSERVATIONS[test.name]
+                if field in self._hidden:
+                    raise _EndOfRun("inconclusive", f"{field} cannot be observed")
+                found = observe(self._run.nodes[node - 1])
+                if not test.accepts(found):
+                    raise _EndOfRun("unexpected", f"S{node} has {test.name} {json.dumps(found)}")
+
+    def _cause(self, step: EventStep) -> None:
+        run, node, start = self._run, step.node, len(self._run.moments)
+        if name := run.servers.unsupported(step.event):
+            raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
+        if isinstance(step.event, WriteCompleted) and not run.nodes[node - 1].outstanding_writes:
+            raise _EndOfRun("inconclusive", f"S{node} has no outstanding write")
+        self._take(Occur(node, step.event))
+        if isinstance(step.event, ElectionTimeout):
+            self._deliver_other_kinds(
+                lambda each: node in link_of(each) and each in run.sent_since(start),
+                lambda: any(each.kind == "RequestVote" for each in run.sent_since(start)),
+            )
+
+    def _messages(self, step: MessageStep) -> list[ForeignMessage]:
+        """The messages of a step, after what may make their sender send them."""
+        mailbox, link = self._mailbox, (step.source, step.destination)
+        if step.position is None:
+            return mailbox.selected(step)
+        if step.verb == "deliver" and not mailbox.selected(step):
+            beats = self._run.servers.unsupported(HeartbeatTimeout()) is None
+            leads = isinstance(self._run.nodes[step.source - 1].role, Leader)
+            if step.kind == "AppendEntries" and leads and beats:
+                self._take(Occur(step.source, HeartbeatTimeout()))
+            self._deliver_other_kinds(
+                lambda each: {*link_of(each)} == {*link}, lambda: bool(mailbox.selected(step))
+            )
+        if found := mailbox.selected(step):
+            return found
+        others = [each for each in mailbox.pending if link_of(each) == link]
+        newest = "; ".join(map(describe_message, others[-3:])) or "none"
+        raise _EndOfRun("inconclusive", f"no such message; the newest on that link: {newest}")
+
+    def _deliver_other_kinds(
+        self, is_wanted: Callable[[ForeignMessage], bool], is_done: Callable[[], bool]
+    ) -> None:
+        def is_automatic(each: ForeignMessage) -> bool:
+            return understood(each) is None and each.kind not in self._manual and is_wanted(each)
+
+        for message in self._oldest(is_automatic, MOST_UNKNOWN * self._run.servers.count):
+            if is_done():
+                return
+            self._carry(message)
+
+    def _settle(self, nodes: frozenset[int]) -> None:
+        def is_inside(message: ForeignMessage) -> bool:
+            return nodes.issuperset(link_of(message))
+
+        for message in self._oldest(is_inside, MOST_SETTLED):
+            self._carry(message)
+        if any(map(is_inside, self._mailbox.pending)):
+            raise _EndOfRun("inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries")
+
+    def _oldest(
+        self, is_wanted: Callable[[ForeignMessage], bool], most: int
+    ) -> Iterator[ForeignMessage]:
+        """The oldest wanted message, again and again. The caller delivers each."""
+        for _ in range(most):
+            message = next(filter(is_wanted, self._mailbox.pending), None)
+            if message is None:
+                return
+            yield message
+
+    def _carry(self, message: ForeignMessage, *, is_lost: bool = False) -> None:
+        if message not in self._run.in_flight(message.source):
+            raise _EndOfRun("inconclusive", "this network delivers a message only once")
+        for action in self._run.before_delivery(message):
+            self._take(action)
+        if is_lost and not self._mailbox.is_fifo:  # the others lose by never delivering
+            self._mailbox.record(Lose(message))
+        else:
+            self._take(Lose(message) if is_lost else Deliver(message))
+
+    def _take(self, action: ForeignAction) -> None:
+        self._take_alone(action)
+        node = self._run.moments[-1].node
+        if node is not None and WRITES not in self._manual:
+            for write in self._run.writes(node):
+                self._take_alone(write)
+
+    def _take_alone(self, action: ForeignAction) -> None:
+        start = len(self._run.moments)
+        if not self._run.take(action) and self._run.so_far().violation is not None:
+            raise _EndOfRun("violates")
+        self._mailbox.record(action, self._run.sent_since(start))

@@ -1,0 +1,194 @@
+"""Reading a schedule."""
+
+from __future__ import annotations
+
+import json
+import re
+
+from model_check.oracle.adapter.protocol import MESSAGE_FIELDS
+from model_check.oracle.adapter.schedule import NetworkPart
+from model_check.oracle.schedules.steps import (
+    EVENT_WORDS,
+    OBSERVATIONS,
+    WRITES,
+    EventStep,
+    ExpectStep,
+    FieldTest,
+    MessageStep,
+    ScheduleLine,
+    ScheduleStep,
+    SettleStep,
+    TextSchedule,
+)
+from raft_ref import ClientRequest
+
+MOST_SERVERS = 1000
+MOST_TIMES = 100_000
+"""The most repetitions of a step, and the capacity of a link unless the schedule gives one."""
+
+_WORD = re.compile(r'#.*|"(?:\\.|[^"\\])*"|->|[=<>"]|(?:(?!->)[^\s"#=<>])+')
+_SETTINGS = {
+    "servers": "3",
+    "network": "replayable|once|fifo [CAPACITY] [lossless]",
+    "option": "NAME=VALUE",
+    "core": "NAME=VALUE",
+    "manual": "writes|KIND...",
+}
+_FORMS = {
+    **dict.fromkeys(EVENT_WORDS, "SERVER"),
+    "request": "SERVER [COMMAND]",
+    **dict.fromkeys(
+        ("deliver", "redeliver", "lose"), "[oldest|newest|all] [KIND] FROM -> TO [FIELD=VALUE]..."
+    ),
+    "settle": "[SERVER]...",
+    "expect": "leader|candidate|follower SERVER, or term|vote|commit|last|log SERVER = VALUE",
+    **_SETTINGS,
+}
+"""By first word, the rest of a line, for error messages."""
+_POSITIONS = {"oldest": 0, "newest": -1, "all": None}
+
+
+class ScheduleError(ValueError):
+    """A text is not a schedule; the message says where and why."""
+
+
+def parse_text_schedule(text: str) -> TextSchedule:
+    """The schedule in ``text``.
+
+    Raises:
+        ScheduleError: at the first line that is not valid.
+    """
+    schedule = TextSchedule()
+    for number, line in enumerate(text.split("\n"), start=1):
+        found = [each for each in _WORD.finditer(line) if not each[0].startswith("#")]
+        if found:
+            try:
+                _add(schedule, number, line[: found[-1].end()].strip(), [each[0] for each in found])
+            except ValueError as error:
+                raise ScheduleError(f"line {number}: {error}") from None
+    if not schedule.lines:
+        raise ScheduleError("it has no steps, so there is nothing to play")
+    return schedule
+
+
+def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> None:
+    if words[0] not in _FORMS:
+        raise ValueError(f"a line begins with one of {', '.join(_FORMS)}; not with {words[0]!r}")
+    if words[0] in _SETTINGS:
+        if schedule.lines:
+            raise ValueError(f"{words[0]} must come before the first step")
+        _set(schedule, words)
+        return
+    if words[0] == "write" and WRITES not in schedule.manual:
+        raise ValueError(f"write needs the line 'manual {WRITES}' before the first step")
+    if words[0] == "lose" and not schedule.network.loss:
+        raise ValueError("a lossless network loses nothing")
+    is_repeated = re.fullmatch(r"x\d+", words[-1]) and words[-2] != "="
+    times = _number(words.pop()[1:], "a repetition", MOST_TIMES) if is_repeated else 1
+    schedule.lines.append(ScheduleLine(number, text, _step(words, schedule.servers), times))
+
+
+def _set(schedule: TextSchedule, words: list[str]) -> None:
+    match words:
+        case ["servers", count]:
+            schedule.servers = _number(count, "servers", MOST_SERVERS)
+        case ["network", "replayable" | "once" as name]:
+            schedule.network = NetworkPart(name=name)
+        case ["network", "fifo", *rest] if rest[1:] in ([], ["lossless"]):
+            given = next((each for each in rest if each != "lossless"), str(MOST_TIMES))
+            most = _number(given, "a capacity", 2**53)
+            schedule.network = NetworkPart(
+                name="fifo", max_in_flight=most, loss="lossless" not in rest
+            )
+        case ["option", key, "=", value]:
+            schedule.options[_text(key)] = _text(value)
+        case ["core", key, "=", value]:
+            schedule.core[_text(key)] = _text(value)
+        case ["manual", *names] if names:
+            schedule.manual.update(map(_text, names))
+            if not schedule.manual.isdisjoint(MESSAGE_FIELDS):
+                raise ValueError("messages of Figure 2 are always manual: leave them out")
+        case _:
+            raise _wrong_form(words)
+
+
+def _step(words: list[str], servers: int) -> ScheduleStep:
+    def server(word: str) -> int:
+        return _number(word, "a server", servers)
+
+    match words:
+        case [word, node] if word in EVENT_WORDS:
+            return EventStep(server(node), EVENT_WORDS[word])
+        case ["request", node, command]:
+            return EventStep(server(node), ClientRequest(_text(command)))
+        case ["settle", *nodes]:
+            return SettleStep(frozenset(map(server, nodes) if nodes else range(1, servers + 1)))
+        case ["expect", _, node, *_]:
+            return ExpectStep(server(node), _expectation(words))
+        case ["deliver" | "redeliver" | "lose" as verb, *rest] if "->" in rest[1:-1]:
+            arrow = rest.index("->", 1)
+            position, kinds = _position(rest[: arrow - 1])
+            if len(kinds) <= 1:
+                kind = _text(kinds[0]) if kinds else None
+                link = server(rest[arrow - 1]), server(rest[arrow + 1])
+                return MessageStep(verb, position, kind, *link, _tests(rest[arrow + 2 :], kind))
+        case _:
+            pass
+    raise _wrong_form(words)
+
+
+def _expectation(words: list[str]) -> FieldTest:
+    match words:
+        case ["expect", "leader" | "candidate" | "follower" as role, _]:
+            return FieldTest("role", "=", role)
+        case ["expect", "log", _, "=", *terms] if all(map(str.isdecimal, terms)):
+            return FieldTest("log", "=", [*map(int, terms)])
+        case ["expect", "vote", _, "=", "none"]:
+            return FieldTest("vote", "=", None)
+        case ["expect", name, _, "=" | "<" | ">" as operator, value] if (
+            name in OBSERVATIONS.keys() - {"role", "log"} and value.isdecimal()
+        ):
+            return FieldTest(name, operator, int(value))
+        case _:
+            raise _wrong_form(words)
+
+
+def _position(words: list[str]) -> tuple[int | None, list[str]]:
+    """The position that ``words`` begin with, by default the oldest; and the other words."""
+    if words and words[0] in _POSITIONS:
+        return _POSITIONS[words[0]], words[1:]
+    if words and re.fullmatch(r"[1-9]\d*(st|nd|rd|th)", words[0]):
+        return int(words[0][:-2]) - 1, words[1:]
+    return 0, words
+
+
+def _tests(words: list[str], kind: str | None) -> tuple[FieldTest, ...]:
+    if len(words) % 3 or not {*words[1::3]} <= {"=", "<", ">"}:
+        raise ValueError("a test of a field looks like term=2, success=true or entries>0")
+    if kind is not None and kind in MESSAGE_FIELDS:
+        known = MESSAGE_FIELDS[kind].__struct_fields__
+        for name in words[::3]:
+            if name not in known:
+                raise ValueError(f"{kind} has no field {name!r}; it has {', '.join(known)}")
+    return tuple(map(FieldTest, words[::3], words[1::3], map(_value, words[2::3])))
+
+
+def _value(word: str) -> object:
+    try:
+        return json.loads(word)
+    except (ValueError, RecursionError):
+        raise ValueError(f"{word} is no number, true, false, null, or text in quotes") from None
+
+
+def _text(word: str) -> str:
+    return str(_value(word)).encode().decode() if word.startswith('"') else word
+
+
+def _number(word: str, what: str, most: int) -> int:
+    if not word.isdecimal() or not 1 <= int(word) <= most:
+        raise ValueError(f"{what} must be a number from 1 to {most}, not {word!r}")
+    return int(word)
+
+
+def _wrong_form(words: list[str]) -> ValueError:
+    return ValueError(f"write it as: {words[0]} {_FORMS[words[0]]}")

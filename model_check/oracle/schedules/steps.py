@@ -1,0 +1,143 @@
+"""The lines of a schedule."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple, TypeAlias
+
+from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage
+from model_check.oracle.adapter.protocol import StateField
+from model_check.oracle.adapter.schedule import NetworkPart
+from raft_ref import (
+    ClientRequest,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    NodeId,
+    NodeState,
+    Restart,
+    role_name,
+)
+from raft_ref.disk import WriteCompleted
+
+EVENT_WORDS: Mapping[str, EnvironmentEvent] = {
+    "timeout": ElectionTimeout(),
+    "heartbeat": HeartbeatTimeout(),
+    "request": ClientRequest("v1"),
+    "crash": Restart(),
+    "restart": Restart(),
+    "write": WriteCompleted(),
+}
+WRITES = "writes"
+"""In the setting ``manual``: writes are completed only where the schedule says so."""
+
+OBSERVATIONS: Mapping[str, tuple[StateField, Callable[[NodeState], object]]] = {
+    "role": ("role", lambda state: role_name(state.role)),
+    "term": ("current_term", lambda state: state.current_term),
+    "vote": ("voted_for", lambda state: state.voted_for),
+    "commit": ("commit_index", lambda state: state.commit_index),
+    "last": ("log", lambda state: state.log.last_index),
+    "log": ("log", lambda state: [entry.term for entry in state.log.entries]),
+}
+"""By the word after ``expect``: the field that must be observable, and the value."""
+
+
+class FieldTest(NamedTuple):
+    """A comparison of something named with a constant."""
+
+    name: str
+    operator: str
+    value: object
+
+    def accepts(self, found: object) -> bool:
+        """Whether it is true of the value ``found``."""
+        if self.operator == "=":
+            return found == self.value
+        if not (isinstance(found, int) and isinstance(self.value, int)):
+            return False
+        return found < self.value if self.operator == "<" else found > self.value
+
+    def __str__(self) -> str:
+        return f"{self.name}{self.operator}{json.dumps(self.value)}"
+
+
+def fields_of(message: ForeignMessage) -> dict[str, object]:
+    """The fields that a line can test. An array stands for its length."""
+    return {
+        name: len(value) if isinstance(value, list) else value
+        for name, value in json.loads(message.fields).items()
+        if name.isidentifier() and name.isascii() and not isinstance(value, dict)
+    }
+
+
+@dataclass(frozen=True)
+class EventStep:
+    """The environment causes an event."""
+
+    node: NodeId
+    event: EnvironmentEvent
+
+
+@dataclass(frozen=True)
+class MessageStep:
+    """Messages on a link arrive, or are lost."""
+
+    verb: Literal["deliver", "redeliver", "lose"]
+    position: int | None
+    """Among the matching messages: 0 is the oldest, -1 the newest; None stands for all."""
+    kind: str | None
+    source: NodeId
+    destination: NodeId
+    tests: tuple[FieldTest, ...] = ()
+
+    def matches(self, message: ForeignMessage) -> bool:
+        """Whether ``message`` has this link, kind and fields."""
+        if (message.source, message.destination) != (self.source, self.destination):
+            return False
+        fields = fields_of(message) if self.tests else {}
+        return self.kind in (None, message.kind) and all(
+            each.name in fields and each.accepts(fields[each.name]) for each in self.tests
+        )
+
+
+@dataclass(frozen=True)
+class SettleStep:
+    """All messages between these servers arrive, until there are none."""
+
+    nodes: frozenset[NodeId]
+
+
+@dataclass(frozen=True)
+class ExpectStep:
+    """An assertion about one of the `OBSERVATIONS` of a server."""
+
+    node: NodeId
+    test: FieldTest
+
+
+ScheduleStep: TypeAlias = EventStep | MessageStep | SettleStep | ExpectStep
+
+
+class ScheduleLine(NamedTuple):
+    """A step, how often it is taken, and where it is written."""
+
+    number: int
+    text: str
+    step: ScheduleStep
+    times: int
+
+
+@dataclass(kw_only=True)
+class TextSchedule:
+    """The settings and the steps of a schedule."""
+
+    servers: int = 3
+    network: NetworkPart = field(default_factory=lambda: NetworkPart(name="replayable"))
+    options: dict[str, str] = field(default_factory=dict)
+    """For an adapter."""
+    core: dict[str, str] = field(default_factory=dict)
+    """For the reference core and its mutants."""
+    manual: set[str] = field(default_factory=set)
+    """`WRITES`, and the kinds of messages that are not delivered unless a line says so."""
+    lines: list[ScheduleLine] = field(default_factory=list)

@@ -1,0 +1,137 @@
+"""Writing a run as a schedule.
+
+A message is described by its kind, term and effect. Indexes are named only where two messages must
+be told apart, since they differ between implementations.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from itertools import groupby
+from typing import cast
+
+from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.oracle.adapter.observed import ForeignMessage, ForeignReplay, understood
+from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
+from model_check.oracle.schedules.mailbox import Mailbox, link_of
+from model_check.oracle.schedules.steps import (
+    EVENT_WORDS,
+    WRITES,
+    FieldTest,
+    MessageStep,
+    fields_of,
+)
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import OF_THE_CORE, Bounds
+from model_check.raft.check import RaftReplay, Setup
+from raft_ref import ClientRequest, Message
+from raft_ref.tracing import message_part
+from spec.observation.disk import disk_of
+
+
+def schedule_text(setup: ForeignSetup, run: ForeignReplay) -> str:
+    """A run of an implementation as a schedule."""
+    options = (f"option {_word(name)}={_word(value)}" for name, value in setup.adapter.options)
+    return _text(setup.space, options, run)
+
+
+def core_schedule_text(setup: Setup, run: RaftReplay) -> str:
+    """A run of the core, or of a mutant, as a schedule."""
+    values = {name: getattr(setup.bounds, name) for name in OF_THE_CORE}
+    changed = (name for name, value in values.items() if value != getattr(Bounds(), name))
+    return _text(setup, (f"core {name}={str(values[name]).lower()}" for name in changed), run)
+
+
+def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay) -> str:
+    network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
+    mailbox, steps = Mailbox(network), []
+    manual = {WRITES} if disk_of(run.initial[0]) is not None else set()
+    for action, sent in _actions(run):
+        steps.append(_line(action, mailbox))
+        mailbox.record(action, sent)
+        manual |= {each.kind for each in sent if understood(each) is None}
+    of_fifo = f" {space.max_in_flight}{'' if space.loss else ' lossless'}" * mailbox.is_fifo
+    lines = [f"servers {space.bounds.servers}", f"network {space.network}{of_fifo}", *settings]
+    if run.violation is not None:  # escaped: it may be anything that a failing server printed
+        finding = json.dumps(f"{run.violation.property}: {run.violation.explanation}")
+        lines.insert(0, f"# {finding[1:-1]}")
+    if manual:
+        lines.append(f"manual {' '.join(map(_word, sorted(manual)))}")
+    counted = ((line, len([*equal])) for line, equal in groupby(steps))
+    lines += ["", *(line if times == 1 else f"{line} x{times}" for line, times in counted)]
+    return "\n".join(lines) + "\n"
+
+
+def _actions(
+    run: RaftReplay | ForeignReplay,
+) -> Iterator[tuple[ForeignAction, list[ForeignMessage]]]:
+    for moment in run.moments:
+        sent = [] if moment.outcome is None else [*map(_foreign, moment.outcome.messages)]
+        match moment.action:
+            case Deliver(message):
+                yield Deliver(_foreign(message)), sent
+            case Lose(message):
+                yield Lose(_foreign(message)), sent
+            case Occur():
+                yield cast(ForeignAction, moment.action), sent
+
+
+def _foreign(message: Message | ForeignMessage) -> ForeignMessage:
+    if isinstance(message, ForeignMessage):
+        return message
+    part = message_part(message)
+    fields = json.dumps(part["fields"])
+    return ForeignMessage(message.source, message.destination, str(part["kind"]), fields, "")
+
+
+def _line(action: ForeignAction, mailbox: Mailbox) -> str:
+    if isinstance(action, Occur):
+        if isinstance(action.event, ClientRequest):
+            return f"request {action.node} {_word(action.event.command)}"
+        word = next(word for word, event in EVENT_WORDS.items() if event == action.event)
+        return f"{word} {action.node}"
+    step = _describing(action, mailbox)
+    words = [step.verb, _position(step.position or 0), _word(action.message.kind)]
+    return " ".join([*words, f"{step.source} -> {step.destination}", *map(str, step.tests)])
+
+
+def _describing(
+    action: Deliver[ForeignMessage] | Lose[ForeignMessage], mailbox: Mailbox
+) -> MessageStep:
+    """A step that selects the message of ``action``."""
+    message, fields = action.message, fields_of(action.message)
+    effect = [name for name in ("term", "vote_granted", "success") if name in fields]
+    tests = (FieldTest(name, "=", fields[name]) for name in effect)
+    has_entries = FieldTest("entries", ">", 0)
+    is_pending = message in mailbox.pending
+    step = MessageStep(
+        "lose" if isinstance(action, Lose) else "deliver" if is_pending else "redeliver",
+        0 if mailbox.is_fifo else -1,
+        message.kind,
+        *link_of(message),
+        (*tests, *([has_entries] if has_entries.accepts(fields.get("entries")) else [])),
+    )
+    while (found := mailbox.selected(step)) != [message]:
+        other = fields_of(found[0])
+        name = next((each for each in fields if fields[each] != other.get(each)), None)
+        if name is None:  # they differ only in their payloads or entries
+            every = mailbox.selected(replace(step, position=None))
+            return replace(step, position=every.index(message))
+        step = replace(step, tests=(*step.tests, FieldTest(name, "=", fields[name])))
+    return step
+
+
+def _position(position: int) -> str:
+    if position <= 0:
+        return "newest" if position else "oldest"
+    number = position + 1
+    digit = 0 if number % 100 in (11, 12, 13) else number % 10
+    return str(number) + {1: "st", 2: "nd", 3: "rd"}.get(digit, "th")
+
+
+def _word(text: str) -> str:
+    is_plain = re.fullmatch(r"(?!x\d+$)[\w.,/-]+", text, re.ASCII)
+    return text if is_plain else json.dumps(text)

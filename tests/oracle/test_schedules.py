@@ -1,0 +1,136 @@
+"""Schedules as text: read, played, and written."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+from jsonschema import Draft202012Validator
+
+from model_check.cli.main import run
+from model_check.kernel.counterexample import replay
+from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.oracle.schedules.writer import core_schedule_text, schedule_text
+from model_check.raft.check import Setup
+from model_check.raft.known_runs import recorded_runs
+from model_check.raft.mutants import MUTANTS
+from model_check.studies import mutant_adapter
+from spec import formats
+from tests.support.paths import PEERS, SUPPORT, TESTS
+from tests.support.schedules import played
+
+TOY = (sys.executable, str(PEERS / "toy/adapter.py"))
+PRE_VOTE = (sys.executable, str(PEERS / "toy_prevote/adapter.py"))
+CARELESS = (sys.executable, str(SUPPORT / "careless_adapter.py"))
+OUTDATED = TESTS / "schedules/outdated-candidate.txt"
+THREE = "timeout 1; settle; request 1 x3"
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("# nothing", "no steps"),
+        ("timeout 1; elect 1", "line 2: a line begins with one of"),
+        ("timeout 4", "from 1 to 3"),
+        ("timeout 1 x0", "a repetition"),
+        ("timeout 1; servers 5", "before the first step"),
+        ("deliver 1 2", "write it as: deliver"),
+        ("deliver RequestVote 1 -> 2 trem=1", "no field 'trem'"),
+        ("deliver 1 -> 2 success=yes", "yes is no number"),
+        ("deliver 1 -> 2 success", "a test of a field"),
+        ('request 1 "', "text in quotes"),
+        ("expect log 1 > 2", "write it as: expect"),
+        ("write 1", "manual writes"),
+        ("manual RequestVote", "always manual"),
+        ("network fifo lossless; lose 1 -> 2", "loses nothing"),
+    ],
+)
+def test_a_wrong_line_is_refused(text: str, words: str) -> None:
+    with pytest.raises(ScheduleError, match=words):
+        parse_text_schedule(text.replace("; ", "\n"))
+
+
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        (
+            f"{THREE}; deliver 1->2; expect last 2 = 1; deliver newest 1 -> 2; expect log 2 = 1 1 1"
+            "; deliver 2nd 1 -> 3; expect last 3 = 2; lose all 1 -> 3; settle; expect last 3 < 3",
+            "played",
+        ),
+        (f"{THREE}; settle 1 2; expect commit 1 = 3; expect log 3 =; redeliver 1 -> 2", "played"),
+        (f"{THREE}; crash 1; expect leader 1", "unexpected"),
+        (f"network once; {THREE}; redeliver 1 -> 2", "inconclusive"),
+        (f"network fifo; {THREE}; deliver newest 1 -> 2; deliver 1 -> 2", "inconclusive"),
+        (f"network fifo; {THREE}; crash 2; settle; expect last 2 = 0", "played"),
+        (f"network fifo 2; {THREE}; settle; expect last 2 = 2", "played"),
+    ],
+)
+def test_steps(text: str, verdict: str) -> None:
+    result = played(text.replace("; ", "\n"), TOY)
+    last = None if verdict == "played" else text.count(";") + 1
+    assert (result.verdict, result.line) == (verdict, last)
+
+
+@pytest.mark.parametrize(
+    ("name", "line"), [("restart", "crash 1"), ("commit_index", "expect commit 1 = 0")]
+)
+def test_a_line_that_the_adapter_cannot_serve_is_inconclusive(name: str, line: str) -> None:
+    assert played(f"option mistake=no-{name}\n{line}", CARELESS).verdict == "inconclusive"
+
+
+@pytest.mark.parametrize("network", ["replayable", "fifo"])
+def test_a_written_run_is_the_same_run(network: str) -> None:
+    steps = f'{THREE}; request 1 "x2"; request 1 "a #b"; deliver 2nd 1 -> 2; timeout 3; settle'
+    first = played(f"network {network}; {steps}".replace("; ", "\n"), PRE_VOTE).replay
+    assert played(schedule_text(first.setup, first.run), PRE_VOTE).replay.run == first.run
+
+
+@pytest.mark.parametrize(("source", "target"), [(TOY, PRE_VOTE), (PRE_VOTE, TOY)])
+def test_a_written_run_fits_with_and_without_pre_votes(
+    source: tuple[str, ...], target: tuple[str, ...]
+) -> None:
+    first = played(f"{THREE}; settle".replace("; ", "\n"), source).replay
+    again = played(schedule_text(first.setup, first.run) + "expect commit 1 = 3", target)
+    assert (again.verdict, bool(again.skipped)) == ("played", source == PRE_VOTE)
+
+
+def test_a_run_goes_on_past_a_broken_rule(capsys: pytest.CaptureFixture[str]) -> None:
+    options = ["--json", "-", "--option", "bug=ignores-logs"]
+    assert run(["schedule", str(OUTDATED), *options, "--", *TOY]) == 1
+    report = json.loads(capsys.readouterr().out)
+    Draft202012Validator(formats.schema("conform_report")).validate(report)
+    assert report["finding"]["property"] == "LeaderCompleteness"
+    assert report["finding"]["first_breach"]["rule"] == "VOTE-UP-TO-DATE"
+
+
+@pytest.mark.parametrize(
+    "words", ["--mutant none", "--option disk=fast", "--option a=b", "--mutant any -- adapter"]
+)
+def test_a_wrong_core_is_a_usage_error(words: str) -> None:
+    assert run(["schedule", str(OUTDATED), *words.split()]) == 2
+
+
+def test_the_python_package_reports_a_disk() -> None:
+    text = "manual writes\ntimeout 1\nsettle\nexpect term 2 = 0\ncrash 1\nexpect term 1 = 0\n"
+    text += "timeout 1\nwrite 1\nsettle\nwrite 2\nsettle\nexpect leader 1"
+    assert played(f"option mistake=slow-disk\n{text}", CARELESS).verdict == "played"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", recorded_runs())
+def test_the_run_of_each_bug_shows_it_as_a_schedule(bug: str) -> None:
+    setup = Setup(bounds=MUTANTS[bug].bounds, properties=MUTANTS[bug].violable, mutant=bug)
+    text = core_schedule_text(setup, replay(setup.system(), recorded_runs()[bug]))
+    result = played(f"option mutant={bug}\n{text}", mutant_adapter.COMMAND)
+    assert (bool(result.replay.findings), result.reason) == (True, "")
+
+
+@pytest.mark.slow
+def test_a_counterexample_with_writes_is_saved_and_played(tmp_path: Path) -> None:
+    mutant, path = ["--mutant", "vote-sent-before-it-is-durable"], str(tmp_path / "run.txt")
+    assert run(["check", *mutant, "--save-schedule", path]) == 1
+    assert run(["schedule", path, *mutant]) == 1
+    assert run(["schedule", path]) == 4, "the core holds that vote back"

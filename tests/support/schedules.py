@@ -1,0 +1,19 @@
+"""Playing the text of a schedule."""
+
+from __future__ import annotations
+
+from model_check.cli.schedule import scheduled_setup
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.schedules.interpreter import PlayedSchedule, play_once
+from model_check.oracle.schedules.parser import parse_text_schedule
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from spec.monitor.profiles import PAPER, Profile
+
+
+def played(text: str, command: tuple[str, ...], profile: Profile = PAPER) -> PlayedSchedule:
+    schedule = parse_text_schedule(text)
+    adapter = Adapter(command=command, servers=schedule.servers, step_timeout=30)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True), profile=profile)
+    return play_once(scheduled_setup(schedule, setup), schedule)
