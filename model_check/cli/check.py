@@ -7,10 +7,19 @@ from pathlib import Path
 import click
 
 from model_check.cli.command import LongCommand
+from model_check.cli.ladder import (
+    LADDER_OPTIONS,
+    is_ladder,
+    ladder_deadline,
+    ladder_options,
+    run_ladder,
+    write_junit,
+)
 from model_check.cli.options import (
     beam_options,
     budget_from,
     budget_options,
+    given,
     json_option,
     means_from,
     options_from,
@@ -25,9 +34,20 @@ from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionE
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import GRAPH_LIMIT, WRITERS, GraphTooLarge, write_graph
 from model_check.present.json.check import parse_report, replay_report, report
+from model_check.present.json.ladder import core_ladder_report
 from model_check.present.pytest_file import as_pytest
+from model_check.present.text.ladder import (
+    CORE_VERDICTS,
+    describe_core_finding,
+    summary_of_core_ladder,
+)
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.summary import describe_unreproduced, summary
+from model_check.present.text.summary import (
+    as_rows,
+    describe_bounds,
+    describe_unreproduced,
+    summary,
+)
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Means, RaftReplay, Setup, check
@@ -36,8 +56,17 @@ from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import options_of
 from model_check.raft.system import AnyDiskAction
+from model_check.studies.ladder.core import CoreSubject
 
 EXIT_CODES: dict[Verdict, int] = {"holds": 0, "violated": 1, "inconclusive": 4}
+
+
+_BY_HAND = (
+    *options_of(Bounds),
+    *options_of(Setup),
+    *(name for name in options_of(Means) if name != "workers"),
+    *("search", "max_states", "max_memory", "graph_path"),
+)
 
 
 def _mutant(context: click.Context, _option: object, name: str | None) -> str | None:
@@ -78,7 +107,8 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
     is_eager=True,  # before the options whose defaults it changes
     metavar="ID|FILE.py:FUNCTION",
     help="Explore the core with a bug: one of raft-ref mutants list, with the bounds that show "
-    "it; or with a function of your own in place of the function of the core that has the same "
+    "it, or with --budget on the ladder; or with a function of your own in place of the function "
+    "of the core that has the same "
     "name (raft-ref rules names the function that obeys each rule).",
 )
 @options_from(Setup, "properties", "rules")
@@ -87,6 +117,7 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
 @options_from(Means)
 @beam_options
 @budget_options
+@ladder_options
 @show_option
 @json_option
 @click.option(
@@ -116,8 +147,12 @@ def check_command(
 ) -> int:
     """Explore the reference core exhaustively within bounds.
 
-    Tries every order of events and messages within the bounds, and checks every property after
-    every step. A counterexample is as short as possible, and is replayed on the core before it is
+    Without bounds, it runs a ladder of small explorations within a budget of two minutes (see
+    raft-ref check rungs), checks all properties and rules, and says how many known bugs such a run
+    finds. Any option on bounds, network, search or properties chooses a single exploration.
+
+    An exploration tries every order of events and messages within its bounds, and checks every
+    step. A counterexample is as short as possible, and is replayed on the core before it is
     shown. With --json it is written to a report, which raft-ref check replay takes.
 
     Exit codes: 0 all properties hold within the bounds, 1 one is violated, 2 usage error,
@@ -126,6 +161,12 @@ def check_command(
     setup, means, budget = setup_from(context), means_from(context), budget_from(context)
     refuse_to_share_stdout(show, json_path)
     require_writable(json_path, graph_path, schedule_path)
+    has_own_bounds = setup.mutant in MUTANTS and not given(
+        context, ["max_seconds", *LADDER_OPTIONS]
+    )
+    if is_ladder(context, _BY_HAND) and not has_own_bounds:
+        workers = means.workers if given(context, ["workers"]) else None
+        return _check_ladder(context, CoreSubject(setup.core, setup.mutant, workers))
     if graph_path is not None:
         _write_graph(setup, graph_path, budget)
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
@@ -141,6 +182,19 @@ def check_command(
         with usable(schedule_path):
             schedule_path.write_text(core_schedule_text(setup, result.counterexample), "utf-8")
     return EXIT_CODES[result.exploration.verdict]
+
+
+def _check_ladder(context: click.Context, subject: CoreSubject) -> int:
+    result, show = run_ladder(context, subject, ladder_deadline(context)), context.params["show"]
+    write_junit(context, result, describe_core_finding)
+    if write_json(core_ladder_report(result), context.params["json_path"]):
+        click.echo(summary_of_core_ladder(result), err=show != "table")
+        for number, finding in enumerate(each.finding for each in result.faults):
+            rows = as_rows([("bounds", describe_bounds(finding.setup))])
+            click.echo("\n".join(["", describe_core_finding(finding), *rows]), err=show != "table")
+            if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
+                _show_run(finding.setup, finding.counterexample, show)
+    return EXIT_CODES[CORE_VERDICTS[result.outcome]]
 
 
 @click.command("check replay")

@@ -15,7 +15,7 @@ from typing import Any
 
 import click
 
-from model_check.cli.options import POSITIVE, CountOption, jobs_option, json_option
+from model_check.cli.options import POSITIVE, CountOption, DurationOption, jobs_option, json_option
 from model_check.cli.output import require_writable
 from raft_ref.cluster.io.limits import LIMIT_HELP
 
@@ -127,7 +127,7 @@ def node_command(*, path: Path, **options: str | None) -> int:
     help="Directory for the state, logs and traces of the servers. A cluster that it already holds "
     "continues.",
 )
-@click.option("--max-seconds", type=POSITIVE, help="Stop after this many seconds.")
+@click.option("--budget", "max_seconds", type=DurationOption(), help="Stop after this time.")
 @_limit_options
 def run_command(
     *, servers: int, directory: Path, max_seconds: float | None, **options: str | None
@@ -273,7 +273,7 @@ def complaining() -> Iterator[None]:
         from raft_ref.cluster.io.settings import SettingsError
     except ModuleNotFoundError as error:
         raise click.ClickException(
-            f"{error.name} is missing: pip install 'raft-ref[cluster]'"
+            f"{error.name} is missing: in your clone, pip install '.[cluster]'"
         ) from None
     try:
         yield

@@ -17,7 +17,7 @@ _SECTIONS = {
     "Bounds": options_of(Bounds),
     "Network": ("network", "max_in_flight", "loss"),
     "Search": ("schedules", "walks", *options_of(Means), "search", "width", "seed"),
-    "Limits": ("max_states", "max_seconds", "max_memory"),
+    "Limits": ("max_seconds", "depth", "stop_at_first", "max_states", "max_memory"),
 }
 """By title: the parameters in each section of a help text."""
 _SECTION_OF = {name: title for title, names in _SECTIONS.items() for name in names}

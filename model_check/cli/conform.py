@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from copy import copy
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 import click
 
 from model_check.cli.adapter_options import adapter_from, adapter_options
 from model_check.cli.command import LongCommand
+from model_check.cli.ladder import (
+    is_ladder,
+    ladder_deadline,
+    ladder_options,
+    run_ladder,
+    write_junit,
+)
 from model_check.cli.options import (
     beam_options,
     budget_from,
@@ -41,18 +47,22 @@ from model_check.present.json.conform import (
     conform_report,
     failure_report,
 )
+from model_check.present.json.ladder import foreign_ladder_report
 from model_check.present.json.report import Report
 from model_check.present.text.campaign import describe_progress, text_of_campaign
 from model_check.present.text.conformance import text_of_conformance
+from model_check.present.text.ladder import text_of_foreign_ladder
 from model_check.present.text.verdict_text import (
     VerdictText,
     annotate,
+    describe_finding,
     show_failure,
     text_of_failure,
 )
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
 from model_check.raft.option import options_of
+from model_check.studies.ladder.foreign import foreign_subject
 from spec.monitor.profiles import PAPER, PROFILES
 
 EXIT_CODES: dict[ConformanceVerdict, int] = {
@@ -116,7 +126,8 @@ def _finding_options(command: _F) -> _F:
     multiple=True,
     help="Which runs to play; may be repeated. By default, all. mutants: runs that expose the bugs "
     "of raft-ref mutants. cover: runs that together take every step of the core within two "
-    "terms. random: random walks that prefer steps rarely taken before.",
+    "terms. random: random walks that prefer steps rarely taken before. partitions: random "
+    "runs with many changes of leader, so that logs diverge.",
 )
 @options_from(Plan)
 @options_from(Bounds, "servers")
@@ -124,7 +135,7 @@ def _finding_options(command: _F) -> _F:
 @max_seconds_option
 @_finding_options
 @click.pass_context
-def conform_command(
+def conform_play_command(
     context: click.Context,
     /,
     *,
@@ -157,9 +168,43 @@ def conform_command(
     return _judge(context, play, campaign_report, text_of_campaign)
 
 
-conform_play_command = copy(conform_command)
-"""The full name of ``conform``; not listed, since it is the same."""
-conform_play_command.hidden = True
+@click.command("conform", cls=LongCommand, params=[*conform_play_command.params])
+@ladder_options
+@click.pass_context
+def conform_command(context: click.Context, /, *, workers: int | None, **_: object) -> int:
+    """Check an implementation of Raft, and say how many known bugs such a check finds.
+
+    COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
+    adapter new writes one. The adapter is tested first. Then a ladder of searches runs within a
+    budget of two minutes: runs are played, then small spaces are explored (see raft-ref check rungs
+    --of adapter). Every violated property and rule is shown with a run to it.
+
+    With --schedules, --walks, --seed, --servers, --property or --no-rules, this is raft-ref conform
+    play instead.
+
+    Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
+    step, 2 usage error, 3 the adapter failed, 4 inconclusive.
+    """
+    if not is_ladder(context, ("schedules", "walks", "seed", "servers", "properties", "rules")):
+        assert conform_play_command.callback is not None
+        return int(conform_play_command.callback(**context.params))
+    sinks, setup, deadline = sinks_from(context), foreign_setup(context), ladder_deadline(context)
+    require_writable(context.params["schedule_path"])
+    try:
+        with foreign_subject(setup, workers, deadline) as subject:
+            result = run_ladder(context, subject, deadline)
+    except AdapterFailed as failed:
+        return adapter_failed(failed, setup, context, sinks)
+    failure = subject.failure
+    write_junit(context, result, describe_finding, None if failure is None else failure.reason)
+    if failure is not None and not result.faults:
+        return adapter_failed(failure, setup, context, sinks)
+    text = text_of_foreign_ladder(result, subject)
+    sinks.show(partial(foreign_ladder_report, result, text), text)
+    if context.params["github"]:
+        annotate(text.findings, err=sinks.reserves_stdout)
+    _save(setup, text.findings, context.params["schedule_path"])
+    return EXIT_CODES[cast(ConformanceVerdict, text.verdict)]
 
 
 @click.command("conform explore", cls=LongCommand)

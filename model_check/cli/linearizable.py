@@ -109,7 +109,7 @@ def _headline(found: HistoryVerdict) -> str:
             return f"not linearizable: {headline(found)}"
         case UndecidedHistory(keys):
             names = _listed([repr(key) for key in keys])
-            return f"undecided: {names}: give it more --max-seconds or --max-states"
+            return f"undecided: {names}: give it more --budget or --max-states"
 
 
 def _listed(names: Sequence[str]) -> str:

@@ -37,6 +37,7 @@ EXIT_INCONCLUSIVE = 4
 _PLACES = {
     "check": "model_check.cli.check:check_command",
     "check replay": "model_check.cli.check:check_replay_command",
+    "check rungs": "model_check.cli.ladder:rungs_command",
     "explore": "model_check.cli.explore:explore_command",
     "conform": "model_check.cli.conform:conform_command",
     "conform play": "model_check.cli.conform:conform_play_command",
@@ -47,6 +48,7 @@ _PLACES = {
     "trace": "model_check.cli.trace:trace_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",
     "mutants": "model_check.cli.mutants:mutants_command",
+    "mutants detection": "model_check.cli.ladder:detection_command",
     "rules": "model_check.cli.rules:rules_command",
     "prove": "model_check.cli.prove:prove_command",
     "vectors": "model_check.cli.vectors:vectors_command",

@@ -6,7 +6,9 @@ Those that set a field of `Bounds`, `Setup` or `Means` are made from its declara
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import fields
 from math import isfinite
 from os import cpu_count
@@ -61,6 +63,33 @@ class PositiveNumber(click.FloatRange):
 
 
 POSITIVE = PositiveNumber()
+
+_UNITS = {"s|secs?|seconds?": 1, "m|mins?|minutes?": 60, "h|hours?": 3600}
+
+
+class DurationOption(PositiveNumber):
+    """A time such as ``90``, ``90s``, ``1.5m`` or ``1h 30min``, as seconds."""
+
+    name = "duration"
+
+    def convert(
+        self, value: float | str, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        """The seconds.
+
+        Raises:
+            click.BadParameter: if ``value`` is not a duration above 0.
+        """
+        with suppress(ValueError):
+            return super().convert(float(value), param, ctx)
+        seconds, rest = 0.0, str(value).lower()
+        for names, factor in _UNITS.items():
+            part = rf"(\d+(?:\.\d+)?) *(?:{names})(?![a-z])"
+            seconds += sum(float(number) * factor for number in re.findall(part, rest))
+            rest = re.sub(part, " ", rest)
+        if rest.strip():
+            self.fail(f"{value!r} is not a duration such as 90s, 2m or 1h30m.", param, ctx)
+        return super().convert(seconds, param, ctx)
 
 
 # --- options made from declarations --------------------------------------------------------------
@@ -249,11 +278,12 @@ def budget_options(command: _F) -> _F:
 
 
 max_seconds_option = click.option(
-    "--max-seconds",
-    type=POSITIVE,
-    help="Stop after this many seconds, and report what was found until then.",
+    "--budget",
+    "max_seconds",
+    type=DurationOption(),
+    help="Stop after this time, such as 90s or 2m, and report what was found until then.",
 )
-"""The option ``--max-seconds``, for `deadline_of`."""
+"""The option ``--budget``, for `deadline_of`."""
 
 
 def deadline_of(max_seconds: float | None) -> Deadline:

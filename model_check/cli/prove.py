@@ -152,7 +152,7 @@ def _require_solvers(solvers: tuple[SolverName, ...]) -> None:
     absent = missing(solvers)
     if absent:
         raise click.ClickException(
-            f"{' and '.join(absent)} not installed: pip install 'raft-ref[proof]'"
+            f"{' and '.join(absent)} not installed: in your clone, pip install '.[proof]'"
         )
 
 
@@ -179,7 +179,8 @@ def _show_counterexample(proof: ProofResult, theory: Theory, deadline: Deadline)
     click.echo()
     if missing(("z3",)):
         click.echo(
-            "z3 would search for a counterexample to induction: pip install 'raft-ref[proof]'"
+            "z3 would search for a counterexample to induction: "
+            "in your clone, pip install '.[proof]'"
         )
         return
     try:

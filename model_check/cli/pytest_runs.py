@@ -21,7 +21,7 @@ import click
 import msgspec
 from msgspec import Struct
 
-from model_check.cli.conform import conform_command, foreign_setup
+from model_check.cli.conform import conform_play_command, foreign_setup
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.play.campaign import confirmed_finding
@@ -239,7 +239,7 @@ def _parsed(options: PluginOptions) -> click.Context:
     if not command:
         raise _NotUsable("--raft-adapter: no command")
     try:
-        return conform_command.make_context("conform", [*options.others, "--", *command])
+        return conform_play_command.make_context("conform", [*options.others, "--", *command])
     except click.UsageError as error:
         raise _NotUsable(error.format_message().replace("'--", "'--raft-")) from None
 

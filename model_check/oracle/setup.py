@@ -34,6 +34,8 @@ class ForeignSetup:
     """``max_entries`` of its bounds has no effect: the implementation decides how many entries a
     message has."""
     profile: Profile = PAPER
+    escalates: bool = True
+    """Whether to look for a run in which a broken rule also violates a property."""
 
     def __post_init__(self) -> None:
         names = tuple(name for name in self.space.properties if name not in JUDGED_AS_RULES)
@@ -44,7 +46,7 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     """``run`` as a schedule to replay."""
     space, violation = setup.space, run.violation
     return Schedule(
-        servers=space.bounds.servers,
+        servers=len(run.initial),
         options=dict(setup.adapter.options),
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",

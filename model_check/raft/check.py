@@ -76,6 +76,8 @@ class Setup:
     )
     rules: bool = option(False, help="Check every step against the rules of raft-ref rules, too.")
     """See `model_check.raft.monitored`."""
+    ignored: frozenset[str] = frozenset()
+    """Properties and rules to leave out, so that a known violation does not hide the next."""
     core: str | None = None
     """The function that takes the place of `raft_ref.step`; see `model_check.raft.own_core`."""
     mutant: str | None = None
@@ -93,7 +95,8 @@ class Setup:
     @property
     def chosen_properties(self) -> tuple[Property, ...]:
         """The properties to check, in the order of the specification."""
-        return tuple(item for item in PROPERTIES if item.name in self.properties)
+        names = {*self.properties} - self.ignored
+        return tuple(item for item in PROPERTIES if item.name in names)
 
     def network_object(self) -> RaftNetwork:
         """The network of that name."""
@@ -110,7 +113,10 @@ class Setup:
         node = self._node()
         if not self.rules:
             return disk_system(node, self.network_object(), self.chosen_properties)
-        properties = (*self.chosen_properties, *rule_properties(self.bounds.servers))
+        rules = (
+            each for each in rule_properties(self.bounds.servers) if each.name not in self.ignored
+        )
+        properties = (*self.chosen_properties, *rules)
         return monitored_system(node, self.network_object(), properties)
 
     def _node(self) -> RaftNode:

@@ -75,7 +75,7 @@ try:
     from hypothesis import strategies as st
 except ImportError as error:
     raise ImportError(
-        "model_check.raft.strategies needs hypothesis: pip install raft-ref[strategies]"
+        "model_check.raft.strategies needs hypothesis: in your clone, pip install '.[strategies]'"
     ) from error
 
 MAX_TERM: Term = 5

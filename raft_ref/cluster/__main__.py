@@ -27,7 +27,7 @@ def main() -> NoReturn:
         from raft_ref.cluster.io.server_process import ServiceError, serve
         from raft_ref.cluster.io.settings import SettingsError, read_settings
     except ModuleNotFoundError as error:
-        _exit(f"{error.name} is missing: pip install 'raft-ref[cluster]'")
+        _exit(f"{error.name} is missing: in your clone, pip install '.[cluster]'")
     path, options = _arguments()
     try:
         serve(read_settings(path, options))

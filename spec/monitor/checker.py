@@ -25,10 +25,14 @@ class RuleChecker:
     """The kinds of Figure 2 in which votes and acknowledgements are known to be reported."""
     incomplete: frozenset[str] = frozenset()
     """The variables of the evidence of which the observer may have missed a part."""
+    ignored: frozenset[str] = frozenset()
+    """The ids of rules that are not checked."""
 
     def check(self, rule: Rule, steps: Iterable[ObservedStep]) -> Mismatch | NotDecidable | None:
         """How a step, given as its `atomic_steps`, breaks ``rule``; None if it obeys the rule, or
         the profile tolerates it."""
+        if rule.id in self.ignored:
+            return None
         undecided = None
         for step in steps:
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)

@@ -347,8 +347,8 @@ TRACE, HISTORY = "tests/traces/raftos.ndjson", "tests/client_histories/stale_rea
     [
         ["check"],
         ["check", "--engine", "reference"],
-        ["conform", "--max-seconds", "100", "--", *TOY],
-        ["conform", "explore", "--max-seconds", "100", "--", *TOY],
+        ["conform", "--budget", "100", "--", *TOY],
+        ["conform", "explore", "--budget", "100", "--", *TOY],
         ["trace", TRACE],
         ["linearizable", HISTORY],
         ["mutants"],
@@ -361,7 +361,7 @@ TRACE, HISTORY = "tests/traces/raftos.ndjson", "tests/client_histories/stale_rea
 def test_a_budget_includes_the_time_that_the_process_took_to_start(
     arguments: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    limited = arguments if "--max-seconds" in arguments else [*arguments, "--max-seconds", "100"]
+    limited = arguments if "--budget" in arguments else [*arguments, "--budget", "100"]
     assert run(limited, started=time.monotonic() - 100) == 4
     found = capsys.readouterr()
     assert "100 seconds" in found.out + found.err

@@ -119,7 +119,7 @@ def test_not_linearizable(tmp_path: Path, capsys: pytest.CaptureFixture[str]) ->
     assert (refused["operation"]["result"], refused["expected"]) == ("1", "2")
 
 
-@pytest.mark.parametrize("option", [("--max-states", "100"), ("--max-seconds", "0.05")])
+@pytest.mark.parametrize("option", [("--max-states", "100"), ("--budget", "0.05")])
 def test_undecided(
     option: tuple[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -58,7 +58,7 @@ def test_the_reason_why_a_cluster_cannot_run_is_shown(
 def test_a_server_that_ends_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     member = LocalCluster(tmp_path, 3).members[2]
     member.settings.database_path.write_bytes(b"x" * 5000)
-    assert run(["cluster", "run", "--dir", str(tmp_path), "--max-seconds", "6"]) == 0
+    assert run(["cluster", "run", "--dir", str(tmp_path), "--budget", "6"]) == 0
     assert f"S2 has ended: {member.settings.database_path} is damaged" in capsys.readouterr().out
 
 
@@ -125,7 +125,9 @@ def test_a_missing_extra_is_reported(missing: str) -> None:
         [sys.executable, "-c", program], capture_output=True, text=True, check=False
     )
     assert done.returncode == 2
-    assert done.stderr == f"raft-ref: {missing} is missing: pip install 'raft-ref[cluster]'\n"
+    assert (
+        done.stderr == f"raft-ref: {missing} is missing: in your clone, pip install '.[cluster]'\n"
+    )
 
 
 def test_the_table_has_a_row_for_each_server(tmp_path: Path) -> None:

@@ -90,5 +90,5 @@ def test_without_hypothesis_the_strategies_say_what_to_install(
 ) -> None:
     monkeypatch.setitem(sys.modules, "hypothesis", None)
     monkeypatch.delitem(sys.modules, "model_check.raft.strategies")
-    with pytest.raises(ImportError, match=r"pip install raft-ref\[strategies\]"):
+    with pytest.raises(ImportError, match=r"pip install '\.\[strategies\]'"):
         importlib.import_module("model_check.raft.strategies")

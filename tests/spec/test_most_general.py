@@ -358,7 +358,7 @@ def test_necessary_fails_where_something_else_is_known(
 
 
 def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
-    limit = ["--max-seconds", "0.01", "--json", "-"]
+    limit = ["--budget", "0.01", "--json", "-"]
     assert run(["rules", "necessary", "--id", "COMMIT-QUORUM", *limit]) == 4
     assert validated(capsys.readouterr().out)["rules"][0]["need"] == "inconclusive"
     assert run(["rules", "sufficient", *limit]) == 4
@@ -371,7 +371,7 @@ def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[st
     [
         ["--id", "VOTE-ONCE", "necessary"],
         ["sufficient", "--id", "VOTE-ONCE"],
-        ["--max-seconds", "1"],
+        ["--budget", "1"],
         ["necessary", "--html", "here"],
     ],
 )

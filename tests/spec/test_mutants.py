@@ -307,7 +307,7 @@ def test_the_list_as_json(tmp_path: Path, capsys: pytest.CaptureFixture[str]) ->
 
 
 def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["mutants", "--id", "commit-old-term-by-counting", "--max-seconds", "0.01"]
+    arguments = ["mutants", "--id", "commit-old-term-by-counting", "--budget", "0.01"]
     assert run([*arguments, "--json", "-"]) == 4
     (row,) = valid(capsys.readouterr().out)
     assert row["verdict"] == "inconclusive"
@@ -328,8 +328,8 @@ def test_a_mutant_can_be_run_without_a_property(
     [
         (["mutants", "--id", "nothing"], "there is no mutant 'nothing'"),
         (["mutants", "--without", "nothing"], "'nothing' is not one of"),
-        (["mutants", "list", "--max-seconds", "1"], "No such option '--max-seconds'"),
-        (["mutants", "--max-seconds", "1", "list"], "--max-seconds must come after the subcommand"),
+        (["mutants", "list", "--budget", "1"], "No such option '--budget'"),
+        (["mutants", "--budget", "1", "list"], "--budget must come after the subcommand"),
         (["check", "--mutant", "nothing"], "there is no mutant 'nothing'"),
     ],
 )
@@ -363,7 +363,7 @@ def test_eager_sends_are_off_where_they_are_not_supported(
     elsewhere: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     arguments = ["check", "--mutant", "applied-before-committed", *elsewhere]
-    assert run([*arguments, "--max-seconds", "1", "--json", "-"]) in {1, 4}
+    assert run([*arguments, "--budget", "1", "--json", "-"]) in {1, 4}
     assert json.loads(capsys.readouterr().out)["reduced"] is False
 
 

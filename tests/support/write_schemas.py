@@ -36,6 +36,7 @@ from model_check.present.json.conform import (
     FailureReport,
     ScheduleReport,
 )
+from model_check.present.json.ladder import CoreLadderReport, ForeignLadderReport
 from model_check.present.json.linearizable import (
     LinearizableReport,
     MalformedHistoryReport,
@@ -109,13 +110,20 @@ SCHEMAS: Mapping[str, Schema] = {
     "adapter_test_report": Schema("Report of raft-ref adapter test", (SelfTestReport,)),
     "bench_cluster_report": Schema("Report of raft-ref bench cluster", (ClusterBenchReport,)),
     "bench_report": Schema("Report of raft-ref bench", (BenchReport,)),
-    "check_report": Schema("Report of raft-ref check", (CheckReport,)),
+    "check_report": Schema("Report of raft-ref check", (CheckReport, CoreLadderReport)),
     "claims_report": Schema(
         "Report of raft-ref rules sufficient, or necessary", (SufficiencyReport, NecessityReport)
     ),
     "conform_report": Schema(
         "Report of raft-ref conform",
-        (ExploredReport, CampaignReport, ScheduleReport, PlayedScheduleReport, FailureReport),
+        (
+            ForeignLadderReport,
+            ExploredReport,
+            CampaignReport,
+            ScheduleReport,
+            PlayedScheduleReport,
+            FailureReport,
+        ),
     ),
     "linearizable_report": Schema(
         "Report of raft-ref linearizable",

@@ -154,7 +154,7 @@ class _ConformanceCheck:
         self._means = means
         self._on_progress = on_progress
         self._node = ForeignNode(learner, setup.space.bounds)
-        self._checker = RuleChecker(setup.profile, self._table.hidden)
+        self._checker = RuleChecker(setup.profile, self._table.hidden, ignored=setup.space.ignored)
         self._judged, self._unjudged = judgeable(setup.space.chosen_properties, self._table.hidden)
         self._found = ForeignExploration()
         self._rule_check = RuleCheck()
@@ -251,7 +251,7 @@ class _ConformanceCheck:
                         potential, self._node, self._space, self._checker, self._explore, deadline
                     )
                 )
-        if self._runs:
+        if self._runs or not self._setup.escalates:
             return
         self._confirm()
         for rule in [

@@ -129,7 +129,7 @@ def run_campaign(
         name, hidden = player.table.init.name, player.table.hidden
         not_observable = unjudged(setup.space, hidden)
         try:
-            for done in _in_order(setup, plan, deadline):
+            for done in _in_order(setup, plan, player, deadline):
                 progress.runs[done.kind] += done.runs
                 progress.add(done.coverage)
                 progress.seconds = time.monotonic() - started
@@ -177,9 +177,17 @@ class _JobDone:
     violating: _ViolatingRun | None
 
 
-def _in_order(setup: ForeignSetup, plan: Plan, deadline: Deadline) -> Iterator[_JobDone]:
+def _in_order(
+    setup: ForeignSetup, plan: Plan, player: Player, deadline: Deadline
+) -> Iterator[_JobDone]:
     """The results of all jobs in their order, whichever worker finishes first."""
     count = plan.workers or os.cpu_count() or 1
+    if count == 1:
+        for job in jobs(plan, setup.adapter.servers, deadline):
+            with deadline.phase(PLAYING):
+                done = _play(job, player, deadline.check)
+            yield done
+        return
     with workers(count, partial(_set_up, setup)) as pool:
         pending: deque[Future[_JobDone | AdapterFailed]] = deque()
         for job in jobs(plan, setup.adapter.servers, deadline):
@@ -222,11 +230,11 @@ def _do(job: Job) -> _JobDone | AdapterFailed:
         return failed
 
 
-def _play(job: Job, player: Player) -> _JobDone:
+def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: None) -> _JobDone:
     coverage, played_runs = Coverage(), 0
     violating: _ViolatingRun | None = None
     for run in runs_of(job, len(player.table.initial)):
-        played = player.play(run)
+        played = player.play(run, before_each)
         played_runs += 1
         coverage.add(played.coverage)
         if played.finding is not None:
@@ -302,7 +310,7 @@ def _findings(
     finding: Finding | None = None
     try:
         finding = confirmed_finding(player, violating.run, deadline)
-        if finding.violation.property not in RULES_BY_ID:
+        if finding.violation.property not in RULES_BY_ID or not setup.escalates:
             return (finding,)
         return (*_escalations(setup, plan, finding, deadline), finding)
     except KeyboardInterrupt as interrupt:

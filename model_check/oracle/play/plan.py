@@ -1,8 +1,8 @@
 """Which runs to play on an implementation.
 
-There are three kinds: the runs that expose the mutants of the catalogue (`mutants`), runs of the
-core that together take each of its local steps (`cover`), and random walks of the core that prefer
-rare steps (`random`).
+There are four kinds: the runs that expose the mutants of the catalogue (`mutants`), runs of the
+core that together take each of its local steps (`cover`), random walks of the core that prefer rare
+steps (`random`), and random runs with many changes of leader (`partitions`).
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from itertools import count
 from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.deadline import Deadline
+from model_check.oracle.play.partitions import partitioned_runs
 from model_check.oracle.play.walks import BATCH, random_walks
 from model_check.raft.bounds import Bounds
 from model_check.raft.known_runs import recorded_runs
@@ -20,7 +21,7 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import option
 from model_check.raft.system import RaftAction
 
-ScheduleKind: TypeAlias = Literal["mutants", "cover", "random"]
+ScheduleKind: TypeAlias = Literal["mutants", "cover", "random", "partitions"]
 SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
 
 JOB = 20
@@ -34,7 +35,7 @@ class Plan:
     """The runs of a campaign."""
 
     kinds: tuple[ScheduleKind, ...] = SCHEDULE_KINDS
-    walks: int = option(WALKS, least=1, help="Number of random walks.")
+    walks: int = option(WALKS, least=1, help="Number of runs of each random kind.")
     seed: int = option(0, least=0, help="Seed of the random walks.")
     workers: int | None = option(
         None,
@@ -98,7 +99,7 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
                 with deadline.phase("generating the covering runs"):
                     covering = cover(plan.cover_bounds(servers), deadline=deadline)
                 yield from _in_jobs(kind, covering.runs)
-            case "random":
+            case "random" | "partitions":
                 for batch, first in enumerate(range(0, plan.walks, BATCH)):
                     walks = min(BATCH, plan.walks - first)
                     yield Job(kind, batch=batch, walks=walks, seed=plan.seed)
@@ -106,9 +107,10 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
 
 def runs_of(job: Job, servers: int) -> Sequence[Sequence[RaftAction]]:
     """The runs of a job; random walks are generated now."""
-    if job.kind != "random":
+    if not job.walks:
         return job.runs
-    return random_walks(servers, job.seed, job.batch)[: job.walks]
+    generate = random_walks if job.kind == "random" else partitioned_runs
+    return generate(servers, job.seed, job.batch)[: job.walks]
 
 
 def _in_jobs(kind: ScheduleKind, runs: Sequence[tuple[RaftAction, ...]]) -> Iterator[Job]:

@@ -73,7 +73,8 @@ class Player:
         cluster = self._cluster = self._adapter.start()
         self.table = Table.of(self._adapter, cluster)
         hidden = self.table.hidden
-        self._checker = RuleChecker(self._profile, hidden) if self._space.rules else None
+        checker = RuleChecker(self._profile, hidden, ignored=self._space.ignored)
+        self._checker = checker if self._space.rules else None
         self._servers = LiveServers(cluster, self.table)
         judged, _ = judgeable(self._space.chosen_properties, hidden)
         self._system = foreign_system(self._servers, self._space, judged)

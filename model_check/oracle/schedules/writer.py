@@ -54,7 +54,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         mailbox.record(action, sent)
         manual |= {each.kind for each in sent if understood(each) is None}
     of_fifo = f" {space.max_in_flight}{'' if space.loss else ' lossless'}" * mailbox.is_fifo
-    lines = [f"servers {space.bounds.servers}", f"network {space.network}{of_fifo}", *settings]
+    lines = [f"servers {len(run.initial)}", f"network {space.network}{of_fifo}", *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
         finding = json.dumps(f"{run.violation.property}: {run.violation.explanation}")
         lines.insert(0, f"# {finding[1:-1]}")

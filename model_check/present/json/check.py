@@ -91,6 +91,8 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     """The properties that were checked."""
     rules: bool = False
     """Whether every step was checked against the rules, too."""
+    ignored: Sequence[str] = ()
+    """Properties and rules that were left out, since a ladder had already found them violated."""
     vacuous: Names
     """Properties that nothing within the bounds could have violated, each with the milestones that
     were not reached."""
@@ -129,6 +131,7 @@ def report(result: CheckResult) -> CheckReport:
         renamings=found.renamings,
         core_calls=found.core_calls,
         bounds=msgspec.convert(setup.described_bounds(), BoundsPart),
+        ignored=sorted(setup.ignored),
         vacuous=result.vacuous,
         violation=violation,
     )
@@ -154,6 +157,12 @@ def _action_part(action: AnyDiskAction) -> AnyActionPart:
 # --- reading -------------------------------------------------------------------------------------
 
 
+class _Findings(msgspec.Struct):
+    """The report of a ladder holds that of a check for each finding."""
+
+    findings: list[CheckReport] | None = None
+
+
 def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction]]:
     """The setup of the check that the report in ``text`` is about, and the run to its violation.
 
@@ -161,7 +170,10 @@ def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction]]:
         ReportError: if ``text`` is not such a report, or reports no violation.
     """
     try:
-        found = msgspec.json.decode(text, type=CheckReport)
+        findings = msgspec.json.decode(text, type=_Findings).findings
+        if findings == []:
+            raise ReportError("it reports no violation, so there is nothing to replay")
+        found = findings[0] if findings else msgspec.json.decode(text, type=CheckReport)
     except msgspec.ValidationError as error:
         raise ReportError(str(error)) from None
     except (msgspec.DecodeError, RecursionError) as error:
@@ -188,6 +200,7 @@ def _setup_of(found: CheckReport) -> Setup:
             core=found.core,
             mutant=found.mutant,
             rules=found.rules,
+            ignored=frozenset(found.ignored),
             **{name: value for name, value in of_fifo.items() if value is not UNSET},
         )
     except ValueError as error:

@@ -192,7 +192,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
 class FailureReport(Report, frozen=True, kw_only=True):
     """The adapter is at fault."""
 
-    command: Annotated[str, Meta(pattern="^(conform (explore|play|replay)|schedule)$")]
+    command: Annotated[str, Meta(pattern="^(conform( explore| play| replay)?|schedule)$")]
     verdict: Literal["adapter-failed"] = "adapter-failed"
     reason: str
     request: str
@@ -256,7 +256,7 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
         "profile": setup.profile.name if setup.space.rules else None,
         "vacuous": result.vacuous,
         "unjudged": result.unjudged,
-        "findings": [_finding(finding) for finding in result.findings],
+        "findings": [finding_part(finding) for finding in result.findings],
         "unconfirmed": _finding_or_none(result.unconfirmed),
         "shortfalls": result.shortfalls,
     }
@@ -280,7 +280,8 @@ def failure_report(command: str, failed: AdapterFailed) -> FailureReport:
     return part_from(FailureReport, failed, command=command)
 
 
-def _finding(finding: Finding) -> FindingPart:
+def finding_part(finding: Finding) -> FindingPart:
+    """A finding as a part of a report."""
     moments = finding.run.moments
     return FindingPart(
         property=finding.violation.property,
@@ -292,4 +293,4 @@ def _finding(finding: Finding) -> FindingPart:
 
 
 def _finding_or_none(finding: Finding | None) -> FindingPart | None:
-    return None if finding is None else _finding(finding)
+    return None if finding is None else finding_part(finding)

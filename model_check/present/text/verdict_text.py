@@ -159,7 +159,7 @@ def note_on_unconfirmed(finding: Finding | None) -> Iterator[str]:
         yield (
             f"note: {finding.violation.property} was violated after {len(finding.run.moments)} "
             f"actions, and there was no time to do it again on a fresh process, so it does not "
-            f"count: give it more --max-seconds, or do it again with --save-schedule and "
+            f"count: give it more --budget, or do it again with --save-schedule and "
             "raft-ref conform replay"
         )
 

@@ -1,0 +1,103 @@
+"""Random runs of the core in which the network is partitioned again and again.
+
+A uniform random walk rarely completes three elections with entries between them, which most bugs of
+replication need. Here each phase elects a leader among a majority, lets it reach only some of the
+servers, and ends at any moment. So logs diverge, and later leaders must repair them.
+"""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Collection
+
+from model_check.kernel.actions import Deliver, Occur
+from model_check.oracle.play.walks import BATCH
+from model_check.raft.bounds import Bounds
+from model_check.raft.system import RaftAction, RaftNode
+from raft_ref import (
+    ClientRequest,
+    ElectionTimeout,
+    Event,
+    HeartbeatTimeout,
+    Leader,
+    Message,
+    NodeId,
+    Receive,
+    Restart,
+)
+
+PHASES = 5
+LATE, REORDERED, CRASH = 0.1, 0.2, 0.03
+"""For each delivery, the probabilities that any earlier message arrives before it, that it
+overtakes others, and that a server restarts."""
+
+
+def partitioned_runs(servers: int, seed: int, batch: int) -> list[list[RaftAction]]:
+    """The `BATCH` runs of this batch, always the same for the same ``seed``."""
+    chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
+    return [_PartitionedRun(servers, chance).generate() for _ in range(BATCH)]
+
+
+class _PartitionedRun:
+    def __init__(self, servers: int, chance: random.Random) -> None:
+        self._chance = chance
+        self._core = RaftNode(Bounds(servers=servers, max_entries=chance.choice((1, 1, 3))))
+        self._states = {node: self._core.initial(node) for node in range(1, servers + 1)}
+        self._actions: list[RaftAction] = []
+        self._sent: list[Message] = []
+        self._in_flight: list[Message] = []
+
+    def generate(self) -> list[RaftAction]:
+        for _ in range(PHASES):
+            self._phase()
+        return self._actions
+
+    def _phase(self) -> None:
+        chance, count = self._chance, len(self._states)
+        # A leader does not time out, so it comes last.
+        leader, *others = sorted(
+            self._states, key=lambda node: (self._leads(node), chance.random())
+        )
+        for _ in range(2):  # the first attempt may only bring it up to the current term
+            if not self._leads(leader):
+                self._in_flight.clear()
+                self._cause(leader, ElectionTimeout())
+                self._deliver({leader, *chance.sample(others, count // 2)}, count // 2 * 2)
+        for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
+            for _ in range(chance.randint(0, 2)):
+                self._cause(leader, ClientRequest(chance.choice(("v1", "v2"))))
+            if chance.random() < 0.5:
+                self._in_flight.clear()
+                self._cause(leader, HeartbeatTimeout())
+            reached = chance.sample(others, chance.randrange(count))
+            self._deliver({leader, *reached}, chance.randint(1, 10) * len(reached))
+
+    def _deliver(self, connected: Collection[NodeId], most: int) -> None:
+        chance = self._chance
+        for _ in range(most):
+            if chance.random() < LATE:
+                self._cause(*self._core.arrival(chance.choice(self._sent)))
+            if chance.random() < CRASH:
+                self._cause(chance.choice([*self._states]), Restart())
+            possible = [
+                each
+                for each in self._in_flight
+                if each.source in connected and each.destination in connected
+            ]
+            if not possible:
+                return
+            message = chance.choice(possible) if chance.random() < REORDERED else possible[0]
+            self._in_flight.remove(message)
+            self._cause(*self._core.arrival(message))
+
+    def _leads(self, node: NodeId) -> bool:
+        return isinstance(self._states[node].role, Leader)
+
+    def _cause(self, node: NodeId, event: Event) -> None:
+        self._actions.append(
+            Deliver(event.message) if isinstance(event, Receive) else Occur(node, event)
+        )
+        outcome = self._core.step(node, self._states[node], event)
+        self._states[node] = outcome.state
+        self._sent += outcome.messages
+        self._in_flight += outcome.messages

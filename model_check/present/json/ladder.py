@@ -1,0 +1,137 @@
+"""The report of a ladder: plain ``raft-ref check`` and ``raft-ref conform``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Literal
+
+import msgspec
+
+from model_check.kernel.explore import Verdict
+from model_check.oracle.learn.finding import Finding
+from model_check.present.json.check import CheckReport, report
+from model_check.present.json.conform import (
+    AdapterCommand,
+    AdapterName,
+    AdapterOptions,
+    FindingPart,
+    Judgement,
+    ProfileName,
+    Unjudged,
+    finding_part,
+)
+from model_check.present.json.report import (
+    BoundsPart,
+    Count,
+    Duration,
+    Report,
+    ReportPart,
+    part_from,
+)
+from model_check.present.text.ladder import CORE_VERDICTS
+from model_check.present.text.verdict_text import VerdictText
+from model_check.raft.check import CheckResult, NetworkName, Setup
+from model_check.studies.ladder.climb import Climb, F, RungResult
+from model_check.studies.ladder.detection import Detection
+
+
+class RungPart(ReportPart, frozen=True, kw_only=True):
+    """One search of the ladder."""
+
+    name: str
+    looks_for: str
+    bounds: BoundsPart | None
+    """Null for runs that were played. Terms and logs count from the initial ones."""
+    size: Count
+    """The states explored, of a space that may be reduced; or the steps played."""
+    seconds: Duration
+    violated: Sequence[str]
+    """The properties and rules that this rung was the first to find violated."""
+    incomplete: str | None
+    """Why the rung does not count as completed."""
+
+
+class LadderReport(Report, frozen=True, kw_only=True):
+    """The fields of every ladder."""
+
+    detection: Detection
+    rungs: Sequence[RungPart]
+    not_begun: Sequence[str]
+    stopped_by: str | None
+    reason: str | None
+    """Why the verdict is `inconclusive`."""
+
+
+class CoreLadderReport(LadderReport, frozen=True, kw_only=True):
+    """A ladder on a core. `holds` is about the completed rungs."""
+
+    command: Literal["check ladder"] = "check ladder"
+    verdict: Verdict
+    findings: Sequence[CheckReport]
+    """One for each violated property or rule. `raft-ref check replay` takes the first."""
+
+
+class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
+    """A ladder on an implementation. `conforms` is about the completed rungs."""
+
+    command: Literal["conform ladder"] = "conform ladder"
+    verdict: Judgement
+    adapter: AdapterCommand
+    options: AdapterOptions
+    name: AdapterName
+    network: NetworkName
+    profile: ProfileName
+    unjudged: Unjudged
+    notes: Sequence[str]
+    findings: Sequence[FindingPart]
+    """One for each violated property or rule, repeated on a fresh process."""
+
+
+def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
+    """The report of a ladder on a core."""
+    findings = [report(each.finding) for each in result.faults]
+    return part_from(
+        CoreLadderReport,
+        None,
+        **_common(result),
+        verdict=CORE_VERDICTS[result.outcome],
+        findings=findings,
+    )
+
+
+def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignLadderReport:
+    """The report of a ladder on an implementation."""
+    return part_from(
+        ForeignLadderReport,
+        text,
+        **_common(result),
+        adapter=text.setup.adapter.command,
+        options=dict(text.setup.adapter.options),
+        network=text.setup.space.network,
+        profile=text.setup.profile.name,
+        findings=[finding_part(each) for each in text.findings],
+    )
+
+
+def _common(result: Climb[F]) -> dict[str, object]:
+    return {
+        "detection": result.detection,
+        "rungs": [_rung_part(each) for each in result.results],
+        "not_begun": [each.name for each in result.planned[len(result.results) :]],
+        "stopped_by": result.stopped_by,
+        "reason": None if result.faults else result.doubt,
+    }
+
+
+def _rung_part(result: RungResult[F]) -> RungPart:
+    rung = result.rung
+    bounds = msgspec.convert(Setup(bounds=rung.bounds).described_bounds(), BoundsPart)
+    return RungPart(
+        name=rung.name,
+        looks_for=rung.looks_for,
+        bounds=bounds if rung.plan is None else None,
+        size=result.size,
+        seconds=round(result.seconds, 3),
+        violated=[name for each in result.faults for name in each.names],
+        incomplete=result.incomplete,
+    )

@@ -1,0 +1,42 @@
+"""The result of a ladder as JUnit XML: a test case for each rung, and one for the verdict."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from xml.etree.ElementTree import Element, SubElement, indent, tostring
+
+from model_check.studies.ladder.climb import Climb, F
+
+_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+"""An adapter may print characters that XML cannot hold."""
+
+
+def as_junit(result: Climb[F], describe: Callable[[F], str], error: str | None = None) -> str:
+    """The XML text; ``error`` is a fault of the adapter."""
+    suite = Element("testsuite", name="raft-ref")
+    SubElement(
+        SubElement(suite, "properties"), "property", name="detection", value=str(result.detection)
+    )
+
+    def case(name: str, seconds: float = 0) -> Element:
+        return SubElement(suite, "testcase", classname="raft-ref", name=name, time=f"{seconds:.3f}")
+
+    for each in result.results:
+        element = case(each.rung.name, each.seconds)
+        if each.faults:
+            texts = [describe(fault.finding) for fault in each.faults]
+            SubElement(element, "failure", message=texts[0]).text = "\n".join(texts)
+        elif each.incomplete is not None:
+            SubElement(element, "skipped", message=each.incomplete)
+    for rung in result.planned[len(result.results) :]:
+        SubElement(case(rung.name), "skipped", message="not begun")
+    if not result.faults:
+        verdict = case("verdict")
+        if (reason := error or result.doubt) is not None:
+            SubElement(verdict, "error", message=reason)
+        SubElement(verdict, "system-out").text = str(result.detection)
+    counted = {"tests": "testcase", "failures": "failure", "errors": "error", "skipped": "skipped"}
+    suite.attrib |= {name: str(len(list(suite.iter(tag)))) for name, tag in counted.items()}
+    indent(suite)
+    return _NOT_XML.sub("\ufffd", tostring(suite, "unicode")) + "\n"

@@ -1,0 +1,149 @@
+"""Rungs on the implementation behind an adapter."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import cached_property
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.explore import Budget
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.protocol import InitOk
+from model_check.oracle.learn.exploration import Conformance, conform
+from model_check.oracle.learn.finding import Finding
+from model_check.oracle.learn.table import Table
+from model_check.oracle.play.campaign import Campaign, run_campaign
+from model_check.oracle.self_test.checks import SelfTest, self_test
+from model_check.oracle.self_test.recording import RecordedStep
+from model_check.oracle.self_test.visibility import visibility
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Means
+from model_check.studies.ladder.climb import Fault, RungResult, Subject
+from model_check.studies.ladder.rungs import Rung
+from raft_ref import ClientRequest, Leader
+
+
+@dataclass
+class ForeignSubject(Subject[Finding]):
+    """An implementation; see `foreign_subject`."""
+
+    setup: ForeignSetup
+    init: InitOk
+    tested: SelfTest
+    tables: Path
+    """The directory of the learnt steps, which all rungs with the same servers share."""
+    workers: int | None
+    failure: AdapterFailed | None
+    """The first fault of the adapter. After it, runs are still played, but nothing is explored."""
+    kind = "adapter"
+
+    def invisible(self) -> frozenset[str]:
+        """The bugs that need a field or an event that the adapter does not provide."""
+        return self._invisible
+
+    @cached_property
+    def _invisible(self) -> frozenset[str]:
+        return frozenset(visibility(self.init.provided).invisible)
+
+    def search(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline
+    ) -> RungResult[Finding]:
+        """Play the runs of ``rung``, or explore within its bounds."""
+        if self.failure is not None and rung.plan is None:
+            return RungResult(rung=rung, incomplete="skipped: the adapter has failed")
+        adapter = replace(self.setup.adapter, servers=rung.bounds.servers)
+        if adapter != self.setup.adapter:
+            try:
+                adapter.start().close()
+            except AdapterFailed:
+                reason = f"skipped: the adapter does not start with {adapter.servers} servers"
+                return RungResult(rung=rung, incomplete=reason)
+        space = replace(self.setup.space, bounds=self._adapted(rung.bounds), ignored=ignored)
+        setup = replace(self.setup, adapter=adapter, space=space, escalates=False)
+        try:
+            return self._search(rung, setup, deadline)
+        except AdapterFailed as failed:
+            self.failure = self.failure or failed
+            return RungResult(rung=rung, incomplete="the adapter has failed")
+
+    def _search(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
+        if rung.plan is not None:
+            played = run_campaign(
+                setup, replace(rung.plan, workers=self.workers), deadline=deadline
+            )
+            result = _result(rung, played, played.stopped_by)
+            return replace(result, size=played.progress.steps, reached=played.progress.reached)
+        means = Means(workers=self.workers, eager=setup.space.network == "replayable")
+        table = self.tables / f"{rung.bounds.servers}.sqlite"
+        explored = conform(setup, Budget(deadline=deadline), means, table)
+        found = explored.exploration
+        result = _result(rung, explored, found.stopped_by)
+        open_rules = [each.potential_violation.rule.id for each in explored.unresolved]
+        if names := ", ".join((*open_rules, *explored.suspected)):
+            doubt = f"{names} may be broken, and the search for such a run was not completed"
+            result = replace(result, doubt=doubt, incomplete=doubt)
+        return replace(result, size=found.states, reached=found.reached)
+
+    def _adapted(self, bounds: Bounds) -> Bounds:
+        """``bounds``, counted from the term and the log with which the servers start."""
+        initial = Table(self.init, {}).initial[0]
+        # A script would get stuck at a request if the entries of new leaders had filled the log.
+        no_ops = bounds.max_term if bounds.script and any(map(_has_no_op, self.tested.steps)) else 0
+        return replace(
+            bounds,
+            max_term=bounds.max_term + initial.current_term,
+            max_log=bounds.max_log + initial.log.last_index + no_ops,
+        )
+
+
+def _has_no_op(step: RecordedStep) -> bool:
+    """Whether a leader has an entry of its term that no client has asked for."""
+    state = step.result.state
+    was_asked = any(isinstance(each, ClientRequest) for each in step.history)
+    has_entry = isinstance(state.role, Leader) and state.log.last_term == state.current_term
+    return has_entry and not was_asked
+
+
+def _result(
+    rung: Rung, judged: Campaign | Conformance, stopped_by: str | None
+) -> RungResult[Finding]:
+    seen = judged.unconfirmed
+    lacking = "; ".join(map(str, judged.shortfalls))
+    return RungResult(
+        rung=rung,
+        faults=tuple(map(_fault, judged.findings)),
+        incomplete=f"stopped by {stopped_by}" if stopped_by else lacking or None,
+        doubt=None
+        if seen is None
+        else f"no time to confirm a violation of {seen.violation.property}",
+        unjudged=judged.unjudged,
+    )
+
+
+def _fault(finding: Finding) -> Fault[Finding]:
+    rules = () if finding.breach is None or finding.is_broken_rule else (finding.breach.rule.id,)
+    return Fault((finding.violation.property, *rules), len(finding.run.moments), finding)
+
+
+@contextmanager
+def foreign_subject(
+    setup: ForeignSetup, workers: int | None, deadline: Deadline
+) -> Iterator[ForeignSubject]:
+    """The implementation of ``setup``, after a self-test of its adapter.
+
+    Raises:
+        AdapterFailed: if not even runs can be played on it.
+        OutOfTime: at the deadline.
+    """
+    with enforced(deadline), deadline.phase("testing the adapter"):
+        tested = self_test(setup.adapter, deadline)
+    if tested.failure is not None and not tested.can_be_played:
+        raise tested.failure
+    assert tested.init is not None
+    with TemporaryDirectory(prefix="raft-ref-") as tables:
+        yield ForeignSubject(setup, tested.init, tested, Path(tables), workers, tested.failure)

@@ -1,0 +1,89 @@
+"""Measuring which rung finds which known bug, and ordering the rungs by that.
+
+Within a stage, the next rung is the one that finds most of the remaining bugs for each second that
+it takes on the unchanged core: the greedy order for min-sum set cover. A rung is tried only as long
+as it could still beat the best one, so the expensive rungs see only the few bugs that are left.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any, TypeAlias, get_args
+
+from model_check.kernel.deadline import INTERRUPT, Deadline
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import STEP_TIMEOUT
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.studies.ladder.climb import Subject
+from model_check.studies.ladder.core import CoreSubject
+from model_check.studies.ladder.detection import MatrixCell
+from model_check.studies.ladder.foreign import foreign_subject
+from model_check.studies.ladder.rungs import Rung, Stage, SubjectKind
+from model_check.studies.mutant_adapter import COMMAND
+
+MeasureCell: TypeAlias = Callable[[Rung, str | None], MatrixCell]
+
+LIMIT = 120.0
+"""Seconds after which a rung is taken not to find a bug."""
+
+
+def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCell:
+    """Run ``rung`` on a mutant with one worker, up to the first finding.
+
+    Raises:
+        KeyboardInterrupt: on an interrupt.
+    """
+    with _subject(kind, mutant) as subject:
+        started, deadline = _processor_time(), Deadline(LIMIT)
+        faults = subject.search(rung, frozenset(), deadline).faults
+        seconds = round(_processor_time() - started, 2)
+    if deadline.ended == INTERRUPT:
+        raise KeyboardInterrupt
+    names, actions = (faults[0].names, faults[0].actions) if faults else ((), 0)
+    return MatrixCell(rung.name, mutant, names, actions, seconds)
+
+
+def _processor_time() -> float:
+    """Of this process and its children. It depends less on the load than the time on the clock."""
+    return sum(os.times()[:4])
+
+
+@contextmanager
+def _subject(kind: SubjectKind, mutant: str | None) -> Iterator[Subject[Any]]:
+    if kind == "core":
+        yield CoreSubject(mutant=mutant, workers=1)
+        return
+    options = () if mutant is None else (("mutant", mutant),)
+    adapter = Adapter(command=COMMAND, servers=3, options=options, step_timeout=STEP_TIMEOUT)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    with foreign_subject(setup, 1, Deadline()) as subject:
+        yield subject
+
+
+def measure_matrix(
+    rungs: Sequence[Rung], bugs: Sequence[str], measure: MeasureCell
+) -> Iterator[MatrixCell]:
+    """The cells of all rungs but the deep ones, rung by rung in the best order."""
+    cells: dict[tuple[Rung, str | None], MatrixCell] = {}
+
+    def at_best(rung: Rung) -> tuple[float, float]:
+        possible = sum((rung, bug) not in cells or bool(cells[rung, bug].found_by) for bug in bugs)
+        seconds = max(cells[rung, None].seconds, 0.01)
+        return possible / seconds, -seconds
+
+    for stage in get_args(Stage):
+        left = [each for each in rungs if each.stage == stage != "deep"]
+        cells |= {(rung, None): measure(rung, None) for rung in left}
+        while left:
+            best = max(left, key=at_best)
+            untried = next((bug for bug in bugs if (best, bug) not in cells), None)
+            if untried is not None:
+                cells[best, untried] = measure(best, untried)
+                continue
+            left.remove(best)
+            bugs = [bug for bug in bugs if not cells[best, bug].found_by]
+            yield from (cell for (rung, _), cell in cells.items() if rung is best)

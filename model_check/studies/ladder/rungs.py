@@ -1,0 +1,217 @@
+"""The rungs: small searches, each for one kind of bug.
+
+All rules are checked in each. A rule is broken long before a property is violated, so that two
+servers are often enough.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Literal, TypeAlias
+
+from model_check.oracle.play.plan import Plan
+from model_check.raft.bounds import Bounds
+
+SubjectKind: TypeAlias = Literal["core", "adapter"]
+Stage: TypeAlias = Literal["play", "plain", "compiled", "deep"]
+"""In this order: runs that are played; spaces small enough for the explorer in plain Python; those
+for the compiled one; and those that take minutes."""
+
+DEPTHS: Mapping[str, float] = {"quick": 20, "standard": 120, "deep": 1200}
+"""Budgets by name, in seconds. Deep rungs need more than the standard one."""
+
+
+@dataclass(frozen=True)
+class Rung:
+    """One search of a ladder."""
+
+    name: str
+    looks_for: str
+    stage: Stage
+    bounds: Bounds
+    plan: Plan | None = None
+    """The runs to play, with the servers of ``bounds``; None to explore within these bounds."""
+
+
+_within = partial(Bounds, values=1)
+
+
+def _scripted(script: str, servers: int = 3) -> Bounds:
+    lines = tuple(script.split(", "))
+    return _within(
+        servers=servers,
+        max_term=script.count("timeout"),
+        max_log=2,
+        heartbeats="heartbeat" in script,
+        script=lines,
+    )
+
+
+_EXPLORATIONS = (
+    Rung(
+        "restarts",
+        "state that a crash loses",
+        "plain",
+        _within(servers=2, restarts=True, redirects=True),
+    ),
+    Rung(
+        "votes",
+        "two candidates in one term",
+        "plain",
+        _within(max_log=0, heartbeats=False, max_election_timeouts=2),
+    ),
+    Rung(
+        "terms",
+        "messages of other terms",
+        "plain",
+        _within(servers=2, max_term=2, max_election_timeouts=2, heartbeats=False),
+    ),
+    Rung("order", "entries that arrive late or twice", "compiled", Bounds(servers=2, max_log=2)),
+    Rung(
+        "elections",
+        "elections among crashes",
+        "compiled",
+        _within(max_term=2, max_log=0, restarts=True, max_election_timeouts=3),
+    ),
+    Rung(
+        "leader-change", "a second leader", "compiled", _within(max_term=2, max_election_timeouts=2)
+    ),
+    Rung(
+        "conflicts",
+        "logs that conflict",
+        "compiled",
+        _scripted("timeout 1, request 1, request 1, timeout 2, request 2, heartbeats"),
+    ),
+    Rung(
+        "leader-returns",
+        "a leader that is elected again",
+        "compiled",
+        _scripted("timeout 1, request 1, request 1, timeout 2, request 2, timeout 1, request 1"),
+    ),
+    Rung(
+        "three-terms",
+        "entries of earlier terms",
+        "compiled",
+        _within(max_term=3, heartbeats=False, max_election_timeouts=3, only_timeout=(1, 2)),
+    ),
+    Rung(
+        "four-servers",
+        "half taken for a majority",
+        "compiled",
+        _within(servers=4, heartbeats=False, only_timeout=(1,)),
+    ),
+    Rung(
+        "five-servers",
+        "votes that are miscounted",
+        "compiled",
+        _within(servers=5, max_term=2, max_log=0, heartbeats=False, only_timeout=(1,)),
+    ),
+    Rung(
+        "two-terms",
+        "anything in two terms with one entry",
+        "deep",
+        _within(max_term=2, restarts=True),
+    ),
+    Rung(
+        "two-entries",
+        "anything in two terms with two entries",
+        "deep",
+        _within(max_term=2, max_log=2),
+    ),
+    Rung(
+        "four-terms",
+        "Figure 8, and runs like it",
+        "deep",
+        _within(max_term=4, heartbeats=False, max_election_timeouts=4, only_timeout=(1, 2)),
+    ),
+)
+
+_OF_THE_CORE = (
+    Rung(
+        "batches",
+        "several entries in one message",
+        "compiled",
+        Bounds(servers=2, max_log=2, max_entries=2),
+    ),
+    Rung(
+        "extensions",
+        "pipelining and conflict hints",
+        "compiled",
+        _within(
+            servers=2, max_term=2, max_log=2, window=2, conflict_hints=True, max_election_timeouts=2
+        ),
+    ),
+    Rung(
+        "disks",
+        "promises that leave before they are durable",
+        "compiled",
+        _within(
+            servers=2,
+            max_term=2,
+            max_election_timeouts=2,
+            disk="async",
+            max_writes=2,
+            restarts=True,
+        ),
+    ),
+    Rung(
+        "disks-of-three",
+        "a follower that writes a term and entries at once",
+        "compiled",
+        _within(disk="async", max_writes=2, restarts=True, only_timeout=(1,)),
+    ),
+)
+
+_PLAYS = (
+    Rung(
+        "partitions",
+        "logs that diverge over several terms",
+        "play",
+        Bounds(),
+        Plan(kinds=("partitions",), walks=400),
+    ),
+    Rung(
+        "partitions-of-five",
+        "majorities that hardly overlap",
+        "play",
+        Bounds(servers=5),
+        Plan(kinds=("partitions",), walks=100),
+    ),
+    Rung("known-runs", "the bugs of the catalogue", "play", Bounds(), Plan(kinds=("mutants",))),
+    Rung(
+        "known-runs-of-five",
+        "known bugs that need five servers",
+        "play",
+        Bounds(servers=5),
+        Plan(kinds=("mutants",)),
+    ),
+    Rung(
+        "walks",
+        "rare orders of events",
+        "play",
+        Bounds(),
+        Plan(kinds=("random",), walks=100),
+    ),
+    Rung(
+        "more-walks",
+        "anything in many random runs",
+        "deep",
+        Bounds(),
+        Plan(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
+    ),
+)
+
+RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
+    "core": (*_EXPLORATIONS, *_OF_THE_CORE),
+    # Another implementation may have far more states than the core.
+    "adapter": (
+        *_PLAYS,
+        *(
+            replace(each, stage="compiled") if each.stage == "plain" else each
+            for each in _EXPLORATIONS
+        ),
+    ),
+}
+"""In no particular order; see `model_check.studies.ladder.detection.ladder`."""

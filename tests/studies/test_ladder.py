@@ -1,0 +1,266 @@
+"""Ladders: their verdicts, their budget, and the measurements behind their detection power."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, get_args
+from xml.etree import ElementTree
+
+import click
+import pytest
+from jsonschema import Draft202012Validator
+
+from model_check.cli.main import run
+from model_check.cli.options import DurationOption
+from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.kernel.engine.prepared import prepare
+from model_check.raft.bounds import Bounds
+from model_check.raft.mutants import MUTANTS
+from model_check.studies.ladder.climb import OUT_OF_TIME, Climb, Fault, RungResult, Subject, climb
+from model_check.studies.ladder.core import CoreSubject
+from model_check.studies.ladder.detection import KNOWN_BUGS, MatrixCell, detection, ladder, matrix
+from model_check.studies.ladder.measure import measure_cell, measure_matrix
+from model_check.studies.ladder.rungs import DEPTHS, RUNGS, Rung, SubjectKind
+from model_check.studies.mutant_adapter import COMMAND
+from spec import formats
+from tests.support.paths import PEERS, SUPPORT
+
+KINDS = get_args(SubjectKind)
+PLAIN = ladder("core", 1)[:3]
+TOY = PEERS / "toy/adapter.py"
+REACHED = {"election": 3, "commit": 6}
+
+
+def rung_named(kind: SubjectKind, name: str) -> Rung:
+    return next(each for each in RUNGS[kind] if each.name == name)
+
+
+# --- climbing ------------------------------------------------------------------------------------
+
+
+class Prepared(Subject[str]):
+    """Each search gives the next of these fields of a result, or raises it."""
+
+    kind = "core"
+
+    def __init__(self, *results: dict[str, Any] | BaseException) -> None:
+        self._results = iter(results)
+
+    def search(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[str]:
+        fields = next(self._results, {})
+        if isinstance(fields, BaseException):
+            raise fields
+        return replace(RungResult[str](rung=rung, reached=REACHED), **fields)
+
+
+def climbed(*results: dict[str, Any] | BaseException) -> Climb[str]:
+    return climb(Prepared(*results), PLAIN, Deadline())
+
+
+def test_a_rung_that_runs_out_of_time_does_not_count_and_the_next_is_run() -> None:
+    result = climbed({}, OutOfTime("the budget"))
+    assert [each.incomplete for each in result.results] == [None, OUT_OF_TIME, None]
+    assert result.outcome == "passed"
+    assert {*result.detection.found} < {*climbed().detection.found}
+
+
+def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
+    result = climbed({}, KeyboardInterrupt())
+    assert (len(result.results), result.outcome) == (2, "inconclusive")
+    fault = Fault(("VOTE-ONCE",), 4, "")
+    assert climbed({"faults": (fault,)}, KeyboardInterrupt()).faults == (fault,)
+
+
+@pytest.mark.parametrize(
+    "fields", [{"reached": {"election": 3}}, {"incomplete": "skipped"}, {"doubt": "unconfirmed"}]
+)
+def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
+    assert climbed(fields, fields, fields).outcome == "inconclusive"
+
+
+def test_a_failure_that_cannot_be_ignored_is_listed_once() -> None:
+    failure = {"faults": (Fault(("Totality",), 1, ""),)}
+    result = climbed(*[failure] * 4)
+    assert (len(result.faults), result.completed) == (1, ())
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"),
+    [("90", 90), ("90s", 90), ("1.5m", 90), ("2 minutes", 120), ("1h30m", 5400)],
+)
+def test_durations(text: str, seconds: float) -> None:
+    assert DurationOption().convert(text, None, None) == seconds
+
+
+@pytest.mark.parametrize("text", ["", "0s", "-2m", "5ms", "1m30", "soon", "inf"])
+def test_other_texts_are_no_durations(text: str) -> None:
+    with pytest.raises(click.BadParameter):
+        DurationOption().convert(text, None, None)
+
+
+# --- the commands --------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]:
+    """Lets commands run only the rungs with these names, in an empty directory."""
+    monkeypatch.chdir(tmp_path)
+    prepare(Deadline())
+    return lambda *names: monkeypatch.setattr(
+        "model_check.cli.ladder.ladder", lambda kind, _: [rung_named(kind, each) for each in names]
+    )
+
+
+FILES = ("--json", "report.json", "--junit", "junit.xml", "--workers", "1")
+
+
+def written(schema: str) -> tuple[Any, ElementTree.Element]:
+    report = json.loads(Path("report.json").read_text("utf-8"))
+    Draft202012Validator(formats.schema(schema)).validate(report)
+    return report, ElementTree.parse("junit.xml").getroot()  # noqa: S314 - written just now
+
+
+def test_the_core_holds_with_its_detection_power(
+    only: Callable[..., None], capsys: pytest.CaptureFixture[str]
+) -> None:
+    only("restarts", "order")
+    assert run(["check", *FILES]) == 0
+    (report, suite), shown = written("check_report"), capsys.readouterr()
+    assert f"a run like this finds {len(report['detection']['found'])}; not those of" in shown.out
+    assert "vote-not-persisted" in report["detection"]["found"]
+    assert "quorum-is-half" in report["detection"]["missed"]
+    assert shown.err.count("known bugs would have shown") == 2
+    assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("3", "0", "0")
+
+
+def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None:
+    only("votes")
+    arguments = ["check", "--mutant", "vote-forgets-voted-for", "--budget", "2m", *FILES]
+    assert run(arguments) == 1
+    report, suite = written("check_report")
+    assert {*report["rungs"][0]["violated"]} == {"VoteOncePerTerm", "VOTE-ONCE", "ElectionSafety"}
+    assert suite.get("failures") == "1"
+    assert run(["check", "replay", "report.json"]) == 1
+    assert run([*arguments, "--stop-at-first"]) == 1
+    assert len(written("check_report")[0]["findings"]) == 1
+
+
+def test_conforms_carries_its_detection_power_everywhere(
+    only: Callable[..., None], capsys: pytest.CaptureFixture[str]
+) -> None:
+    only("known-runs", "restarts")
+    assert run(["conform", *FILES, "--html", "page.html", "--", sys.executable, str(TOY)]) == 0
+    power = written("conform_report")[0]["detection"]
+    texts = [
+        capsys.readouterr().out,
+        *(Path(each).read_text() for each in ("page.html", "junit.xml")),
+    ]
+    assert all(f"a run like this finds {len(power['found'])};" in each for each in texts)
+    # This adapter reports neither a disk nor the leader that a server names.
+    assert {"vote-sent-before-it-is-durable", "vote-named-as-leader"} <= {*power["missed"]}
+
+
+def test_a_finding_with_other_servers_is_saved_and_replayed(only: Callable[..., None]) -> None:
+    only("four-servers")
+    options = ["--option", "mutant=quorum-is-half", "--save-schedule", "run.txt"]
+    assert run(["conform", *FILES, *options, "--", *COMMAND]) == 1
+    assert {*written("conform_report")[0]["rungs"][0]["violated"]} >= {"ELECT-QUORUM"}
+    assert run(["conform", "replay", "run.txt", "--", *COMMAND]) == 1
+
+
+def test_an_adapter_that_delivers_nothing_is_inconclusive(only: Callable[..., None]) -> None:
+    only("known-runs", "restarts")
+    assert (
+        run(
+            [
+                "conform",
+                *FILES,
+                "--",
+                sys.executable,
+                str(SUPPORT / "vacuous.py"),
+                "ignores-deliver",
+            ]
+        )
+        == 4
+    )
+    report, suite = written("conform_report")
+    assert "no leader was elected" in report["reason"]
+    assert suite.get("errors") == "1"
+
+
+@pytest.mark.parametrize("other", [["--servers", "2"], ["--budget", "1m"]])
+def test_options_that_exclude_each_other(other: list[str]) -> None:
+    assert run(["check", "--depth", "quick", *other]) == 2
+
+
+@pytest.mark.slow
+def test_a_bug_of_another_implementation_that_needs_three_terms(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """One entry a message, and a follower that commits up to its own last entry."""
+    source = TOY.read_text("utf-8").replace("rest = self.log[prev:]", "rest = self.log[prev:][:1]")
+    buggy = tmp_path / "buggy.py"
+    buggy.write_text(
+        source.replace('m["commit"], prev + len(entries)', 'm["commit"], len(self.log)')
+    )
+    assert (
+        run(["conform", "--stop-at-first", "--depth", "deep", "--", sys.executable, str(buggy)])
+        == 1
+    )
+    assert "COMMIT-CONFIRMED" in capsys.readouterr().out
+
+
+# --- the measurements ----------------------------------------------------------------------------
+
+
+def test_rungs_are_ordered_by_new_bugs_per_second() -> None:
+    finds = {"broad": "abcd", "cheap": "ab", "same": "ab", "other": "c"}
+    seconds = {"broad": 10, "cheap": 1, "same": 1.5, "other": 2}
+
+    def measure(rung: Rung, bug: str | None) -> MatrixCell:
+        names = ("X",) if bug and bug in finds[rung.name] else ()
+        return MatrixCell(rung.name, bug, names, 0, seconds[rung.name])
+
+    cells = [
+        *measure_matrix([Rung(each, "", "plain", Bounds()) for each in finds], "abcd", measure)
+    ]
+    assert [each.rung for each in cells if not each.mutant] == ["cheap", "other", "broad", "same"]
+    assert [each.mutant for each in cells if each.rung == "broad"] == [None, "d"]
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_every_rung_and_bug_is_measured(kind: SubjectKind) -> None:
+    """After adding one, run raft-ref mutants detection on the stored file."""
+    stored = {(each.rung, each.mutant): each for each in matrix(kind)}
+    again = measure_matrix(RUNGS[kind], KNOWN_BUGS, lambda rung, bug: stored[rung.name, bug])
+    assert tuple(again) == matrix(kind)
+    assert not any(each.found_by for each in matrix(kind) if each.mutant is None)
+    assert {*ladder(kind, DEPTHS["deep"])} == {*RUNGS[kind]}
+
+
+def test_a_bug_does_not_count_if_its_rule_was_not_checked() -> None:
+    cell = next(each for each in matrix("adapter") if each.found_by)
+    assert cell.mutant in detection("adapter", {cell.rung: ()}).found
+    assert cell.mutant in detection("adapter", {cell.rung: cell.found_by}).missed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_sample_of_the_measurements_is_still_true(kind: SubjectKind) -> None:
+    found = [each for each in matrix(kind) if each.found_by]
+    for cell in {*found[::15], *{each.rung: each for each in found}.values()}:
+        again = measure_cell(kind, rung_named(kind, cell.rung), cell.mutant)
+        assert (again.found_by, again.actions) == (cell.found_by, cell.actions), cell
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "control", [each.id for each in MUTANTS.values() if each.kind == "control" and not each.breaks]
+)
+def test_a_harmless_change_is_not_accused(control: str) -> None:
+    result = climb(CoreSubject(mutant=control, workers=1), ladder("core", 1), Deadline(300))
+    assert [each.names for each in result.faults] == []
