@@ -25,6 +25,7 @@ from model_check.cli.options import (
     with_options,
 )
 from model_check.cli.output import STARTING, live_progress, live_status, require_writable, usable
+from model_check.cli.profile_option import ProfileOption
 from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
 from model_check.oracle.adapter.process import AdapterFailed
@@ -53,7 +54,7 @@ from model_check.present.text.verdict_text import (
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
 from model_check.raft.option import options_of
-from spec.monitor.profiles import PAPER, PROFILES
+from spec.monitor.profiles import PAPER
 
 EXIT_CODES: dict[ConformanceVerdict, int] = {
     "conforms": 0,
@@ -78,10 +79,10 @@ def common_options(command: _F) -> _F:
         options_from(Setup, "properties", "rules", rules=True),
         click.option(
             "--profile",
-            type=click.Choice(sorted(PROFILES)),
+            type=ProfileOption(),
             default=PAPER.name,
-            help="Allow what this implementation does differently on purpose (see raft-ref "
-            "rules profiles).",
+            help="Allow what this implementation does differently on purpose: one of raft-ref "
+            "rules profiles, or a file of departures such as raft-ref.toml.",
         ),
         adapter_options,
         sink_options,
@@ -208,7 +209,7 @@ def foreign_setup(context: click.Context) -> ForeignSetup:
     """The implementation that the options name, and what to check of it."""
     params, space = context.params, setup_from(context)
     adapter = adapter_from(context, space.bounds.servers)
-    return ForeignSetup(adapter=adapter, space=space, profile=PROFILES[params["profile"]])
+    return ForeignSetup(adapter=adapter, space=space, profile=params["profile"])
 
 
 def _judge(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import partial
 from pathlib import Path
 
 import click
@@ -17,10 +18,12 @@ from model_check.cli.options import (
 )
 from model_check.cli.output import in_turn, require_writable, usable, write_json
 from model_check.cli.subcommands import subcommand_follows
+from model_check.kernel.deadline import Deadline
 from model_check.oracle.describe import changes, describe_action
 from model_check.present.json.rules import (
     NecessityReport,
     SufficiencyReport,
+    departures_report,
     necessity_report,
     profiles_report,
     rules_report,
@@ -29,6 +32,7 @@ from model_check.present.json.rules import (
 from model_check.present.text.summary import describe_exercised, without_guard
 from model_check.present.text.tables import show_table
 from model_check.raft.mutants.catalogue import breaking, name_of
+from model_check.studies.departures import ExploredProfile, explore_departures, scopes_for
 from model_check.studies.necessity import (
     NECESSITY,
     SUFFICIENT,
@@ -37,7 +41,7 @@ from model_check.studies.necessity import (
     find_need,
     find_sufficiency,
 )
-from spec.monitor.profiles import PROFILES
+from spec.monitor.profiles import PROFILES, ProfileError, lock_of, read_profile
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Rule
 
@@ -120,16 +124,28 @@ def _profiles_table() -> Table:
 
 
 @rules_command.command("sufficient")
+@click.option(
+    "--departure",
+    "path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Weaken the rules by the departures in this file. If the properties still hold, write "
+    "FILE.lock, without which --profile FILE is refused.",
+)
 @max_seconds_option
 @json_option
-def sufficient_command(*, max_seconds: float | None, json_path: Path | None) -> int:
+def sufficient_command(
+    *, path: Path | None, max_seconds: float | None, json_path: Path | None
+) -> int:
     """Explore the most general server, which does anything that the rules allow: do all properties
     hold?
 
-    Exit codes: 0 they hold; 1 one is violated; 2 usage; 4 inconclusive: a budget ran out.
+    Exit codes: 0 they hold; 1 one is violated; 2 usage; 4 inconclusive: a budget ran out, or no
+    step has used a departure.
     """
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
+    if path is not None:
+        return _judge_departures(path, deadline, json_path)
     explored = list(in_turn(SUFFICIENT, "{}", find_sufficiency, deadline))
     report = sufficiency_report(explored, deadline.ended)
     begun = f"{len(explored)} of {len(SUFFICIENT)} searches"
@@ -138,6 +154,45 @@ def sufficient_command(*, max_seconds: float | None, json_path: Path | None) -> 
     if "violated" in verdicts:
         return 1
     return 4 if deadline.ended or "inconclusive" in verdicts else 0
+
+
+def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) -> int:
+    try:
+        profile, lock = read_profile(path), lock_of(path)
+    except ProfileError as error:
+        raise click.ClickException(str(error)) from None
+    require_writable(lock)
+    explored = []
+    for each in in_turn(scopes_for(profile), "{}", partial(explore_departures, profile), deadline):
+        explored.append(each)
+        if each.exploration.verdict != "holds":
+            break
+    result = ExploredProfile(profile, tuple(explored))
+    stopped_by = deadline.ended or explored[-1].exploration.stopped_by
+    match result.verdict:
+        case "holds":
+            lock.write_text(_lock_text(result), "utf-8")
+            code, why = 0, f"the departures keep the properties within these scopes; wrote {lock}"
+        case "violated":
+            lock.unlink(missing_ok=True)
+            code, why = 1, "the departures allow a run that violates a property"
+        case _:
+            unused = f"no explored step uses {', '.join(result.unused)}"
+            code, why = 4, f"stopped by {stopped_by}" if stopped_by else unused
+    if write_json(departures_report(result, stopped_by), json_path):
+        click.echo(f"{result.verdict}: {why}")
+        show_table(sufficiency_table(explored))
+        for line in (line for each in explored for line in _run_lines(each, f"With {path}:")):
+            click.echo(line)
+    return code
+
+
+def _lock_text(result: ExploredProfile) -> str:
+    scopes = "".join(f'  "{each.search}",\n' for each in result.explored)
+    return (
+        "# Written by raft-ref rules sufficient --departure: the properties hold in these scopes.\n"
+        f'digest = "{result.profile.digest}"\nscopes = [\n{scopes}]\n'
+    )
 
 
 @rules_command.command("necessary")
@@ -159,7 +214,8 @@ def necessary_command(
     _show(necessity_table(runs), report, json_path, f"{len(runs)} of {len(chosen)} rules")
     if ids and str(json_path) != "-":
         for run in runs:
-            for line in _run_lines(run):
+            title = f"Without {run.rule.id}: {run.rule.statement}"
+            for line in _run_lines(run.explored[-1], title):
                 click.echo(line)
     needs = {run.need for run in runs if not run.is_as_known}
     if needs - {"inconclusive"}:
@@ -212,12 +268,11 @@ def _steps_of(run: RuleRun) -> str:
     return f"{'' if found.is_shortest else '≤ '}{found.depth}"
 
 
-def _run_lines(run: RuleRun) -> Iterator[str]:
-    """The run to a violation without the rule: each action, and how it changes the server."""
-    found = run.explored[-1]
+def _run_lines(found: Explored, title: str) -> Iterator[str]:
+    """The run to a violation: each action, and how it changes the server."""
     if found.run is None or found.run.violation is None:
         return
-    yield f"\nWithout {run.rule.id}: {run.rule.statement}\n"
+    yield f"\n{title}\n"
     for number, moment in enumerate(found.run.moments, start=1):
         assert moment.before is not None
         assert moment.outcome is not None

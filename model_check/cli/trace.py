@@ -13,6 +13,7 @@ import click
 
 from model_check.cli.options import deadline_of, files_argument, json_option, max_seconds_option
 from model_check.cli.output import live_status, require_writable, write_json
+from model_check.cli.profile_option import ProfileOption
 from model_check.kernel.deadline import enforced
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import Claims
@@ -26,9 +27,10 @@ from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.steps import Trace, TraceError
 from model_check.oracle.traces.verdict import TraceJudgement, TraceVerdict, TraceViolation
 from model_check.present.json.trace import malformed_report, trace_report
+from model_check.present.text.departures import describe_departures
 from model_check.present.text.summary import as_rows
 from raft_ref import NodeId
-from spec.monitor.profiles import ETCD, PAPER, PROFILES
+from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
 from spec.rules import RULES_BY_ID
 
 EXIT_CODES: dict[TraceJudgement, int] = {"conforms": 0, "violates": 1, "inconclusive": 4}
@@ -49,7 +51,7 @@ PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
 )
 @click.option(
     "--profile",
-    type=click.Choice(sorted(PROFILES)),
+    type=ProfileOption(),
     help="Allow what this implementation does differently on purpose (see raft-ref "
     "rules profiles). By default, etcd for the format etcd, otherwise paper: nothing.",
 )
@@ -65,7 +67,7 @@ def trace_command(
     *,
     paths: tuple[Path, ...],
     trace_format: TraceFormat,
-    profile: str | None,
+    profile: Profile | None,
     incomplete: bool,
     max_seconds: float | None,
     json_path: Path | None,
@@ -96,7 +98,7 @@ def trace_command(
         raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
     if incomplete:
         trace = trace.without_claims()
-    chosen = PROFILES[profile or PROFILE_OF[trace_format]]
+    chosen = profile or PROFILES[PROFILE_OF[trace_format]]
     steps = len(trace.steps)
     with _temporary_files(), live_status("checking") as update, enforced(deadline):
         verdict = judge_trace(
@@ -125,7 +127,7 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
     rows = [
         ("servers", _describe_servers(trace, trace.servers)),
         ("allowed", f"{verdict.matched:,} of {len(trace.steps):,} steps{last}"),
-        ("profile", verdict.profile.name),
+        ("profile", verdict.profile.name + describe_departures(verdict.profile)),
     ]
     if trace.unlisted:
         others = _describe_servers(trace, trace.unlisted)

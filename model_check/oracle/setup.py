@@ -36,7 +36,10 @@ class ForeignSetup:
     profile: Profile = PAPER
 
     def __post_init__(self) -> None:
-        names = tuple(name for name in self.space.properties if name not in JUDGED_AS_RULES)
+        as_rules = JUDGED_AS_RULES.union(
+            self.profile.replaced_properties if self.space.rules else ()
+        )
+        names = tuple(name for name in self.space.properties if name not in as_rules)
         object.__setattr__(self, "space", replace(self.space, properties=names))
 
 

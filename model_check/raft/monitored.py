@@ -88,7 +88,7 @@ class MonitoredNode(Node[NodeState, E, O, M]):
 
     def initial(self, node: NodeId) -> NodeState:
         server = self._node.initial(node)
-        return monitored(server, initial_evidence(server).only(self._kept))
+        return monitored(server, initial_evidence(server).recording(self._kept).only(self._kept))
 
     def events(self, node: NodeId, state: NodeState) -> Iterable[E]:
         return self._node.events(node, server_of(state))
@@ -185,13 +185,17 @@ class StepChecker:
         self._steps: tuple[ObservedStep, ...] = ()
 
     def verdict(self, rule: Rule, step: MonitoredStep) -> Mismatch | NotDecidable | None:
-        """How a step breaks ``rule``. The observation of the last step is kept for other rules."""
+        """How a step breaks ``rule``."""
+        return self._checker.check(rule, self.observed(step))
+
+    def observed(self, step: MonitoredStep) -> tuple[ObservedStep, ...]:
+        """The `atomic_steps` of a step. Those of the last one are kept for other rules."""
         if step is not self._step:
             evidence, server = cast(MonitoredState, step.before).evidence, server_of(step.before)
             before = MonitorState(step.node, self._members, server, evidence, disk_of(server))
             observed = observe(before, step.event, step.after, step.outputs, disk_of(step.after))
             self._step, self._steps = step, tuple(atomic_steps(observed))
-        return self._checker.check(rule, self._steps)
+        return self._steps
 
 
 def rule_properties(servers: int) -> tuple[RuleProperty, ...]:

@@ -25,7 +25,7 @@ from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS, MostGeneralServer
 from spec.observation.disk import DiskState, disk_of, with_disk
 from spec.observation.evidence import MonitorState
-from spec.property_forms import Property, Renaming
+from spec.property_forms import Milestone, Property, Renaming
 from spec.renaming import rename
 from spec.rules.rule import Rule
 
@@ -68,7 +68,8 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
 
     def initial(self, node: NodeId) -> NodeState:
         is_asynchronous = self.scope.asynchronous_disks
-        return monitored(with_disk(NodeState(), AsyncDisk()) if is_asynchronous else NodeState())
+        state = with_disk(NodeState(), AsyncDisk()) if is_asynchronous else NodeState()
+        return monitored(state, self._server.initial_evidence)
 
     def events(self, node: NodeId, state: NodeState) -> Iterator[ServerEvent]:
         return self._server.events(state)
@@ -129,11 +130,16 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
 
 
 def most_general_system(
-    scope: Scope, properties: Iterable[Property], guards: Iterable[Rule] = GUARDS
+    scope: Scope,
+    properties: Iterable[Property],
+    guards: Iterable[Rule] = GUARDS,
+    milestones: Iterable[Milestone[NodeState, ServerEvent, Output]] = (),
 ) -> MostGeneralSystem:
     """Most general servers that obey ``guards``, on a network that keeps every message."""
     watch: PropertyMonitor[NodeState, ServerEvent, Output, SentMessage] = (
-        DiskMonitor(properties) if scope.asynchronous_disks else PropertyMonitor(properties)
+        DiskMonitor(properties, milestones)
+        if scope.asynchronous_disks
+        else PropertyMonitor(properties, milestones)
     )
     network = cast("Network[SentMessage, Hashable]", Replayable())
     return System(MostGeneralNode(scope, guards), network, watch)

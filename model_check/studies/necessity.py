@@ -22,11 +22,12 @@ from typing import Literal, TypeAlias
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
 from model_check.raft.check import Means, explore_system, replayed
 from model_check.raft.most_general import MostGeneralRun, SentMessage, most_general_system
+from raft_ref import NodeState, Output
 from raft_ref.disk import ServerEvent
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS
 from spec.properties import PROPERTIES
-from spec.property_forms import Property
+from spec.property_forms import Milestone, Property
 from spec.rules.rule import Rule
 
 Need: TypeAlias = Literal["needed", "redundant", "inconclusive"]
@@ -56,7 +57,7 @@ class SearchScope(Scope):
         said = (
             (item.name, getattr(self, item.name))
             for item in fields(Scope)
-            if getattr(self, item.name) not in (False, ())
+            if getattr(self, item.name) is not False and getattr(self, item.name) != ()
         )
         named = (name if value is True else f"{name} {_shown(value)}" for name, value in said)
         return ", ".join(named).replace("_", " ")
@@ -241,10 +242,11 @@ def explore_most_general(
     properties: Iterable[str],
     budget: Budget = UNLIMITED,
     on_progress: Callable[[Figures], None] = ignore,
+    milestones: Iterable[Milestone[NodeState, ServerEvent, Output]] = (),
 ) -> Explored:
     """Explore a cluster of most general servers that obey ``guards``; replay a violation."""
     chosen: list[Property] = [item for item in PROPERTIES if item.name in set(properties)]
-    system = most_general_system(search, chosen, guards)
+    system = most_general_system(search, chosen, guards, milestones)
     means = Means(eager=search.reduced, forget=search.reduced)
     found = explore_system(system, budget, means, on_progress)
     return Explored(search, found, None if found.violation is None else replayed(system, found))

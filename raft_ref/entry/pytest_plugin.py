@@ -54,7 +54,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--raft-profile",
         default="paper",
         metavar="NAME",
-        help="The profile of rules (see raft-ref rules profiles).",
+        help="One of raft-ref rules profiles, or a file of departures.",
     )
     group.addoption(
         "--raft-option",

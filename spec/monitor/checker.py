@@ -32,7 +32,9 @@ class RuleChecker:
         undecided = None
         for step in steps:
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
-            if isinstance(verdict, Mismatch) and not self.profile.tolerates(rule, step):
+            if self.profile.departures:
+                verdict = self.profile.amended(rule, step, verdict, self.unobserved)
+            if isinstance(verdict, Mismatch):
                 return verdict
             if isinstance(verdict, NotDecidable):
                 undecided = verdict

@@ -1,29 +1,27 @@
-"""Known departures of implementations from the rules.
+"""Deliberate departures from the rules, read from files; see ``spec/formats/departures.md``.
 
-A profile is a small set of *departures*. Each names the rule that it departs from, says when it is
-tolerated, and why Raft stays safe. Properties know no profiles: two leaders in one term violate
-Election Safety, whatever is tolerated.
+A profile is a small set of *departures*. Each names a rule, the weaker rule that is kept instead,
+and why Raft stays safe. Properties of the cluster know no profiles: two leaders in one term violate
+Election Safety, whatever is tolerated. The built-in profiles are in ``spec/profiles``.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
-from typing import assert_never
+import hashlib
+import tomllib
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 
-from raft_ref.events import Send
-from raft_ref.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    Message,
-    RequestVote,
-    RequestVoteReply,
-)
+from spec.monitor.conditions import StepConditions, parse_condition
 from spec.observation.observed_step import ObservedStep
-from spec.rules.append import ack_confirmed
-from spec.rules.log import follower_splice_conflict
-from spec.rules.message import message_well_formed
-from spec.rules.rule import Rule
+from spec.rules import RULES_BY_ID
+from spec.rules.rule import Mismatch, NotDecidable, Rule
+from spec.rules.vote import vote_once
+
+
+class ProfileError(ValueError):
+    """A file is not a profile; the message says where and why."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +35,23 @@ class Departure:
     """The behaviour of the implementation, and why it is safe."""
     tolerates: Callable[[ObservedStep], bool]
     """Whether a step that breaks the rule does no more than that."""
+    promises: StepConditions = field(default_factory=StepConditions)
+    """Conditions on all messages that are sent, without which the departure would not be safe."""
+
+    @property
+    def keeps(self) -> StepConditions:
+        """`tolerates`, as far as it is stated in conditions."""
+        return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
+
+    def broken_promise(self, step: ObservedStep) -> Mismatch | None:
+        """How a message of ``step`` breaks a promise."""
+        for promise in self.promises.parts:
+            for left, right in promise.pairs(step):
+                if not promise.accepts((left, right)):
+                    return Mismatch(
+                        f"the promise of {self.id}", str(promise), f"{left} and {right}"
+                    )
+        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,76 +59,139 @@ class Profile:
     """The departures that are tolerated of an implementation."""
 
     name: str
+    """The name of a built-in profile, or the path of a file."""
     departures: tuple[Departure, ...] = ()
+    is_explored: bool = False
+    """Whether its lock file says that servers with these departures kept the properties."""
 
-    def tolerates(self, rule: Rule, step: ObservedStep) -> bool:
-        """Whether a step that breaks ``rule`` is one of the departures."""
-        return any(each.rule is rule and each.tolerates(step) for each in self.departures)
+    def departing_from(self, rule: Rule) -> Iterator[Departure]:
+        """The departures from ``rule``."""
+        return (each for each in self.departures if each.rule is rule)
+
+    def amended(
+        self,
+        rule: Rule,
+        step: ObservedStep,
+        verdict: Mismatch | NotDecidable | None,
+        unobserved: frozenset[str],
+    ) -> Mismatch | NotDecidable | None:
+        """The ``verdict`` of ``rule`` on a step, with the departures and their promises."""
+        for each in self.departing_from(rule):
+            if hidden := (each.keeps.observes | each.promises.observes) & unobserved:
+                verdict = verdict and NotDecidable(tuple(sorted(hidden)))
+            elif broken := each.broken_promise(step):
+                return broken
+            elif isinstance(verdict, Mismatch) and each.tolerates(step):
+                verdict = None
+        return verdict
+
+    def evidence_for(self, rule: Rule) -> frozenset[str]:
+        """The evidence that may allow a step, by ``rule`` or by a departure from it."""
+        return rule.allowed_by.union(*(each.keeps.evidence for each in self.departing_from(rule)))
+
+    @property
+    def evidence(self) -> frozenset[str]:
+        """The evidence that the departures read."""
+        return frozenset[str]().union(*(each.keeps.evidence for each in self.departures))
+
+    @property
+    def replaced_properties(self) -> frozenset[str]:
+        """VoteOncePerTerm, if VOTE-ONCE is weakened. It is no property of a cluster: it says of one
+        step what VOTE-ONCE and RESTART-VOTE say, and these are checked in its place."""
+        return frozenset("VoteOncePerTerm" for _ in self.departing_from(vote_once))
+
+    @property
+    def digest(self) -> str:
+        """A hash of all that is tolerated, without ids and reasons."""
+        meaning = sorted(
+            (
+                each.rule.id,
+                sorted(map(str, each.keeps.parts)),
+                sorted(map(str, each.promises.parts)),
+            )
+            for each in self.departures
+        )
+        return hashlib.sha256(repr(meaning).encode()).hexdigest()
 
 
-def _acknowledges_what_is_committed(step: ObservedStep) -> bool:
-    committed = step.before.state.commit_index
-    most = max(committed, step.after.evidence.confirmed_index)
-    return all(each.match_index <= most for each in step.sent(AppendEntriesReply) if each.success)
+def lock_of(path: Path) -> Path:
+    """The file that records the exploration of the profile in ``path``."""
+    return path.with_name(f"{path.name}.lock")
 
 
-def _truncates_after_request(step: ObservedStep) -> bool:
-    """Whether the log after the step ends with the entries of the request."""
-    request, log = step.appended_by, step.after.state.log
-    if request is None:
-        return False
-    return log.last_index == request.prev_log_index + len(request.entries)
+def read_profile(path: Path) -> Profile:
+    """The profile in a file.
+
+    Raises:
+        ProfileError: if it cannot be read, or is not valid.
+    """
+    try:
+        profile = parse_profile(str(path), path.read_text("utf-8"))
+        lock = lock_of(path).read_text("utf-8") if lock_of(path).exists() else ""
+    except OSError as error:
+        raise ProfileError(f"cannot read {error.filename}: {error.strerror}") from None
+    except ValueError as error:
+        raise ProfileError(f"{path}: {error}") from None
+    return replace(profile, is_explored=not profile.departures or profile.digest in lock)
 
 
-def _starts_in_term_0(step: ObservedStep) -> bool:
-    """Whether the messages would be well-formed if entries of term 0 were of term 1."""
-    messages = (output.message for output in step.outputs if isinstance(output, Send))
-    outputs = tuple(Send(_in_term_1(message)) for message in messages)
-    return message_well_formed.predicate(replace(step, outputs=outputs)) is None
+def parse_profile(name: str, text: str) -> Profile:
+    """The profile in a TOML text.
+
+    Raises:
+        ValueError: if it is not valid.
+    """
+    data = tomllib.loads(text)
+    tables = data.pop("departure", {})
+    if data or not isinstance(tables, dict):
+        raise ValueError("it must consist of tables such as [departure.my-name]")
+    departures = []
+    for key, table in tables.items():
+        try:
+            departures.append(_departure(key, table))
+        except ValueError as error:
+            raise ValueError(f"departure {key}: {error}") from None
+    return Profile(name, tuple(departures))
 
 
-def _in_term_1(message: Message) -> Message:
-    match message:
-        case RequestVote(last_log_index=index, last_log_term=0) if index > 0:
-            return replace(message, last_log_term=1)
-        case AppendEntries(prev_log_index=index):
-            entries = (replace(entry, term=max(entry.term, 1)) for entry in message.entries)
-            term = max(message.prev_log_term, 1) if index > 0 else message.prev_log_term
-            return replace(message, prev_log_term=term, entries=tuple(entries))
-        case RequestVote() | RequestVoteReply() | AppendEntriesReply():
-            return message
+def _departure(key: str, table: object) -> Departure:
+    match table:
+        case {"rule": str(name), "reason": str(reason), **rest} if reason.strip():
+            if unknown := rest.keys() - {"keeps", "promises"}:
+                raise ValueError(
+                    f"no key {unknown.pop()!r}; there are rule, reason, keeps, promises"
+                )
+            if name not in RULES_BY_ID:
+                raise ValueError(f"there is no rule {name!r}: see raft-ref rules")
+            rule = RULES_BY_ID[name]
+            keeps = _conditions(rest.get("keeps", []), _readable_by(rule))
+            promises = _conditions(rest.get("promises", []), ("after", "sent"))
+            if not all("sent." in str(each) for each in promises.parts):
+                raise ValueError("a promise must be about a message that is sent")
+            return Departure(key, rule, " ".join(reason.split()), keeps, promises)
         case _:
-            assert_never(message)
+            raise ValueError("it needs a rule and a reason, both as text")
 
 
-ACKNOWLEDGES_COMMITTED = Departure(
-    "acknowledges-what-is-committed",
-    ack_confirmed,
-    "A request whose entries all lie below the commit index is acknowledged up to that, without "
-    "comparing anything. Every leader has what is committed (Leader Completeness), so no other "
-    "entries can have been meant. (So it stands in etcd's source; no run has needed it yet.)",
-    _acknowledges_what_is_committed,
-)
+def _readable_by(rule: Rule) -> tuple[str, ...]:
+    """The groups of quantities that the most general server varies where it checks ``rule``."""
+    if "outputs" in rule.observes:
+        return "after", "sent"
+    if rule.observes & {"applied", "redirect"}:
+        return ("after",)
+    return "before", "after", "request", "evidence"
 
-TRUNCATES_MATCHING = Departure(
-    "truncates-what-matches",
-    follower_splice_conflict,
-    "A request replaces all that follows its first entry, also what does not conflict. On links "
-    "that keep the order and never repeat, what is removed was not acknowledged, as long as a "
-    "leader never sends less than it sent before. (PySyncObj 0.3.17 does send less, and so loses "
-    "what it committed; the properties tell.)",
-    _truncates_after_request,
-)
 
-STARTS_IN_TERM_0 = Departure(
-    "starts-in-term-0",
-    message_well_formed,
-    "Every log begins with an entry of term 0, the same for all, which no leader has appended.",
-    _starts_in_term_0,
-)
+def _conditions(texts: object, groups: tuple[str, ...]) -> StepConditions:
+    if not isinstance(texts, list):
+        raise ValueError('conditions are a list, such as ["after.role == follower"]')
+    return StepConditions(tuple(parse_condition(str(text), groups) for text in texts))
 
-PAPER = Profile("paper")
-ETCD = Profile("etcd", (ACKNOWLEDGES_COMMITTED,))
-PYSYNCOBJ = Profile("pysyncobj", (TRUNCATES_MATCHING, STARTS_IN_TERM_0))
 
-PROFILES = {profile.name: profile for profile in (PAPER, ETCD, PYSYNCOBJ)}
+BUILT_IN = Path(__file__).parents[1] / "profiles"
+PAPER = Profile("paper", is_explored=True)
+PROFILES = {PAPER.name: PAPER} | {
+    path.stem: replace(read_profile(path), name=path.stem)
+    for path in sorted(BUILT_IN.glob("*.toml"))
+}
+ETCD = PROFILES["etcd"]

@@ -48,8 +48,11 @@ class RunMonitor:
         self.undecided: dict[str, tuple[str, ...]] = {}
         """By the id of a rule that could not be decided: what was not observable, the first time.
         """
+        needed = checker.profile.evidence
         self._servers = {
-            node: MonitorState(node, members, state, initial_evidence(state), disk_of(state))
+            node: MonitorState(
+                node, members, state, initial_evidence(state).recording(needed), disk_of(state)
+            )
             for node, state in enumerate(initial, start=1)
         }
 

@@ -73,6 +73,7 @@ from spec.most_general.scope import Scope
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
     MESSAGE_EVIDENCE,
+    NO_EVIDENCE,
     MonitorState,
     ObservedEvent,
     UnknownMessage,
@@ -116,7 +117,9 @@ class MostGeneralServer:
         self._of_redirects = [rule for rule in guards if "redirect" in rule.observes]
         # Only redirects depend on the known leaders.
         unused = frozenset() if scope.redirects else frozenset({"leaders"})
-        self._evidence = (MESSAGE_EVIDENCE | APPLY_EVIDENCE) - unused
+        read = (rule.allowed_by - {"arrival"} for rule in guards)
+        self._evidence = MESSAGE_EVIDENCE.union(APPLY_EVIDENCE, *read) - unused
+        self.initial_evidence = NO_EVIDENCE.recording(self._evidence)
         self._spontaneous = cache(self._find_spontaneous)
         self._stages = [
             (with_each, [rule for rule in of_states if _settled_by(rule) == number])
@@ -228,7 +231,7 @@ class MostGeneralServer:
             return True
         match message:
             case RequestVote():
-                return state.voted_for is not None
+                return state.voted_for is not None and "VOTE-ONCE" in self._rules
             case RequestVoteReply() | AppendEntriesReply():
                 if self.scope.asynchronous_disks:
                     return False  # a crash may return the server to this term, without evidence
@@ -371,7 +374,6 @@ _RULES_ON_DEAD_MESSAGES = frozenset(
     {
         "TERM-MONOTONIC",
         "RESTART-TERM",
-        "VOTE-ONCE",
         "VOTE-REQUESTED",
         "RESTART-VOTE",
         "VOTE-STORED-WITH-TERM",

@@ -257,6 +257,9 @@ class Evidence:
     entries are applied, and these stay in the log: an entry that leaves it was not applied."""
     snapshot_at_start: Index = _variable(ApplyVariable(_snapshot_at_start))
     """The snapshot index of its log when it was first observed or last restarted."""
+    highest_commit: Index | None = None
+    """The highest ``leaderCommit`` that a leader has sent it while that leader's term was current,
+    whether or not the log matched. Only departures read it; None unless one does."""
     unknown_messages: frozenset[UnknownMessage] = frozenset()
     """Messages that the monitor could not read: there may be more evidence than this."""
 
@@ -266,9 +269,14 @@ class Evidence:
         left_out = _all_but(names)
         return replace(self, **left_out) if left_out else self
 
+    def recording(self, names: frozenset[str]) -> Evidence:
+        """This initial evidence, with those of ``names`` that are only recorded on demand."""
+        return replace(self, highest_commit=0) if "highest_commit" in names else self
+
     def in_next_term(self) -> Evidence:
         """The evidence when the term changes: what messages brought is gone."""
-        return replace(NO_EVIDENCE, **{name: getattr(self, name) for name in APPLY_EVIDENCE})
+        applied = {name: getattr(self, name) for name in APPLY_EVIDENCE}
+        return Evidence(highest_commit=self.highest_commit, **applied)
 
     def up_to(self, last: Index) -> Evidence:
         """The evidence once the entries after ``last`` are lost."""
@@ -284,7 +292,7 @@ class Evidence:
 
     def includes(self, other: Evidence) -> bool:
         """Whether it allows a server at least what ``other`` allows."""
-        return all(
+        return (self.highest_commit or 0) >= (other.highest_commit or 0) and all(
             variable.includes(getattr(self, name), getattr(other, name))
             for name, variable in VARIABLES.items()
         )
@@ -458,6 +466,13 @@ def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evi
         for name, variable in _CHANGED_BY[type(message)]
         if variable.counts(message, after.current_term)
     }
+    known = evidence.highest_commit
+    if (
+        known is not None
+        and isinstance(message, AppendEntries)
+        and message.term == after.current_term
+    ):
+        changes["highest_commit"] = max(known, message.leader_commit)
     return replace(evidence, **changes) if changes else evidence
 
 

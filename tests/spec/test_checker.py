@@ -372,6 +372,23 @@ TOLERATED = {
         step(server(log=(A, B)), append(A), server(log=(A,))),
         step(server(log=(A, B)), append(A), server(log=())),
     ),
+    "keeps-a-claimed-commit-index": tuple(
+        step(
+            server(2, role=LEADER, log=(A,)),
+            HeartbeatTimeout(),
+            server(2, role=LEADER, log=(A,), commit=1),
+            evidence=Evidence(highest_commit=claimed),
+        )
+        for claimed in (1, 0)
+    ),
+    "loser-forgets-its-vote": (
+        step(server(vote=1, role=CANDIDATE), append(), server()),
+        step(server(vote=2), append(), server()),
+    ),
+    "empty-request-truncates": (
+        step(server(2, log=(A,)), append(term=2), server(2)),
+        step(server(2, log=(A,)), append(term=2, prev=(1, 1)), server(2)),
+    ),
     "starts-in-term-0": (
         step(server(), HeartbeatTimeout(), server(), request_vote(last=(1, 0), source=1)),
         step(server(), HeartbeatTimeout(), server(), request_vote(last=(0, 1), source=1)),
@@ -393,7 +410,8 @@ def test_a_profile_tolerates_its_departures_and_nothing_else(profile: Profile) -
         rule = rules[name]
         assert isinstance(RuleChecker().check(rule, [tolerated]), Mismatch), name
         is_broken = isinstance(RuleChecker(profile).check(rule, [tolerated]), Mismatch)
-        assert is_broken == (name not in own), name
+        is_wider = name == "empty-request-truncates" and "truncates-what-matches" in own
+        assert is_broken == (name not in own and not is_wider), name
         assert isinstance(RuleChecker(profile).check(rule, [forbidden]), Mismatch), name
 
 

@@ -152,6 +152,7 @@ EVIDENCE_OF_ALL = Evidence(
     highest_applied=2,
     applied_unseen=3,
     snapshot_at_start=4,
+    highest_commit=3,
     unknown_messages=frozenset({UnknownMessage(1, "PreVote")}),
 )
 
@@ -169,7 +170,10 @@ def test_evidence_is_kept_by_name() -> None:
         kept = EVIDENCE_OF_ALL.only(frozenset({field.name}))
         if field.name != "unknown_messages":  # it goes with the evidence that it may have brought
             assert getattr(kept, field.name) == getattr(EVIDENCE_OF_ALL, field.name)
-    assert EVIDENCE_OF_ALL.only(MESSAGE_EVIDENCE | APPLY_EVIDENCE) == EVIDENCE_OF_ALL
+    assert (
+        EVIDENCE_OF_ALL.only(MESSAGE_EVIDENCE | APPLY_EVIDENCE | {"highest_commit"})
+        == EVIDENCE_OF_ALL
+    )
     assert EVIDENCE_OF_ALL.only(frozenset()) == Evidence()
 
 

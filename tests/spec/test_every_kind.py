@@ -107,7 +107,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
     assert {kind.__name__ for kind in MESSAGES if kind not in silent} == {
         each.kind.__name__ for each in VARIABLES.values() if isinstance(each, MessageVariable)
     }
-    assert {*MESSAGE_EVIDENCE, *APPLY_EVIDENCE, "unknown_messages"} == {
+    assert {*MESSAGE_EVIDENCE, *APPLY_EVIDENCE, "highest_commit", "unknown_messages"} == {
         field.name for field in fields(Evidence)
     }
 

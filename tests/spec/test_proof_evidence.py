@@ -52,6 +52,7 @@ SYMBOLS = {
 """By field of `Evidence`: the part of the proof's state that stands for it."""
 # See `WITHOUT_GUARD`; and the proof begins with empty logs, and has no snapshots.
 NOT_IN_PROOF = {
+    "highest_commit",
     "unknown_messages",
     "leaders",
     "last_applied",

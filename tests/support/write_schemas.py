@@ -46,6 +46,7 @@ from model_check.present.json.mutants import MutantListReport, MutantsReport
 from model_check.present.json.prove import ProveReport, SatisfiableReport
 from model_check.present.json.report import ReportPart
 from model_check.present.json.rules import (
+    DeparturesReport,
     NecessityReport,
     ProfilesReport,
     RulesReport,
@@ -111,7 +112,8 @@ SCHEMAS: Mapping[str, Schema] = {
     "bench_report": Schema("Report of raft-ref bench", (BenchReport,)),
     "check_report": Schema("Report of raft-ref check", (CheckReport,)),
     "claims_report": Schema(
-        "Report of raft-ref rules sufficient, or necessary", (SufficiencyReport, NecessityReport)
+        "Report of raft-ref rules sufficient, or necessary",
+        (SufficiencyReport, DeparturesReport, NecessityReport),
     ),
     "conform_report": Schema(
         "Report of raft-ref conform",

@@ -32,6 +32,7 @@ from model_check.oracle.learn.table import Table
 from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
 from raft_ref import NodeId, NodeState
 from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import Profile
 from spec.property_forms import Step
 from spec.rules import RULES
 from spec.rules.rule import Mismatch, NotDecidable, Rule
@@ -62,9 +63,11 @@ class RuleCheck:
 MonitoredForeignNode = MonitoredNode[ForeignEvent, ForeignOutput, ForeignMessage]
 
 
-def monitored_node(node: ForeignNode, rules: Iterable[Rule]) -> MonitoredForeignNode:
+def monitored_node(
+    node: ForeignNode, rules: Iterable[Rule], profile: Profile
+) -> MonitoredForeignNode:
     """The servers behind an adapter, with the evidence that ``rules`` need in their states."""
-    evidence = frozenset(name for rule in rules for name in rule.allowed_by)
+    evidence = frozenset(name for rule in rules for name in profile.evidence_for(rule))
     server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
     return MonitoredNode(server, observed_event, evidence)
 
@@ -85,13 +88,13 @@ def check_rules(
     """
     result, deadline = result or RuleCheck(), deadline or Deadline()
     # Rules that need the same evidence are checked together: more evidence means more states.
-    for evidence in dict.fromkeys(rule.allowed_by for rule in RULES):
-        group = tuple(rule for rule in RULES if rule.allowed_by == evidence)
+    for evidence in dict.fromkeys(map(checker.profile.evidence_for, RULES)):
+        group = tuple(rule for rule in RULES if checker.profile.evidence_for(rule) == evidence)
         hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in group}
         result.undecided |= {rule: fields for rule, fields in hidden.items() if fields}
         rules = tuple(rule for rule in group if not hidden[rule.id])
         if rules:
-            _check_rules(node, table, StepChecker(node.count, checker), rules, result, deadline)
+            _check_rules(node, table, checker, rules, result, deadline)
     result.violations.sort(key=lambda each: RULES.index(each.rule))
     return result
 
@@ -99,7 +102,7 @@ def check_rules(
 def _check_rules(
     node: ForeignNode,
     table: Table,
-    checker: StepChecker,
+    checker: RuleChecker,
     rules: tuple[Rule, ...],
     result: RuleCheck,
     deadline: Deadline,
@@ -109,7 +112,8 @@ def _check_rules(
         return (number, cast(ObservedState, server_of(state)), event) in table
 
     broken_rules: set[Rule] = set()
-    for move in relaxation(monitored_node(node, rules), is_known):
+    of_steps = StepChecker(node.count, checker)
+    for move in relaxation(monitored_node(node, rules, checker.profile), is_known):
         deadline.check()
         if move.outcome.failure is not None:
             continue
@@ -117,7 +121,7 @@ def _check_rules(
         step = in_core_terms(Step(move.node, move.before, move.event, after, outputs))
         result.steps += 1
         for rule in rules:
-            match checker.verdict(rule, step):
+            match of_steps.verdict(rule, step):
                 case Mismatch() as broken if rule not in broken_rules:
                     broken_rules.add(rule)
                     before = cast(ObservedState, server_of(move.before))

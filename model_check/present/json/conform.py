@@ -111,6 +111,8 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     unjudged: Unjudged
     vacuous: Vacuous
     profile: ProfileName
+    departures: Mapping[str, str]
+    """The tolerated departures, each with its rule."""
     steps_judged: Count
     """Steps checked against the rules, each with every evidence under which it may occur."""
     findings: Sequence[FindingPart]
@@ -172,6 +174,8 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     properties: Judged
     unjudged: Unjudged
     profile: ProfileName
+    departures: Mapping[str, str]
+    """The tolerated departures, each with its rule."""
     findings: Sequence[FindingPart]
     """The first finding, shortened by leaving out actions and repeated on a fresh process. If it is
     a broken rule that leads to a violated property, a run to that violation comes before it."""
@@ -253,6 +257,7 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
         "options": dict(setup.adapter.options),
         "name": result.name,
         "network": setup.space.network,
+        "departures": {each.id: each.rule.id for each in setup.profile.departures},
         "profile": setup.profile.name if setup.space.rules else None,
         "vacuous": result.vacuous,
         "unjudged": result.unjudged,

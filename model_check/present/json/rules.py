@@ -11,6 +11,7 @@ from model_check.kernel.explore import Verdict
 from model_check.oracle.describe import describe_action
 from model_check.present.json.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.mutants.catalogue import breaking, name_of
+from model_check.studies.departures import DepartureVerdict, ExploredProfile
 from model_check.studies.necessity import NECESSITY, Explored, Need, RuleRun, SearchScope
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import Profile
@@ -177,6 +178,29 @@ class NecessityReport(Report, frozen=True, kw_only=True):
     stopped_by: str | None
     """The reason why the command stopped before all searches were complete."""
     rules: Sequence[RuleNeedPart]
+
+
+class DeparturesReport(Report, frozen=True, kw_only=True):
+    """Whether servers with the departures of a file keep the properties."""
+
+    command: Literal["rules sufficient --departure"] = "rules sufficient --departure"
+    verdict: DepartureVerdict
+    stopped_by: str | None
+    unused: Sequence[str]
+    """The departures that no explored step has used."""
+    searches: Sequence[SearchPart]
+    run: RunPart | None
+
+
+def departures_report(result: ExploredProfile, stopped_by: str | None) -> DeparturesReport:
+    """The report of searches with weakened rules."""
+    return DeparturesReport(
+        verdict=result.verdict,
+        stopped_by=stopped_by,
+        unused=result.unused,
+        searches=[_search_part(each) for each in result.explored],
+        run=next(filter(None, map(_run_part, result.explored)), None),
+    )
 
 
 def sufficiency_report(explored: Iterable[Explored], stopped_by: str | None) -> SufficiencyReport:

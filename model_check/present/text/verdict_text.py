@@ -17,6 +17,7 @@ from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
+from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import as_rows, describe_unreproduced, describe_violation
 from model_check.present.text.tables import show_table
@@ -49,7 +50,9 @@ class VerdictText:
         """The verdict, with the first finding if there is one."""
         if self.findings:
             return describe_finding(self.findings[0])
-        return f"{self.verdict}: {self.otherwise}"
+        is_clean = self.setup.space.rules and self.verdict in ("conforms", "played")
+        departures = describe_departures(self.setup.profile) if is_clean else ""
+        return f"{self.verdict}: {self.otherwise}{departures}"
 
 
 def verdict_text(
@@ -66,7 +69,10 @@ def verdict_text(
         otherwise=otherwise,
         rows=tuple(rows),
         unjudged=judged.unjudged,
-        notes=tuple(notes),
+        notes=(
+            *notes,
+            *(notes_on_departures(judged.setup.profile) if judged.setup.space.rules else ()),
+        ),
         findings=judged.findings,
         hidden=judged.hidden,
     )

@@ -1,0 +1,21 @@
+"""Departures from the rules, as verdicts name them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from spec.monitor.profiles import Profile
+
+
+def describe_departures(profile: Profile) -> str:
+    """The end of a headline that says ``conforms``; empty without departures."""
+    rules = ", ".join(dict.fromkeys(each.rule.id for each in profile.departures))
+    return rules and f", with departures from {rules} tolerated"
+
+
+def notes_on_departures(profile: Profile) -> Iterator[str]:
+    """Each departure with its reason, whether or not a step has used it."""
+    for each in profile.departures:
+        yield f"note: tolerates {each.id}, a departure from {each.rule.id}: {each.statement}"
+    if profile.departures and not profile.is_explored:
+        yield f"warning: the departures of {profile.name} are not known to be safe"

@@ -1,0 +1,114 @@
+"""Whether departures are safe: searches with the most general server that the weaker rules allow.
+
+All departures of a profile are explored together, since two may be unsafe only in combination.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Literal, TypeAlias, cast
+
+from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
+from model_check.raft.monitored import StepChecker
+from model_check.studies.necessity import NECESSITY, Explored, SearchScope, explore_most_general
+from spec.monitor.profiles import Departure, Profile
+from spec.monitor.run import MonitoredStep
+from spec.most_general.server import GUARDS
+from spec.observation.observed_step import ObservedStep
+from spec.properties import PROPERTY_NAMES
+from spec.property_forms import Milestone
+from spec.rules.rule import Mismatch, Rule
+
+DepartureVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
+
+_FOR_EVERY_PROFILE = (
+    SearchScope(restarts=False),
+    SearchScope(max_term=1, values=2),
+    SearchScope(candidates=(1, 2)),
+    SearchScope(max_log=2, restarts=False, candidates=(1, 2), participants=((1, 3),)),
+    SearchScope(max_term=3, restarts=False, candidates=(1, 2, 3), participants=((1, 3), (2, 3))),
+    SearchScope(servers=5, max_term=1, max_log=0, restarts=False),
+)
+
+
+def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
+    """The scopes that show what each departed rule is needed for, and those for every profile."""
+    of_rules = (scope for each in profile.departures for scope in NECESSITY[each.rule.id].searches)
+    scopes = (replace(each, reduced=True) for each in (*of_rules, *_FOR_EVERY_PROFILE))
+    return tuple(dict.fromkeys(scopes))
+
+
+@dataclass(frozen=True)
+class ExploredProfile:
+    """The searches for a profile, up to the first that did not hold."""
+
+    profile: Profile
+    explored: tuple[Explored, ...]
+
+    @property
+    def unused(self) -> tuple[str, ...]:
+        """The departures that no explored step has used, so that nothing is known of them."""
+        used = {name for each in self.explored for name in each.exploration.reached}
+        return tuple(each.id for each in self.profile.departures if each.id not in used)
+
+    @property
+    def verdict(self) -> DepartureVerdict:
+        """``holds`` only if all scopes were explored, and every departure was used."""
+        verdicts = [each.exploration.verdict for each in self.explored]
+        if "violated" in verdicts:
+            return "violated"
+        is_complete = verdicts == ["holds"] * len(scopes_for(self.profile))
+        return "holds" if is_complete and not self.unused else "inconclusive"
+
+
+def explore_departures(
+    profile: Profile,
+    scope: SearchScope,
+    budget: Budget = UNLIMITED,
+    on_progress: Callable[[Figures], None] = ignore,
+) -> Explored:
+    """Check the properties on servers that do everything that ``profile`` tolerates."""
+    steps = StepChecker(scope.servers)
+
+    def uses(departure: Departure, step: object) -> bool:
+        return any(
+            departure.rule.predicate(each) and departure.tolerates(each)
+            for each in steps.observed(cast(MonitoredStep, step))
+        )
+
+    return explore_most_general(
+        scope,
+        tuple(_guards(profile)),
+        set(PROPERTY_NAMES) - profile.replaced_properties,
+        budget,
+        on_progress,
+        [Milestone(each.id, each.statement, partial(uses, each)) for each in profile.departures],
+    )
+
+
+def _guards(profile: Profile) -> Iterator[Rule]:
+    """The weakened rules, and the promises. These have new ids, so the most general server takes
+    none of the shortcuts that rely on the original rules."""
+    for rule in GUARDS:
+        departures = tuple(profile.departing_from(rule))
+        if not departures:
+            yield rule
+            continue
+        yield replace(
+            rule,
+            id=f"{rule.id}, weakened",
+            observes=rule.observes.union(*(each.keeps.observes for each in departures)),
+            allowed_by=profile.evidence_for(rule),
+            predicate=partial(_weakened, rule, departures),
+        )
+        for each in departures:
+            if each.promises.parts:
+                name, observes = f"promises of {each.id}", each.promises.observes
+                yield replace(rule, id=name, observes=observes, predicate=each.broken_promise)
+
+
+def _weakened(rule: Rule, departures: tuple[Departure, ...], step: ObservedStep) -> Mismatch | None:
+    mismatch = rule.predicate(step)
+    return None if mismatch and any(each.tolerates(step) for each in departures) else mismatch

@@ -1,0 +1,219 @@
+"""The language in which a departure states a weaker rule: comparisons of quantities of a step.
+
+It is small on purpose. A departure is judged by exploring the most general server, which leaves out
+steps that others make redundant (`spec.most_general.server`). That is sound only for conditions
+that cannot tell these steps apart:
+
+- Evidence is only ever an upper bound, so more of it never forbids anything.
+- Only a request of the current term can be read, and not its commit index. So old messages stay
+  dead, and stronger messages still subsume weaker ones.
+- A condition on messages reads only the state in which they are sent.
+- The only number is 0, so no condition names a term or an index beyond the bounds of a search.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import product
+from typing import Any, NamedTuple, assert_never
+
+from raft_ref import role_name
+from raft_ref.events import Send
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    Message,
+    RequestVote,
+    RequestVoteReply,
+)
+from raft_ref.types import NodeState
+from spec.observation.observed_step import BARE_ROLES, ObservedStep
+from spec.rules.message import message_well_formed
+
+
+class Quantity(NamedTuple):
+    """Something that a condition can compare."""
+
+    sort: str
+    observes: str
+    """As in `spec.rules.rule.Rule`."""
+    values: Callable[[ObservedStep], Iterable[object]]
+    """One for each message that has it; a quantity of a state has exactly one."""
+
+
+def _inherited_index(state: NodeState) -> int:
+    own = sum(entry.term >= state.current_term for entry in state.log.entries)
+    return state.log.last_index - own
+
+
+def _of_state(
+    name: str, sort: str, observes: str, read: Callable[[NodeState], object]
+) -> dict[str, Quantity]:
+    return {
+        f"before.{name}": Quantity(sort, observes, lambda step: [read(step.before.state)]),
+        f"after.{name}": Quantity(sort, observes, lambda step: [read(step.after.state)]),
+    }
+
+
+def _of_request(sort: str, read: Callable[[AppendEntries], object]) -> Quantity:
+    def values(step: ObservedStep) -> Iterator[object]:
+        request = step.received(AppendEntries)
+        if request is not None and request.term == step.after.state.current_term:
+            yield read(request)
+
+    return Quantity(sort, "current_term log", values)
+
+
+def _constant(sort: str, value: object) -> Quantity:
+    return Quantity(sort, "", lambda _: [value])
+
+
+def _empty_requests(step: ObservedStep) -> Iterator[int]:
+    for each in step.sent(AppendEntries):
+        if not each.entries and each.term == step.after.state.current_term:
+            yield each.prev_log_index
+
+
+def _well_formed_but_for_term_0(step: ObservedStep) -> Iterator[bool]:
+    messages = (output.message for output in step.outputs if isinstance(output, Send))
+    outputs = tuple(Send(_in_term_1(message)) for message in messages)
+    yield message_well_formed.predicate(replace(step, outputs=outputs)) is None
+
+
+def _in_term_1(message: Message) -> Message:
+    match message:
+        case RequestVote(last_log_index=index, last_log_term=0) if index > 0:
+            return replace(message, last_log_term=1)
+        case AppendEntries(prev_log_index=index):
+            entries = (replace(entry, term=max(entry.term, 1)) for entry in message.entries)
+            term = max(message.prev_log_term, 1) if index > 0 else message.prev_log_term
+            return replace(message, prev_log_term=term, entries=tuple(entries))
+        case RequestVote() | RequestVoteReply() | AppendEntriesReply():
+            return message
+        case _:
+            assert_never(message)
+
+
+QUANTITIES: Mapping[str, Quantity] = {
+    **_of_state("term", "term", "current_term", lambda state: state.current_term),
+    **_of_state("vote", "server", "voted_for", lambda state: state.voted_for),
+    **_of_state("role", "role", "role", lambda state: role_name(state.role)),
+    **_of_state("last_index", "index", "log", lambda state: state.log.last_index),
+    **_of_state("last_term", "term", "log", lambda state: state.log.last_term),
+    **_of_state("inherited_index", "index", "current_term log", _inherited_index),
+    **_of_state("commit_index", "index", "commit_index", lambda state: state.commit_index),
+    "request.source": _of_request("server", lambda each: each.source),
+    "request.prev_log_index": _of_request("index", lambda each: each.prev_log_index),
+    "request.prev_log_term": _of_request("term", lambda each: each.prev_log_term),
+    "request.last_index": _of_request(
+        "index", lambda each: each.prev_log_index + len(each.entries)
+    ),
+    "evidence.confirmed_index": Quantity(
+        "index", "current_term log", lambda step: [step.after.evidence.confirmed_index]
+    ),
+    "evidence.highest_commit": Quantity(
+        "index", "current_term", lambda step: [step.after.evidence.highest_commit or 0]
+    ),
+    "sent.match_index": Quantity(
+        "index",
+        "outputs",
+        lambda step: (each.match_index for each in step.sent(AppendEntriesReply) if each.success),
+    ),
+    "sent.leader_commit": Quantity(
+        "index", "outputs", lambda step: (each.leader_commit for each in step.sent(AppendEntries))
+    ),
+    "sent.empty_request_index": Quantity("index", "current_term outputs", _empty_requests),
+    "sent.well_formed_but_for_term_0": Quantity("truth", "outputs", _well_formed_but_for_term_0),
+    "self": Quantity("server", "", lambda step: [step.after.id]),
+    "none": _constant("server", None),
+    "true": _constant("truth", True),
+    "0": _constant("number", 0),
+    **{role: _constant("role", role) for role in BARE_ROLES},
+}
+"""By name; ``spec/formats/departures.md`` says what each means."""
+
+_OPERATORS: Mapping[str, Callable[[Any, Any], bool]] = {
+    "==": operator.eq,
+    "!=": operator.ne,
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
+
+
+class StepCondition(NamedTuple):
+    """A comparison of two quantities."""
+
+    left: str
+    operator: str
+    right: str
+
+    def pairs(self, step: ObservedStep) -> list[tuple[object, object]]:
+        """The values that it compares in ``step``."""
+        return [*product(QUANTITIES[self.left].values(step), QUANTITIES[self.right].values(step))]
+
+    def accepts(self, pair: tuple[object, object]) -> bool:
+        """Whether it is true of these values."""
+        return _OPERATORS[self.operator](*pair)
+
+    def __str__(self) -> str:
+        return " ".join(self)
+
+
+@dataclass(frozen=True)
+class StepConditions:
+    """A conjunction."""
+
+    parts: tuple[StepCondition, ...] = ()
+
+    def __call__(self, step: ObservedStep) -> bool:
+        """Whether each part is true of ``step``, which must have all their quantities."""
+        return all(
+            (pairs := each.pairs(step)) and all(map(each.accepts, pairs)) for each in self.parts
+        )
+
+    @cached_property
+    def observes(self) -> frozenset[str]:
+        """The observations that it needs."""
+        return frozenset(each for name in self._names for each in QUANTITIES[name].observes.split())
+
+    @cached_property
+    def evidence(self) -> frozenset[str]:
+        """The variables of the evidence that it reads."""
+        named = (name.partition(".") for name in self._names)
+        return frozenset(name for group, _, name in named if group == "evidence")
+
+    @property
+    def _names(self) -> Iterator[str]:
+        return (name for each in self.parts for name in (each.left, each.right))
+
+
+def parse_condition(text: str, groups: tuple[str, ...]) -> StepCondition:
+    """The condition in ``text``, which may name constants and the quantities of these ``groups``.
+
+    Raises:
+        ValueError: if it is not one.
+    """
+    words = text.split()
+    if len(words) != 3 or words[1] not in _OPERATORS:
+        raise ValueError(f"{text!r} must be two quantities around one of {' '.join(_OPERATORS)}")
+    left, compared, right = words
+    usable = [name for name in QUANTITIES if "." not in name or name.startswith(groups)]
+    for name, as_upper_bound in ((left, ">"), (right, "<")):
+        if name not in usable:
+            raise ValueError(f"{name!r} cannot be used here; use {', '.join(usable)}")
+        if name.startswith("evidence.") and not compared.startswith(as_upper_bound):
+            raise ValueError(f"{name} can only be an upper bound")
+    if left.startswith("sent.") and right.startswith("sent."):
+        raise ValueError(f"{text!r} compares two messages; compare each with the state")
+    sorts = {QUANTITIES[left].sort, QUANTITIES[right].sort}
+    is_numeric = sorts <= {"number", "term"} or sorts <= {"number", "index"}
+    if not is_numeric and (len(sorts) > 1 or compared not in ("==", "!=")):
+        raise ValueError(
+            f"{text!r}: {' and '.join(sorted(sorts))} cannot be compared by {compared}"
+        )
+    return StepCondition(left, compared, right)
