@@ -26,7 +26,7 @@ import pytest
 from raft_ref.entry.cli import EXIT_INTERNAL, this_version
 from raft_ref.entry.judge import command
 
-KINDS = ("mutants", "cover", "random")
+KINDS = ("mutants", "cover", "random", "partitions")
 PASSED_ON = ("servers", "network", "profile", "walks", "seed")
 """The options that ``raft-ref conform`` has, too, without ``--raft-``."""
 VERDICT = "raft_ref_verdict"
@@ -54,7 +54,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--raft-profile",
         default="paper",
         metavar="NAME",
-        help="The profile of rules (see raft-ref rules profiles).",
+        help="One of raft-ref rules profiles, or a file of departures.",
     )
     group.addoption(
         "--raft-option",
