@@ -28,8 +28,6 @@ from tests.oracle.test_campaign import play_runs, setup
 from tests.oracle.test_conform import valid
 
 BUGS = [each.id for each in MUTANTS.values() if each.is_of_disk and each.kind == "bug"]
-RARE = {"commit-index-stored-before-entries"}
-"""Those that only a late random run shows."""
 
 
 @pytest.mark.parametrize("options", [{"disk": "async"}, {"mutant": "leader-writes-in-parallel"}])
@@ -39,13 +37,11 @@ def test_a_correct_use_of_the_disk_conforms(options: dict[str, str]) -> None:
     assert {"outstanding_write", "lost_write", "truncation"} <= played.progress.reached.keys()
 
 
-@pytest.mark.parametrize(
-    "bug", [pytest.param(each, marks=[pytest.mark.slow] * (each in RARE)) for each in BUGS]
-)
+@pytest.mark.parametrize("bug", BUGS)
 def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     chosen = setup(COMMAND, mutant=bug)
     with closing(Player(chosen.adapter, chosen.space, chosen.profile)) as player:
-        runs = named_runs(Plan(kinds=("mutants", "partitions"), walks=150), 3)
+        runs = named_runs(Plan(kinds=("partitions", "mutants"), walks=150), 3)
         breach = next(filter(None, (player.play(each).breach for _, each in runs)))
     assert breach.rule.id == MUTANTS[bug].breaks
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from model_check.kernel.explore import Verdict
 from model_check.oracle.learn.finding import Finding, verdict_on
 from model_check.oracle.setup import judged_vacuously
+from model_check.present.text.departures import notes_on_departures
 from model_check.present.text.summary import as_rows, count, describe_vacuous, describe_violation
 from model_check.present.text.verdict_text import VerdictText, describe_adapter, describe_rules
 from model_check.raft.check import CheckResult
@@ -92,6 +93,7 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
 
 def _notes(result: Climb[Finding], subject: ForeignSubject) -> Iterator[str]:
     yield from (f"warning: {each}" for each in subject.tested.warnings)
+    yield from notes_on_departures(subject.setup.profile)
     if subject.failure is not None:
         yield f"warning: the adapter has failed, too: {subject.failure.reason}"
     if result.outcome != "passed":

@@ -23,6 +23,7 @@ from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
+from model_check.raft.mutants import MUTANTS
 from model_check.studies.ladder.climb import Fault, RungResult, Subject
 from model_check.studies.ladder.rungs import Rung
 from raft_ref import ClientRequest, Leader
@@ -43,12 +44,15 @@ class ForeignSubject(Subject[Finding]):
     kind = "adapter"
 
     def invisible(self) -> frozenset[str]:
-        """The bugs that need a field or an event that the adapter does not provide."""
+        """The bugs that need a field or an event that the adapter does not provide, and those
+        that a departure may excuse."""
         return self._invisible
 
     @cached_property
     def _invisible(self) -> frozenset[str]:
-        return frozenset(visibility(self.init.provided).invisible)
+        weakened = {each.rule.id for each in self.setup.profile.departures}
+        tolerated = frozenset(each.id for each in MUTANTS.values() if each.breaks in weakened)
+        return tolerated.union(visibility(self.init.provided).invisible)
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline
