@@ -18,6 +18,7 @@ import spec
 SAMPLES: dict[str, object] = {
     "str": "a reason",
     "int": 3,
+    "ScheduleVerdict": "unexpected",
     "NodeId": 2,
     "bool": True,
     "tuple[str, ...]": ("a line", "another"),

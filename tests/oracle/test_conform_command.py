@@ -153,7 +153,7 @@ def test_several_findings_become_one_file_with_several_tests(tmp_path: Path) -> 
         (
             ["replay", str(SUPPORT / "toys.py"), "--", *TOY],
             2,
-            "is not a schedule: Expected `object`",
+            "is not a schedule: line 1: a line begins with",
         ),
         (["replay", "x", "--max-term", "2", "--", *TOY], 2, "No such option"),
         (["explore", "--option", "bug=no", "--", *TOY], 3, "error 10 at init: bug must be one"),

@@ -199,10 +199,10 @@ def test_a_run_that_violates_nothing_any_more(tmp_path: Path) -> None:
     mended = ["--option", "bug=crashes"]
     kept = judge(tmp_path, *EXPLORED, "--option", "bug=votes-twice").schedule
     judgement = judge(tmp_path, "replay", str(kept), *mended)
-    assert (judgement.code, judgement.report["verdict"]) == (0, "not_reproduced")
+    assert (judgement.code, judgement.report["verdict"]) == (0, "played")
     words = judgement.page.words
-    assert "toy: not reproduced" in words
-    assert "actions, and nothing is violated" in words
+    assert "toy: played" in words
+    assert "and nothing is violated" in words
 
 
 # --- unusual adapters ----------------------------------------------------------------------------
@@ -255,7 +255,9 @@ def test_a_command_line_with_any_bytes_can_be_shown(tmp_path: Path) -> None:
 # --- writing the page ----------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("task", [["explore"], ["replay", "x"], []])
+@pytest.mark.parametrize(
+    "task", [["explore"], ["replay", str(TESTS / "schedules/outdated-candidate.txt")], []]
+)
 def test_a_path_that_cannot_be_written_is_reported_before_the_work(
     task: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:

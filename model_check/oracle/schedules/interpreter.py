@@ -80,22 +80,35 @@ def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule
 
 def play_once(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
     """As `play_schedule`, without confirming a finding."""
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        return play_on(player, setup, schedule)
+
+
+def play_on(
+    player: Player,
+    setup: ForeignSetup,
+    schedule: TextSchedule,
+    before_each: Callable[[], None] = lambda: None,
+) -> PlayedSchedule:
+    """As `play_once`, on a running process, which must not be used again after a failed step.
+
+    ``before_each`` is called before each action, and may raise an exception.
+    """
     verdict: ScheduleVerdict = "played"
     number, reason, skipped = None, "", []
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
-        live, hidden = player.begin(), player.table.hidden
-        interpreter = _Interpreter(live, schedule, hidden)
-        for line in schedule.lines:
-            if interpreter.is_foreign(line.step):
-                skipped.append(line.number)
-                continue
-            try:
-                for _ in range(line.times):
-                    interpreter.play(line.step)
-            except _EndOfRun as end:
-                verdict, number = end.verdict, line.number
-                reason = end.reason and f"line {number}, {line.text}: {end.reason}"
-                break
+    live, hidden = player.begin(before_each), player.table.hidden
+    interpreter = _Interpreter(live, schedule, hidden)
+    for line in schedule.lines:
+        if interpreter.is_foreign(line.step):
+            skipped.append(line.number)
+            continue
+        try:
+            for _ in range(line.times):
+                interpreter.play(line.step)
+        except _EndOfRun as end:
+            verdict, number = end.verdict, line.number
+            reason = end.reason and f"line {number}, {line.text}: {end.reason}"
+            break
     run = live.so_far()
     replay = ReplayResult(
         setup=setup,

@@ -45,6 +45,13 @@ def core_schedule_text(setup: Setup, run: RaftReplay) -> str:
     return _text(setup, (f"core {name}={str(values[name]).lower()}" for name in changed), run)
 
 
+def cluster_settings(space: Setup) -> tuple[str, str]:
+    """The lines for the servers and the network."""
+    of_fifo = f"fifo {space.max_in_flight}{'' if space.loss else ' lossless'}"
+    network = of_fifo if space.network == "fifo" else space.network
+    return f"servers {space.bounds.servers}", f"network {network}"
+
+
 def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay) -> str:
     network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
     mailbox, steps = Mailbox(network), []
@@ -53,8 +60,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         steps.append(_line(action, mailbox))
         mailbox.record(action, sent)
         manual |= {each.kind for each in sent if understood(each) is None}
-    of_fifo = f" {space.max_in_flight}{'' if space.loss else ' lossless'}" * mailbox.is_fifo
-    lines = [f"servers {len(run.initial)}", f"network {space.network}{of_fifo}", *settings]
+    lines = [*cluster_settings(space), *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
         finding = json.dumps(f"{run.violation.property}: {run.violation.explanation}")
         lines.insert(0, f"# {finding[1:-1]}")
