@@ -9,7 +9,9 @@ from pathlib import Path
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.cli import rules
 from model_check.cli.main import run
+from model_check.studies import departures
 from model_check.studies.departures import explore_departures
 from model_check.studies.necessity import SearchScope
 from raft_ref import HeartbeatTimeout
@@ -108,8 +110,8 @@ def test_a_condition_on_a_hidden_field_accuses_nobody() -> None:
 def test_only_a_safe_departure_that_was_used_gets_a_lock(
     condition: str, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for module in ("studies.departures", "cli.rules"):
-        monkeypatch.setattr(f"model_check.{module}.scopes_for", lambda _: (ONE_ELECTION,))
+    for module in (departures, rules):
+        monkeypatch.setattr(module, "scopes_for", lambda _: (ONE_ELECTION,))
     path, report = tmp_path / "raft-ref.toml", tmp_path / "report.json"
     path.write_text(EXAMPLE.replace("before.role == candidate", condition))
     assert run(["rules", "sufficient", "--departure", str(path), "--json", str(report)]) == code
