@@ -115,7 +115,8 @@ def rungs_command(*, kind: SubjectKind) -> int:
         so_far[rung.name] = ()
         within = describe_bounds(Setup(bounds=rung.bounds), of_our_core=kind == "core")
         if rung.plan is not None:
-            within = f"{rung.bounds.servers} servers, runs of kind {' and '.join(rung.plan.kinds)}"
+            runs = " and ".join(rung.plan.kinds) or "random schedules"
+            within = f"{rung.bounds.servers} servers, playing {runs}"
         found = "not measured" if rung.stage == "deep" else str(len(detection(kind, so_far).found))
         table.add_row(rung.name, rung.looks_for, within, found)
     show_table(table)

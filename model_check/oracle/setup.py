@@ -36,6 +36,8 @@ class ForeignSetup:
     profile: Profile = PAPER
     escalates: bool = True
     """Whether to look for a run in which a broken rule also violates a property."""
+    confirmed_walks: int = 20
+    """How many random runs are repeated, each on a new process, if an exploration found nothing."""
 
     def __post_init__(self) -> None:
         as_rules = JUDGED_AS_RULES.union(

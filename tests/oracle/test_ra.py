@@ -5,15 +5,11 @@ from __future__ import annotations
 import json
 import shlex
 import subprocess
-from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from model_check.cli.main import run
-from model_check.oracle.play.player import Player
-from model_check.oracle.schedules.episodes import random_schedule
-from model_check.oracle.schedules.interpreter import play_on
 from spec.monitor.profiles import PROFILES
 from tests.support.paths import PEERS
 from tests.support.schedules import played
@@ -60,12 +56,10 @@ def test_each_departure_is_needed(rule: str, ra: str) -> None:
     assert played(text, (ra,), PROFILES["ra"]).verdict == "played"
 
 
-def test_random_schedules_find_its_bug_and_nothing_else(ra: str) -> None:
-    setup = played("network fifo\noption batch=1\nsettle", (ra,), PROFILES["ra"]).replay.setup
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
-        runs = [play_on(player, setup, random_schedule(setup.space, seed)) for seed in range(30)]
-    assert {each.verdict for each in runs} == {"played", "violates"}
-    assert {each.replay.breach.rule.id for each in runs if each.replay.breach} == {"ACK-CONFIRMED"}
+def test_the_plain_command_finds_its_bug(ra: str, capsys: pytest.CaptureFixture[str]) -> None:
+    options = ["--network", "fifo", "--profile", "ra", "--option", "batch=1", "--stop-at-first"]
+    assert run(["conform", *options, "--budget", "10m", "--", ra]) == 1
+    assert "ACK-CONFIRMED" in capsys.readouterr().out
 
 
 def test_exploration_finds_its_bug_and_nothing_else(ra: str, tmp_path: Path) -> None:

@@ -172,6 +172,15 @@ def test_a_finding_with_other_servers_is_saved_and_replayed(only: Callable[..., 
     assert run(["conform", "replay", "run.txt", "--", *COMMAND]) == 1
 
 
+def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) -> None:
+    only("episodes")
+    options = ["--option", "bug=ignores-logs", "--stop-at-first"]
+    assert run(["conform", *FILES, *options, "--", sys.executable, str(TOY)]) == 1
+    (finding,) = written("conform_report")[0]["findings"]
+    assert finding["property"] == "VOTE-UP-TO-DATE"
+    assert finding["depth"] <= 15
+
+
 def test_an_adapter_that_delivers_nothing_is_inconclusive(only: Callable[..., None]) -> None:
     only("known-runs", "restarts")
     assert (

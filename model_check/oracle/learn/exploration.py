@@ -44,10 +44,8 @@ ForeignExploration: TypeAlias = Exploration[ForeignEvent, ForeignMessage]
 
 NEEDED: tuple[StateField, ...] = ("current_term", "role", "log")
 """The fields that the bounds of an exploration limit: they must be observable."""
-WALKS = 20
-"""How many random runs are confirmed if an exploration found nothing."""
 STEPS = 50
-"""The number of actions of each of these runs."""
+"""The number of actions of each random run that is confirmed."""
 MOST_FAILURES = 5
 """For how many kinds of failed steps a run is looked for; the others are only counted."""
 MOST_BREACHES = 5
@@ -229,7 +227,8 @@ class _ConformanceCheck:
                 self._find_failure(kind)
         if not self._runs_in_order():
             with deadline.phase("confirming what was learnt"):
-                for run in _random_runs(foreign_system(self._node, space, ())):
+                unchecked = foreign_system(self._node, space, ())
+                for run in _random_runs(unchecked, self._setup.confirmed_walks):
                     deadline.check()
                     confirm(self._setup.adapter, self._table, run)
 
@@ -323,13 +322,13 @@ class _ConformanceCheck:
         )
 
 
-def _random_runs(system: ForeignSystem) -> Iterator[ForeignReplay]:
+def _random_runs(system: ForeignSystem, count: int) -> Iterator[ForeignReplay]:
     """Random runs of the cluster, always the same ones.
 
     Confirming them shows that the servers do together what was learnt of each alone.
     """
-    chance = random.Random(WALKS)  # noqa: S311 - no secret
-    for _ in range(WALKS):
+    chance = random.Random(count)  # noqa: S311 - no secret
+    for _ in range(count):
         state, actions = system.initial(), []
         for _ in range(STEPS):
             successors = list(system.successors(state))

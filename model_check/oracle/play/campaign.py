@@ -16,6 +16,7 @@ from functools import partial
 
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.explore import Budget
+from model_check.kernel.node import T
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
@@ -350,9 +351,7 @@ def _escalations(
             yield Finding(run, first_rule_violation(run, checker))
 
 
-def shortened(
-    run: tuple[RaftAction, ...], is_same: Callable[[tuple[RaftAction, ...]], bool]
-) -> tuple[RaftAction, ...]:
+def shortened(run: tuple[T, ...], is_same: Callable[[tuple[T, ...]], bool]) -> tuple[T, ...]:
     """``run`` without the actions that are not needed for ``is_same`` to hold.
 
     Long pieces are left out first, then shorter ones, down to single actions.

@@ -8,12 +8,22 @@ played, and logs soon diverge.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from contextlib import closing
+from dataclasses import replace
 from itertools import permutations
 from random import Random
 
+from model_check.kernel.deadline import Deadline
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.coverage import Coverage
+from model_check.oracle.learn.finding import Finding
+from model_check.oracle.play.campaign import shortened
+from model_check.oracle.play.player import Player
+from model_check.oracle.schedules.interpreter import play_on
 from model_check.oracle.schedules.parser import parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.schedules.writer import cluster_settings
+from model_check.oracle.setup import ForeignSetup
 from model_check.raft.check import Setup
 
 EPISODES = 12
@@ -45,3 +55,52 @@ def _episode(space: Setup, choices: Random, unsupported: Collection[str]) -> Ite
         if "heartbeat_timeout" not in unsupported:
             yield f"heartbeat {leader}"
         yield "settle"
+
+
+def play_random_schedules(
+    setup: ForeignSetup, count: int, deadline: Deadline
+) -> tuple[Coverage, Finding | None]:
+    """Play ``count`` schedules up to a finding, shorten that, and confirm it on a new process.
+
+    Raises:
+        AdapterFailed: if the adapter is at fault.
+        OutOfTime: if the deadline passes before anything is found.
+    """
+    coverage = Coverage()
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        for seed in range(count):
+            schedule = random_schedule(setup.space, seed, player.table.init.unsupported)
+            played = play_on(player, setup, schedule, deadline.check)
+            coverage.add(played.coverage)
+            for finding in played.replay.findings:
+                return coverage, _confirmed(player, setup, schedule, finding, deadline)
+    return coverage, None
+
+
+def _confirmed(
+    player: Player, setup: ForeignSetup, schedule: TextSchedule, found: Finding, deadline: Deadline
+) -> Finding:
+    name, is_damaged = found.violation.property, found.is_failure
+
+    def is_same(rest: TextSchedule) -> bool:
+        nonlocal found, is_damaged
+        if is_damaged:  # after a failed step, the process must not be used again
+            return False
+        for each in play_on(player, setup, rest, deadline.check).replay.findings:
+            is_damaged = each.is_failure
+            if each.violation.property == name:
+                found = each
+                return True
+        return False
+
+    try:
+        shortened(schedule.lines, lambda lines: is_same(replace(schedule, lines=lines)))
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)
+    with deadline.finishing():
+        again = player.again(moment.action for moment in found.run.moments).finding
+    if again is None or again.violation.property != name:
+        raise AdapterFailed(
+            f"the servers are not deterministic: a run violated {name}, but not on a new process"
+        )
+    return again

@@ -15,6 +15,7 @@ from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import ForeignMessage, understood
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import ForeignAction
+from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
 from model_check.oracle.learn.difference import first_difference
 from model_check.oracle.learn.finding import cut_after
@@ -49,6 +50,7 @@ class PlayedSchedule:
     """The result of playing a schedule."""
 
     replay: ReplayResult
+    coverage: Coverage
     verdict: ScheduleVerdict
     line: int | None
     """The number of the line at which the run ended early."""
@@ -122,7 +124,12 @@ def play_on(
     for finding in replay.findings:
         verdict = "failed-step" if finding.is_failure else "violates"
     return PlayedSchedule(
-        replay=replay, verdict=verdict, line=number, reason=reason, skipped=tuple(skipped)
+        replay=replay,
+        coverage=live.coverage,
+        verdict=verdict,
+        line=number,
+        reason=reason,
+        skipped=tuple(skipped),
     )
 
 

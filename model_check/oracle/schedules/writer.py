@@ -60,6 +60,8 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         steps.append(_line(action, mailbox))
         mailbox.record(action, sent)
         manual |= {each.kind for each in sent if understood(each) is None}
+    # The rungs of a ladder differ in their servers.
+    space = replace(space, bounds=Bounds(servers=len(run.initial)))
     lines = [*cluster_settings(space), *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
         finding = json.dumps(f"{run.violation.property}: {run.violation.explanation}")

@@ -13,14 +13,16 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import InitOk
+from model_check.oracle.coverage import shortfalls
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.finding import Finding
 from model_check.oracle.learn.table import Table
 from model_check.oracle.play.campaign import Campaign, run_campaign
+from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
-from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from model_check.raft.mutants import MUTANTS
@@ -68,7 +70,9 @@ class ForeignSubject(Subject[Finding]):
                 reason = f"skipped: the adapter does not start with {adapter.servers} servers"
                 return RungResult(rung=rung, incomplete=reason)
         space = replace(self.setup.space, bounds=self._adapted(rung.bounds), ignored=ignored)
-        setup = replace(self.setup, adapter=adapter, space=space, escalates=False)
+        setup = replace(
+            self.setup, adapter=adapter, space=space, escalates=False, confirmed_walks=2
+        )
         try:
             return self._search(rung, setup, deadline)
         except AdapterFailed as failed:
@@ -76,6 +80,16 @@ class ForeignSubject(Subject[Finding]):
             return RungResult(rung=rung, incomplete="the adapter has failed")
 
     def _search(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
+        if rung.plan is not None and not rung.plan.kinds:
+            cover, finding = play_random_schedules(setup, rung.plan.walks, deadline)
+            return RungResult(
+                rung=rung,
+                faults=() if finding is None else (_fault(finding),),
+                incomplete="; ".join(map(str, shortfalls(cover, self.tested.hidden))) or None,
+                size=cover.steps,
+                reached=cover.reached,
+                unjudged=cover.undecided | unjudged(setup.space, self.tested.hidden),
+            )
         if rung.plan is not None:
             played = run_campaign(
                 setup, replace(rung.plan, workers=self.workers), deadline=deadline

@@ -32,7 +32,8 @@ class Rung:
     stage: Stage
     bounds: Bounds
     plan: Plan | None = None
-    """The runs to play, with the servers of ``bounds``; None to explore within these bounds."""
+    """The runs to play, with the servers of ``bounds``; None to explore within these bounds. A plan
+    without kinds stands for the random schedules of `model_check.oracle.schedules.episodes`."""
 
 
 _within = partial(Bounds, values=1)
@@ -166,11 +167,18 @@ _OF_THE_CORE = (
 
 _PLAYS = (
     Rung(
+        "episodes",
+        "leaders that are cut off, whatever their messages",
+        "play",
+        Bounds(),
+        Plan(kinds=(), walks=60),
+    ),
+    Rung(
         "partitions",
         "logs that diverge over several terms",
         "play",
         Bounds(),
-        Plan(kinds=("partitions",), walks=400),
+        Plan(kinds=("partitions",), walks=200),
     ),
     Rung(
         "partitions-of-five",
