@@ -94,7 +94,7 @@ def _confirmed(
         return False
 
     try:
-        shortened(schedule.lines, lambda lines: is_same(replace(schedule, lines=lines)))
+        shortened((*schedule.lines,), lambda lines: is_same(replace(schedule, lines=[*lines])))
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
     with deadline.finishing():
