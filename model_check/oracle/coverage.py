@@ -84,6 +84,7 @@ NAMES = (
 )
 
 NO_LEADER = "no leader was elected"
+NO_COMMIT = "no entry was committed"
 WHY_NO_RUN_ELECTS = (
     "check that election_timeout starts an election and that deliver passes every message to the "
     "server; or widen the bounds, for example with --max-term and --max-election-timeouts"
@@ -116,7 +117,7 @@ def _shortfalls(cover: Coverage, hidden: frozenset[str]) -> Iterator[Shortfall |
     )
     has_committed = not cover.reached.keys().isdisjoint({"commit", "follower_commit"})
     if not has_committed and "commit_index" not in hidden:
-        yield Shortfall("no entry was committed", _why_nothing_was_committed(cover, has_led))
+        yield Shortfall(NO_COMMIT, _why_nothing_was_committed(cover, has_led))
     unmatched = cover.deliveries_left_out - cover.deliveries_gone
     if 2 * unmatched > cover.deliveries:
         figures = f"{unmatched:,} of {cover.deliveries:,}"

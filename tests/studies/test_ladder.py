@@ -133,7 +133,7 @@ def test_the_core_holds_with_its_detection_power(
     assert f"a run like this finds {len(report['detection']['found'])}; not those of" in shown.out
     assert "vote-not-persisted" in report["detection"]["found"]
     assert "quorum-is-half" in report["detection"]["missed"]
-    assert shown.err.count("known bugs would have shown") == 2
+    assert shown.err.count("no violation so far (detection: ") == 2
     assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("3", "0", "0")
 
 
@@ -152,7 +152,7 @@ def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None
 def test_conforms_carries_its_detection_power_everywhere(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    only("known-runs", "restarts")
+    only("known-runs", "known-runs-of-five", "restarts")
     assert run(["conform", *FILES, "--html", "page.html", "--", sys.executable, str(TOY)]) == 0
     power = written("conform_report")[0]["detection"]
     texts = [
@@ -160,6 +160,7 @@ def test_conforms_carries_its_detection_power_everywhere(
         *(Path(each).read_text() for each in ("page.html", "junit.xml")),
     ]
     assert all(f"a run like this finds {len(power['found'])};" in each for each in texts)
+    assert "quorum-of-three" in power["found"]
     # This adapter reports neither a disk nor the leader that a server names.
     assert {"vote-sent-before-it-is-durable", "vote-named-as-leader"} <= {*power["missed"]}
 

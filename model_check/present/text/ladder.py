@@ -34,7 +34,7 @@ def describe_last_rung(so_far: Climb[F]) -> str:
     last, found = so_far.results[-1], so_far.detection
     line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
     known = len(found.found) + len(found.missed)
-    power = f"; no violation so far; {len(found.found)} of {known} known bugs would have shown"
+    power = f"; no violation so far (detection: {len(found.found)} of {known} known bugs)"
     return line if so_far.faults else line + power
 
 
