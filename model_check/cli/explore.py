@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from model_check.cli.check import read_report
-from model_check.explorer.address import Address, AddressError, parse_address
+from model_check.explorer.address import AddressError, RunAddress, parse_address
 from model_check.explorer.run import following, known_run
 from model_check.explorer.server import serve
 from model_check.raft.mutants import MUTANTS
@@ -57,7 +57,7 @@ def explore_command(
     return 0
 
 
-def _first(address: str, mutant: str | None, report: Path | None) -> Address:
+def _first(address: str, mutant: str | None, report: Path | None) -> RunAddress:
     if sum(map(bool, (address, mutant, report))) > 1:
         raise click.UsageError("give an address, --mutant or --replay, not several of them")
     if mutant is not None:
@@ -67,4 +67,4 @@ def _first(address: str, mutant: str | None, report: Path | None) -> Address:
     setup, actions = read_report(report)
     if setup.core is not None:
         raise click.UsageError(f"{report} is about another core, {setup.core}")
-    return following(Address(servers=setup.bounds.servers, mutant=setup.mutant), actions)
+    return following(RunAddress(servers=setup.bounds.servers, mutant=setup.mutant), actions)

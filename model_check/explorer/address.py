@@ -39,7 +39,7 @@ class EventAt:
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class RequestAt:
     """A client sends a command to a server."""
 
     server: NodeId
@@ -61,13 +61,13 @@ class OfMessage:
         return f"{self.fate}-{self.number}"
 
 
-Move: TypeAlias = EventAt | Request | OfMessage
+Move: TypeAlias = EventAt | RequestAt | OfMessage
 Moves: TypeAlias = tuple[Move, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Address:
-    """What a page shows.
+class RunAddress:
+    """The contents of a page.
 
     Raises:
         AddressError: if there is no such server, mutant or position.
@@ -98,15 +98,15 @@ class Address:
         return len(self.run) if self.at is None else self.at
 
     @property
-    def whole_run(self) -> Address:
+    def whole_run(self) -> RunAddress:
         """The run alone, at its end."""
         return replace(self, at=None, branches=())
 
-    def moved_to(self, position: int) -> Address:
+    def moved_to(self, position: int) -> RunAddress:
         """The same run at another position."""
         return replace(self, at=None if position == len(self.run) else position)
 
-    def then(self, move: Move) -> Address:
+    def then(self, move: Move) -> RunAddress:
         """The run with ``move`` made at this position.
 
         If that leaves the rest of the run, the run stays as a branch.
@@ -116,7 +116,7 @@ class Address:
             return self.moved_to(len(made))
         return replace(self, run=made, at=None, branches=tuple(self._branches_with(made)))
 
-    def switched_to(self, branch: Moves) -> Address:
+    def switched_to(self, branch: Moves) -> RunAddress:
         """The run ``branch``, with this run among the branches."""
         return replace(self, run=branch, at=None, branches=tuple(self._branches_with(branch)))
 
@@ -142,10 +142,10 @@ class Address:
         return urlencode(self.pairs())
 
 
-DEFAULT = Address()
+DEFAULT = RunAddress()
 
 
-def parse_address(query: str) -> Address:
+def parse_address(query: str) -> RunAddress:
     """The address that a query string gives.
 
     Raises:
@@ -158,7 +158,7 @@ def parse_address(query: str) -> Address:
     if unknown:
         raise AddressError(f"an address has no part {unknown[0]!r}")
     servers = _number(single, "servers")
-    return Address(
+    return RunAddress(
         servers=DEFAULT.servers if servers is None else servers,
         mutant=single.get("mutant"),
         run=_moves(single.get("run", "")),
@@ -202,4 +202,4 @@ def _move(text: str) -> Move:
     for fate in get_args(Fate):
         if match["fate"] == fate:
             return OfMessage(fate, int(match["message"]))
-    return Request(int(match["to"]), match["command"])
+    return RequestAt(int(match["to"]), match["command"])

@@ -13,38 +13,38 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from urllib.parse import parse_qsl, urlencode
 
-from model_check.explorer.address import Address, AddressError, parse_address
+from model_check.explorer.address import AddressError, RunAddress, parse_address
 from model_check.explorer.page import error_page, page
 from model_check.explorer.run import known_run
 from model_check.explorer.search import nearest
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class PageAnswer:
     """A page, or the address of another one."""
 
     status: HTTPStatus
     html: str = ""
-    address: Address | None = None
+    address: RunAddress | None = None
 
 
-def answer(path: str, query: str) -> Answer:
+def answer(path: str, query: str) -> PageAnswer:
     """The answer to a request for ``path``, which is relative to the explorer's own address."""
     try:
         match path.split("/"):
             case [""]:
-                return Answer(HTTPStatus.OK, page(parse_address(query)))
+                return PageAnswer(HTTPStatus.OK, page(parse_address(query)))
             case ["next"]:
-                return Answer(HTTPStatus.SEE_OTHER, address=_next(query))
+                return PageAnswer(HTTPStatus.SEE_OTHER, address=_next(query))
             case ["bug", mutant]:
-                return Answer(HTTPStatus.SEE_OTHER, address=known_run(mutant))
+                return PageAnswer(HTTPStatus.SEE_OTHER, address=known_run(mutant))
             case _:
                 raise AddressError(f"there is no page {path!r}")
     except AddressError as error:
-        return Answer(HTTPStatus.NOT_FOUND, error_page(error))
+        return PageAnswer(HTTPStatus.NOT_FOUND, error_page(error))
 
 
-def _next(query: str) -> Address:
+def _next(query: str) -> RunAddress:
     given = parse_qsl(query)
     address = urlencode([(name, value) for name, value in given if name != "goal"])
     return nearest(parse_address(address), dict(given).get("goal", ""))

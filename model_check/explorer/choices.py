@@ -1,4 +1,4 @@
-"""What can happen next at a server, what cannot, and what the server would do."""
+"""The possible and the impossible next events at a server, and their effects."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import assert_never, get_args
 
-from model_check.explorer.address import EventAt, EventWord, Move, OfMessage, Request
-from model_check.explorer.reasons import Reason, reason_against, reason_for
-from model_check.explorer.run import EVENTS, Frame, Sent
+from model_check.explorer.address import EventAt, EventWord, Move, OfMessage, RequestAt
+from model_check.explorer.reasons import RefusalReason, reason_against, reason_for
+from model_check.explorer.run import EVENTS, ClusterFrame, Sent
 from model_check.kernel.contracts import attempt
 from model_check.oracle.describe import describe_entries, server_name
 from model_check.raft.system import RaftOutcome, RaftSystem
@@ -43,8 +43,8 @@ class Choice:
     move: Move | None
     """None if it cannot happen now."""
     effects: tuple[str, ...] = ()
-    """What the server would do."""
-    reason: Reason | None = None
+    """The things that the server would do."""
+    reason: RefusalReason | None = None
     """Why it would do no more than that, or why this cannot happen."""
     message: Sent | None = None
     """The message that would arrive."""
@@ -52,7 +52,9 @@ class Choice:
     """Whether the message is of an earlier term than the server's, or has arrived before."""
 
 
-def events_at(system: RaftSystem, frame: Frame, server: NodeId, command: str) -> Iterator[Choice]:
+def events_at(
+    system: RaftSystem, frame: ClusterFrame, server: NodeId, command: str
+) -> Iterator[Choice]:
     """The timeouts, client requests and crashes of ``server``. Clients would send ``command``."""
     state = frame.servers[server - 1]
     possible = frozenset(system.node.events(server, state))
@@ -61,11 +63,11 @@ def events_at(system: RaftSystem, frame: Frame, server: NodeId, command: str) ->
             yield _choice(system, server, state, EVENTS[word], LABELS[word], EventAt(word, server))
         elif word != "write" or disk_of(state) is not None:
             yield Choice(LABELS[word], None, reason=reason_against(state, EVENTS[word]))
-    request, move = ClientRequest(command), Request(server, command)
+    request, move = ClientRequest(command), RequestAt(server, command)
     yield _choice(system, server, state, request, f"Client request {command}", move)
 
 
-def arrivals_at(system: RaftSystem, frame: Frame, server: NodeId) -> Iterator[Choice]:
+def arrivals_at(system: RaftSystem, frame: ClusterFrame, server: NodeId) -> Iterator[Choice]:
     """The messages that may arrive at ``server``, the latest first."""
     state = frame.servers[server - 1]
     for sent in sorted(frame.messages, key=lambda each: (-each.last_sent, each.number)):
@@ -90,7 +92,7 @@ def _choice(
 
 
 def effects(server: NodeId, before: NodeState, outcome: RaftOutcome) -> tuple[str, ...]:
-    """What a server does in a step, in a few words for each effect."""
+    """The effects of a step, in a few words each."""
     found = (*_changes(server, before, outcome.state), *_described(outcome.messages))
     return found or ("no effect",)
 

@@ -10,9 +10,9 @@ from inspect import getsource
 from jinja2 import Environment
 from markupsafe import Markup
 
-from model_check.explorer.address import Address, AddressError, OfMessage, Request
+from model_check.explorer.address import AddressError, OfMessage, RequestAt, RunAddress
 from model_check.explorer.choices import Choice, arrivals_at, effects, events_at
-from model_check.explorer.run import ExploredRun, PropertyViolation, ServerMoment, system_of, take
+from model_check.explorer.run import ExploredRun, ServerMoment, ViolatedAt, system_of, take
 from model_check.explorer.scenarios import SCENARIOS
 from model_check.explorer.search import GOALS
 from model_check.kernel.actions import Occur
@@ -62,7 +62,7 @@ class ServerView:
     """The fields that the last action changed."""
     log: tuple[LogCell, ...]
     role_facts: tuple[str, ...]
-    """What its role keeps: votes, or indexes of its peers."""
+    """The state of its role: votes, or indexes of its peers."""
     events: tuple[Choice, ...]
     arrivals: tuple[Choice, ...]
 
@@ -74,9 +74,9 @@ class ActionView:
     number: int
     text: str
     broken_rules: tuple[RuleViolation, ...]
-    violations: tuple[PropertyViolation, ...]
+    violations: tuple[ViolatedAt, ...]
     of_core: tuple[str, ...]
-    """What the reference core would have done instead; empty if it would have done the same."""
+    """The effects on the reference core instead; empty if they are the same."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,12 +84,12 @@ class PropertyView:
     """The status of a property at a position of a run."""
 
     property: Property
-    violation: PropertyViolation | None
+    violation: ViolatedAt | None
     missing: tuple[str, ...]
     """The milestones without which nothing could have violated it."""
 
 
-def page(address: Address) -> str:
+def page(address: RunAddress) -> str:
     """The page of ``address``.
 
     Raises:
@@ -139,7 +139,7 @@ def _source(function: CoreFunction) -> Markup:
     return coloured(getsource(function))
 
 
-def _servers(address: Address, run: ExploredRun) -> Iterator[ServerView]:
+def _servers(address: RunAddress, run: ExploredRun) -> Iterator[ServerView]:
     system, frame = system_of(address), run.frames[address.position]
     previous = run.frames[max(address.position - 1, 0)]
     command = _next_command(address)
@@ -164,9 +164,9 @@ def _rules(servers: Iterable[ServerView], broken: Iterable[RuleViolation]) -> It
     yield from {each.id: each for each in named}.values()
 
 
-def _next_command(address: Address) -> Command:
+def _next_command(address: RunAddress) -> Command:
     """A command that no client has sent in the run."""
-    used = {move.command for move in address.run[: address.position] if isinstance(move, Request)}
+    used = {move.command for move in address.run[: address.position] if isinstance(move, RequestAt)}
     return next(name for number in range(1, 100) if (name := f"v{number}") not in used)
 
 
@@ -207,7 +207,7 @@ def _alarms(run: ExploredRun) -> Alarms:
     return alarms
 
 
-def _actions(address: Address, run: ExploredRun) -> Iterator[ActionView]:
+def _actions(address: RunAddress, run: ExploredRun) -> Iterator[ActionView]:
     core = system_of(replace(address, mutant=None))
     for number, moment in enumerate(run.replay.moments, start=1):
         yield ActionView(
@@ -220,7 +220,7 @@ def _actions(address: Address, run: ExploredRun) -> Iterator[ActionView]:
 
 
 def _of_core(core: RaftSystem, moment: ServerMoment) -> tuple[str, ...]:
-    """What ``core`` does where the servers of a run did something else."""
+    """The step of ``core`` where the servers of a run did something else."""
     if moment.outcome is None or type(moment.before) is not NodeState:
         return ()  # a lost message, or a mutant whose servers have more state
     assert moment.node is not None

@@ -33,15 +33,15 @@ from spec.rules.rule import Rule
 
 
 @dataclass(frozen=True, slots=True)
-class Reason:
+class RefusalReason:
     """A sentence, and the rule behind it, if there is one."""
 
     text: str
     rule: Rule | None = None
 
 
-def _reason(text: str, rule: str | None = None) -> Reason:
-    return Reason(text, None if rule is None else RULES_BY_ID[rule])
+def _reason(text: str, rule: str | None = None) -> RefusalReason:
+    return RefusalReason(text, None if rule is None else RULES_BY_ID[rule])
 
 
 def reason_for(
@@ -50,7 +50,7 @@ def reason_for(
     after: NodeState,
     sent: tuple[Message, ...],
     majority: int,
-) -> Reason | None:
+) -> RefusalReason | None:
     """The reason why a server in state ``before`` does no more on ``event`` than it does.
 
     ``after`` and ``sent`` are the results of the step; ``majority`` is the size of one.
@@ -72,7 +72,7 @@ def reason_for(
             return None
 
 
-def reason_against(state: NodeState, event: ServerEvent) -> Reason:
+def reason_against(state: NodeState, event: ServerEvent) -> RefusalReason:
     """The reason why ``event`` cannot happen to a server in this state."""
     match event:
         case ElectionTimeout():
@@ -88,7 +88,7 @@ def _older(term: int, state: NodeState) -> str:
     return f"The message is of term {term}, and the server is in term {state.current_term}."
 
 
-def _why_no_vote(state: NodeState, request: RequestVote) -> Reason | None:
+def _why_no_vote(state: NodeState, request: RequestVote) -> RefusalReason | None:
     if request.term < state.current_term:
         return _reason(_older(request.term, state), "VOTE-REQUESTED")
     if request.term == state.current_term and state.voted_for not in (None, request.source):
@@ -97,12 +97,12 @@ def _why_no_vote(state: NodeState, request: RequestVote) -> Reason | None:
     if not is_up_to_date(state.log, request.last_log_index, request.last_log_term):
         candidates = _entry(request.last_log_index, request.last_log_term)
         voters = _entry(state.log.last_index, state.log.last_term)
-        outdated = f"The candidate's log ends with {candidates}, the voter's with {voters}."
-        return _reason(outdated, "VOTE-UP-TO-DATE")
+        behind = f"The candidate's log ends with {candidates}, the voter's with {voters}."
+        return _reason(behind, "VOTE-UP-TO-DATE")
     return None
 
 
-def _why_rejected(state: NodeState, request: AppendEntries) -> Reason | None:
+def _why_rejected(state: NodeState, request: AppendEntries) -> RefusalReason | None:
     if request.term < state.current_term:
         return _reason(_older(request.term, state), "FOLLOWER-CURRENT-TERM")
     if not is_consistent(state.log, request.prev_log_index, request.prev_log_term):
@@ -113,7 +113,7 @@ def _why_rejected(state: NodeState, request: AppendEntries) -> Reason | None:
 
 def _why_not_elected(
     before: NodeState, reply: RequestVoteReply, after: NodeState, majority: int
-) -> Reason | None:
+) -> RefusalReason | None:
     if reply.term < before.current_term:
         return _reason(_older(reply.term, before), "ELECT-QUORUM")
     if not isinstance(before.role, Candidate):
@@ -126,7 +126,7 @@ def _why_not_elected(
 
 def _why_not_committed(
     before: NodeState, reply: AppendEntriesReply, after: NodeState, majority: int
-) -> Reason | None:
+) -> RefusalReason | None:
     if reply.term < before.current_term:
         return _reason(_older(reply.term, before), "COMMIT-QUORUM")
     if not isinstance(after.role, Leader) or not reply.success:

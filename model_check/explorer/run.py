@@ -12,14 +12,14 @@ from functools import lru_cache
 from typing import NamedTuple, TypeAlias, assert_never, cast
 
 from model_check.explorer.address import (
-    Address,
     AddressError,
     EventAt,
     EventWord,
     Fate,
     Move,
     OfMessage,
-    Request,
+    RequestAt,
+    RunAddress,
 )
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
@@ -73,7 +73,7 @@ class Sent:
     is_lost: bool = False
 
 
-class Frame(NamedTuple):
+class ClusterFrame(NamedTuple):
     """The cluster at one position of a run."""
 
     servers: tuple[NodeState, ...]
@@ -82,7 +82,7 @@ class Frame(NamedTuple):
     """The milestones reached until then."""
 
 
-class PropertyViolation(NamedTuple):
+class ViolatedAt(NamedTuple):
     """A property that a run violates."""
 
     action: int
@@ -95,21 +95,21 @@ class PropertyViolation(NamedTuple):
 class ExploredRun:
     """A run, from its beginning to its end, and what is wrong with it."""
 
-    frames: tuple[Frame, ...]
+    frames: tuple[ClusterFrame, ...]
     """The cluster before the first action, and after each."""
     replay: RaftReplay
-    violations: tuple[PropertyViolation, ...]
+    violations: tuple[ViolatedAt, ...]
     broken_rules: tuple[RuleViolation, ...]
 
 
 @lru_cache(maxsize=64)
-def take(address: Address) -> ExploredRun:
+def take(address: RunAddress) -> ExploredRun:
     """Take the run of ``address`` to its end.
 
     Raises:
         AddressError: if one of its moves is not possible.
     """
-    cluster = Cluster(address)
+    cluster = SteppedCluster(address)
     cluster.take_all(address.run)
     run: RaftReplay = Replay(cluster.frames[0].servers, tuple(cluster.moments), None, None)
     return ExploredRun(
@@ -120,13 +120,13 @@ def take(address: Address) -> ExploredRun:
     )
 
 
-def following(address: Address, actions: Iterable[AnyDiskAction]) -> Address:
+def following(address: RunAddress, actions: Iterable[AnyDiskAction]) -> RunAddress:
     """``address`` with ``actions`` taken after its whole run.
 
     Raises:
         AddressError: if one of them is not possible.
     """
-    cluster, moves = Cluster(address), list(address.run)
+    cluster, moves = SteppedCluster(address), list(address.run)
     cluster.take_all(moves)
     for action in actions:
         moves.append(_move(action, cluster.frames[-1].messages))
@@ -135,7 +135,7 @@ def following(address: Address, actions: Iterable[AnyDiskAction]) -> Address:
     return replace(address, run=tuple(moves), at=None)
 
 
-def known_run(mutant: str) -> Address:
+def known_run(mutant: str) -> RunAddress:
     """The known run to the violation by a mutant of the catalogue.
 
     Raises:
@@ -143,17 +143,17 @@ def known_run(mutant: str) -> Address:
     """
     if mutant not in recorded_runs():
         raise AddressError(f"no run to a violation by {mutant!r} is known")
-    address = Address(servers=MUTANTS[mutant].bounds.servers, mutant=mutant)
+    address = RunAddress(servers=MUTANTS[mutant].bounds.servers, mutant=mutant)
     return following(address, recorded_runs()[mutant])
 
 
-class Cluster:
+class SteppedCluster:
     """The cluster of an address, at the beginning of its run, and what happens to it."""
 
-    def __init__(self, address: Address, properties: Iterable[Property] = ()) -> None:
+    def __init__(self, address: RunAddress, properties: Iterable[Property] = ()) -> None:
         self.system = system_of(address, properties)
         self.state = self.system.initial()
-        self.frames = [Frame(self.state.nodes, (), frozenset())]
+        self.frames = [ClusterFrame(self.state.nodes, (), frozenset())]
         self.moments: list[ServerMoment] = []
 
     def take_all(self, moves: Iterable[Move]) -> None:
@@ -180,12 +180,12 @@ class Cluster:
             reached = frozenset(milestones)
         self.moments.append(moment)
         messages = tuple(_messages_after(before.messages, moment, len(self.moments)))
-        self.frames.append(Frame(self.state.nodes, messages, before.reached | reached))
+        self.frames.append(ClusterFrame(self.state.nodes, messages, before.reached | reached))
         return True
 
 
 def system_of(
-    address: Address, properties: Iterable[Property] = (), bounds: Bounds | None = None
+    address: RunAddress, properties: Iterable[Property] = (), bounds: Bounds | None = None
 ) -> RaftSystem:
     """The cluster of an address within ``bounds``; by default, anything may happen at any time."""
     bounds = bounds or Bounds(
@@ -224,7 +224,7 @@ def _action(move: Move, servers: int, sent: tuple[Sent, ...]) -> AnyDiskAction |
     match move:
         case EventAt(word, server):
             return Occur(server, EVENTS[word]) if 1 <= server <= servers else None
-        case Request(server, command):
+        case RequestAt(server, command):
             return Occur(server, ClientRequest(command)) if 1 <= server <= servers else None
         case OfMessage(fate, number):
             if not 1 <= number <= len(sent):
@@ -239,7 +239,7 @@ def _move(action: AnyDiskAction, sent: tuple[Sent, ...]) -> Move:
     """The move that names ``action``."""
     match action:
         case Occur(server, ClientRequest(command)):
-            return Request(server, command)
+            return RequestAt(server, command)
         case Occur(server, event):
             return EventAt(next(word for word in EVENTS if EVENTS[word] == event), server)
         case Deliver(message) | Lose(message):
@@ -268,7 +268,7 @@ def _messages_after(
         yield Sent(position, message, last_sent=number)
 
 
-def _violations(address: Address, moments: Iterable[ServerMoment]) -> Iterator[PropertyViolation]:
+def _violations(address: RunAddress, moments: Iterable[ServerMoment]) -> Iterator[ViolatedAt]:
     """Each property that the run violates, in the order in which that happens."""
     numbered = [
         (number, moment.action)
@@ -282,6 +282,6 @@ def _violations(address: Address, moments: Iterable[ServerMoment]) -> Iterator[P
         if found.violation is None:
             return
         number = numbered[len(found.moments) - 1][0]
-        yield PropertyViolation(number, found.violation.property, found.violation.explanation)
+        yield ViolatedAt(number, found.violation.property, found.violation.explanation)
         if left.pop(found.violation.property, None) is None:  # `TOTALITY`, which is always checked
             return

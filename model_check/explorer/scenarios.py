@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from model_check.explorer.address import Address, parse_address
+from model_check.explorer.address import RunAddress, parse_address
 
 
 class Scenario(NamedTuple):
     """A run, and what it shows."""
 
     title: str
-    address: Address
+    address: RunAddress
 
 
 SCENARIOS = (
-    Scenario("Three servers, and nothing has happened", Address()),
+    Scenario("Three servers, and nothing has happened", RunAddress()),
     Scenario(
         "An entry is committed",
         parse_address(

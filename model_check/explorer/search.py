@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from model_check.explorer.address import Address, AddressError
-from model_check.explorer.run import Cluster, following, system_of
+from model_check.explorer.address import AddressError, RunAddress
+from model_check.explorer.run import SteppedCluster, following, system_of
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.system import System
@@ -35,7 +35,7 @@ class _NotReached(StepProperty[NodeState, Event, Output]):
         return self._milestone.description if self._milestone.reached_by(step) else None
 
 
-def nearest(address: Address, goal: str) -> Address:
+def nearest(address: RunAddress, goal: str) -> RunAddress:
     """``address`` with the fewest actions after its position that lead to ``goal``.
 
     The search stays within one more term and two more entries than there are.
@@ -50,7 +50,7 @@ def nearest(address: Address, goal: str) -> Address:
         PROPERTIES if milestone is None else (_NotReached(milestone),)
     )
     here = replace(address, run=address.run[: address.position], at=None)
-    cluster = Cluster(here, properties)
+    cluster = SteppedCluster(here, properties)
     cluster.take_all(here.run)
     nodes = cluster.state.nodes
     bounds = Bounds(

@@ -19,7 +19,7 @@ from starlette.responses import HTMLResponse, RedirectResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from model_check.explorer.address import Address
+from model_check.explorer.address import RunAddress
 from model_check.explorer.answers import answer
 
 STATIC = Path(__file__).with_name("static")
@@ -42,7 +42,7 @@ def _respond(request: Request) -> Response:
     return HTMLResponse(found.html, found.status)
 
 
-def serve(address: Address, port: int, on_start: Callable[[str], None]) -> None:
+def serve(address: RunAddress, port: int, on_start: Callable[[str], None]) -> None:
     """Serve the pages until an interrupt, and call ``on_start`` with the URL of ``address``.
 
     Raises:

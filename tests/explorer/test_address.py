@@ -10,14 +10,14 @@ from hypothesis import strategies as st
 
 from model_check.explorer.address import (
     DEFAULT,
-    Address,
     AddressError,
     EventAt,
     EventWord,
     Fate,
     Moves,
     OfMessage,
-    Request,
+    RequestAt,
+    RunAddress,
     parse_address,
 )
 from model_check.raft.mutants import MUTANTS
@@ -25,16 +25,16 @@ from model_check.raft.mutants import MUTANTS
 NUMBERS = st.integers(1, 9)
 MOVES = st.one_of(
     st.builds(EventAt, st.sampled_from(get_args(EventWord)), NUMBERS),
-    st.builds(Request, NUMBERS, st.sampled_from(["v1", "x_2"])),
+    st.builds(RequestAt, NUMBERS, st.sampled_from(["v1", "x_2"])),
     st.builds(OfMessage, st.sampled_from(get_args(Fate)), NUMBERS),
 )
 RUNS = st.lists(MOVES, max_size=5).map(tuple)
 
 
 @st.composite
-def addresses(draw: st.DrawFn) -> Address:
+def addresses(draw: st.DrawFn) -> RunAddress:
     run: Moves = draw(RUNS)
-    return Address(
+    return RunAddress(
         servers=draw(NUMBERS),
         mutant=draw(st.none() | st.sampled_from(sorted(MUTANTS))),
         run=run,
@@ -44,7 +44,7 @@ def addresses(draw: st.DrawFn) -> Address:
 
 
 @given(addresses())
-def test_an_address_is_read_as_it_was_written(address: Address) -> None:
+def test_an_address_is_read_as_it_was_written(address: RunAddress) -> None:
     assert parse_address(str(address)) == address
 
 
