@@ -1,6 +1,6 @@
 """A run to the violation of each bug in the catalogue, stored because finding them takes minutes.
 
-``python -m tests.support.write_known_runs`` searches for all of them again and rewrites the file.
+``python -m tests.support.write_kept_runs ID...`` searches for some again, and rewrites the file.
 A test replays each on its mutant and checks that it still leads to the violation.
 """
 

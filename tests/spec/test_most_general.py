@@ -18,6 +18,7 @@ from model_check.kernel.explore import Budget
 from model_check.raft.check import Means, explore_system
 from model_check.raft.most_general import Forged, most_general_system
 from model_check.studies import necessity
+from model_check.studies.kept_runs import run_without
 from model_check.studies.necessity import (
     NECESSITY,
     SUFFICIENT,
@@ -266,7 +267,9 @@ def test_a_rule_is_needed(rule_id: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("rule_id", [rule.id for rule in RULES if rule.id not in QUICK])
 def test_what_is_known_of_the_need_for_each_rule(rule_id: str) -> None:
-    assert find_need(RULES_BY_ID[rule_id]).is_as_known
+    found, kept = find_need(RULES_BY_ID[rule_id]), run_without(RULES_BY_ID[rule_id])
+    assert found.is_as_known
+    assert found.breaks == (kept.violation.property if kept and kept.violation else None)
 
 
 @pytest.mark.slow
