@@ -17,7 +17,6 @@ from raft_ref.disk import WriteCompleted
 
 def as_pytest(setup: Setup, run: RaftReplay) -> str:
     """A test that replays the run on the core."""
-    assert run.violation is not None
     actions = [moment.action for moment in run.moments]
     kinds = {type(action).__name__ for action in actions}
     imports = [f"from raft_ref import {', '.join(sorted(_core_names(actions)))}"]
@@ -27,8 +26,7 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
         system_names=", ".join(sorted(kinds)),
         core_imports="\n".join(imports),
         test=_name_of(run.violation),
-        property=run.violation.property,
-        explanation=_in_docstring(run.violation.explanation),
+        about=_about(run.violation),
         setup=_wrapped(f"setup = {_setup_code(setup)}", 4),
         actions="\n".join(_wrapped(f"{action!r},", 8) for action in actions),
     )
@@ -45,10 +43,7 @@ from model_check.kernel.actions import {system_names}
 
 
 def test_{test}() -> None:
-    """This run broke {property}:
-
-{explanation}
-    """
+    """{about}"""
 {setup}
     actions = [
 {actions}
@@ -60,7 +55,7 @@ def test_{test}() -> None:
 class Redoing(NamedTuple):
     """A run to replay on an adapter."""
 
-    violation: Violation
+    violation: Violation | None
     schedule: str
     """As ``raft-ref conform replay`` reads it."""
     profile: str
@@ -81,8 +76,7 @@ def _foreign_tests(runs: Sequence[Redoing]) -> Iterator[str]:
         taken.add(name)
         yield _FOREIGN_TEST.format(
             test=name,
-            property=run.violation.property,
-            explanation=_in_docstring(run.violation.explanation),
+            about=_about(run.violation),
             schedule=run.schedule.rstrip("\n"),
             profile=run.profile,
         )
@@ -112,15 +106,19 @@ def redo(schedule: str, profile: str, directory: Path) -> int:
 
 _FOREIGN_TEST = '''\
 def test_{test}(tmp_path: Path) -> None:
-    """This run broke {property}:
-
-{explanation}
-    """
+    """{about}"""
     schedule = r"""
 {schedule}
 """
     assert redo(schedule, {profile!r}, tmp_path) == 0
 '''
+
+
+def _about(violation: Violation | None) -> str:
+    """The docstring of a test."""
+    if violation is None:
+        return "This run violates nothing."
+    return f"This run broke {violation.property}:\n\n{_in_docstring(violation.explanation)}\n    "
 
 
 def _in_docstring(text: str) -> str:
@@ -130,8 +128,10 @@ def _in_docstring(text: str) -> str:
     return _wrapped("".join(shown), 4)
 
 
-def _name_of(violation: Violation) -> str:
+def _name_of(violation: Violation | None) -> str:
     """``vote_once``, for both the rule VOTE-ONCE and the property VoteOnce."""
+    if violation is None:
+        return "run"
     words = re.findall("[A-Z]+(?![a-z])|[A-Z][a-z]*", violation.property)
     return "_".join(words).lower()
 

@@ -11,16 +11,18 @@ from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import TypeAlias, cast
 
-from model_check.kernel.counterexample import Replay
+from model_check.kernel.actions import Occur
+from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Network, Replayable
 from model_check.kernel.node import Node, Outcome, T
 from model_check.kernel.system import System
 from model_check.raft.disk import DiskMonitor
-from model_check.raft.monitored import MonitoredState, monitored
+from model_check.raft.monitored import MonitoredState, monitored, step_of
 from raft_ref import Message, NodeId, NodeState, Output, Receive, Restart, Send
 from raft_ref.disk import AsyncDisk, ServerEvent
 from raft_ref.members import Members
+from spec.monitor.run import MonitoredStep
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS, MostGeneralServer
 from spec.observation.disk import DiskState, disk_of, with_disk
@@ -143,6 +145,16 @@ def most_general_system(
     )
     network = cast("Network[SentMessage, Hashable]", Replayable())
     return System(MostGeneralNode(scope, guards), network, watch)
+
+
+def most_general_steps(
+    moments: Iterable[Moment[NodeState, ServerEvent, Output, SentMessage]],
+) -> Iterator[MonitoredStep]:
+    """The steps of a run of most general servers, whose network loses nothing."""
+    for moment in moments:
+        action = moment.action
+        event = action.event if isinstance(action, Occur) else Receive(_said(action.message))
+        yield cast("MonitoredStep", step_of(moment, event))
 
 
 def _monitored(server: MonitorState) -> MonitoredState:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from itertools import pairwise
+from itertools import pairwise, product
 from pathlib import Path
 
 import pytest
@@ -11,13 +11,15 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
-from model_check.present.html.diagram import COLUMN, brief, diagram
-from model_check.present.html.proof import CELL, proof_drawing
+from model_check.oracle.describe import describe_way
+from model_check.present.html.diagram import PADDING, brief, diagram
+from model_check.present.html.proof import proof_drawing
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import NetworkName, Setup
 from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.system import RaftAction
+from model_check.studies.kept_runs import run_of_mutant
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -55,7 +57,8 @@ def test_pages_need_nothing_but_each_other(site: Path) -> None:
     for path in site.iterdir():
         page = Page(path)
         page.assert_needs_nothing()
-        assert all((site / target).is_file() for target in page.values("href"))
+        files = [each for each in page.values("href") if not each.startswith(("#", "https:"))]
+        assert all((site / target).is_file() for target in files)
         assert not re.search("url[(](?!#)", path.read_text("utf-8"))
 
 
@@ -81,7 +84,7 @@ def test_the_page_of_rules_links_to_the_mutants_that_are_there(site: Path) -> No
     assert run(["rules", "--html", str(directory)]) == 0
     page = Page(directory / "rules.html")
     assert all(rule.statement in " ".join(page.text.split()).replace("’", "'") for rule in RULES)
-    links = [attributes.get("href") for tag, attributes in page.tags if tag == "a"]
+    links = [each for each in page.values("href") if not each.startswith(("#", "https:"))]
     assert links == ["acknowledged-before-sync.html"]
     assert "raft_ref.replication.merge" in page.text
 
@@ -94,7 +97,7 @@ def test_the_page_of_rules_tells_why_they_are_enough(tmp_path: Path) -> None:
         each.statement in " ".join(page.text.split()).replace("’", "'") for each in INVARIANTS
     )
     drawing = proof_drawing()
-    assert sum(tag == "circle" for tag, _ in page.tags) == len(drawing.dots)
+    assert page.having("td", "dot") == len(drawing.dots)
     rules = {each.action.name: each.rules for each in drawing.actions}
     assert "VOTE-UP-TO-DATE" in rules["vote"]
 
@@ -111,14 +114,20 @@ def test_a_dot_of_the_proof_says_what_is_needed_for_what() -> None:
     assert {column.title for _, column in drawing.dots} >= {action.does for action in ACTIONS}
 
 
-def test_nothing_of_the_proof_is_drawn_upon_something_else() -> None:
-    drawing = proof_drawing()
-    tops = [row.top for row in drawing.rows]
-    lefts = [column.left for column in drawing.columns]
-    assert all(after - before >= CELL for before, after in pairwise(tops))
-    assert all(after - before >= CELL for before, after in pairwise(lefts))
-    longest = max(len(f"{row.number} {row.invariant.name}") for row in drawing.rows)
-    assert longest * 7 < lefts[0]
+def test_no_arrow_meets_a_box_and_every_message_is_drawn() -> None:
+    for found in filter(None, map(run_of_mutant, MUTANTS.values())):
+        drawn = diagram(found)
+        ways = [(a.start, (a.lane, a.start[1]), (a.lane, a.end[1]), a.end) for a in drawn.arrows]
+        lines = [line for way in ways for line in pairwise(way)]
+        lines += [(each.start, each.end) for each in drawn.in_flight]
+        for ((x, y), (other_x, other_y)), box in product(lines, drawn.boxes):
+            is_beside = max(x, other_x) <= box.left or min(x, other_x) >= box.left + box.width
+            assert is_beside or other_y < box.top or y > box.top + box.height
+        texts = {line for each in drawn.in_flight for line in each.text.splitlines()}
+        sent = (
+            message for each in found.moments if each.outcome for message in each.outcome.messages
+        )
+        assert texts | {each.text for each in drawn.arrows} == set(map(describe_way, sent))
 
 
 def test_a_diagram_has_a_box_for_each_action_and_an_arrow_for_each_message_that_arrived() -> None:
@@ -130,7 +139,7 @@ def test_a_diagram_has_a_box_for_each_action_and_an_arrow_for_each_message_that_
     deliveries = [moment for moment in found.moments if hasattr(moment.action, "message")]
     assert len(drawn.arrows) == len(deliveries)
     assert all(arrow.start[1] < arrow.end[1] for arrow in drawn.arrows)
-    assert all(0 <= box.left <= drawn.width - COLUMN + 30 for box in drawn.boxes)
+    assert all(0 <= box.left <= drawn.width - box.width for box in drawn.boxes)
     assert {segment.role for segment in drawn.segments} == {"follower", "candidate", "leader"}
 
 
@@ -153,7 +162,7 @@ def test_what_was_sent_twice_and_arrives_twice_is_two_arrows(network: NetworkNam
     ]
     system = Setup(bounds=Bounds(), network=network, max_in_flight=9).system()
     drawn = diagram(replay(system, actions))
-    boxes = {box.middle: box.number for box in drawn.boxes}
+    boxes = {y: box.number for box in drawn.boxes for y in (box.middle, box.top + PADDING)}
     assert [(boxes[each.start[1]], boxes[each.end[1]]) for each in drawn.arrows] == [
         (1, 2), (2, 3), (3, 5), (4, 6),
     ]  # fmt: skip

@@ -130,14 +130,14 @@ def test_a_finding_is_shown_with_its_run_and_diagnosis(
     seen = f"expected {breach['expected']} observed {breach['seen']}"
     assert all(text in page.words for text in (broken, seen))
     deliveries = [each for each in actions if each["action"] == "deliver"]
-    assert page.having("line", "arrow") == len(deliveries) > 3
+    assert page.having("path", "arrow") == len(deliveries) > 3
     assert len([tag for tag, _ in page.tags if tag == "rect"]) == len(actions)
 
 
 def test_the_step_and_the_message_that_break_the_rule_are_marked(explored: Judgement) -> None:
     page = explored.page
     assert page.having("rect", "alarming") == page.having("tr", "alarming") == 2
-    assert page.having("line", "alarming") == 2
+    assert page.having("path", "alarming") == 2
     assert page.text.count("breaks VOTE-UP-TO-DATE") == 2  # in the diagram, and in the table
     assert page.text.count("violates LeaderCompleteness") == 2
 
@@ -147,7 +147,11 @@ def test_the_actions_and_the_last_states_are_shown(explored: Judgement) -> None:
     assert "a client asks S" in words
     assert "leader, term 1, voted for S" in words
     end = words[words.index("What each server showed at the end") :]
-    assert re.search(r"S1 \w+ \d S\d \[.*?\] \d S2 \w+ \d (S\d|none) \[.*?\] \d S3 ", end)
+    assert re.findall(r"(S\d) \w+ term \d .*? vote \w+ commit index \d", end)[:3] == [
+        "S1",
+        "S2",
+        "S3",
+    ]
 
 
 def test_several_findings_are_listed_and_linked(tmp_path: Path) -> None:
@@ -209,7 +213,7 @@ def test_a_run_that_violates_nothing_any_more(tmp_path: Path) -> None:
 
 
 def test_text_from_an_adapter_is_escaped(tmp_path: Path) -> None:
-    name, kind, argument = "<script>alert(1)</script>", "<b>Ballot</b>", "<img src='x'>"
+    name, kind, argument = "<script>alert(1)</script>", "<u>Ballot</u>", "<img src='x'>"
     adapter = changed_toy(
         tmp_path, ('"name": "toy"', f'"name": "{name}"'), ("RequestVoteReply", kind)
     )
@@ -217,11 +221,11 @@ def test_text_from_an_adapter_is_escaped(tmp_path: Path) -> None:
     judgement = judge(tmp_path, *some, "--option", "bug=votes-twice", adapter=(*adapter, argument))
     assert judgement.report["verdict"] == "violates"
     page = judgement.page
-    assert not {"script", "b", "img"} & {tag for tag, _ in page.tags}
+    assert not {"script", "u", "img"} & {tag for tag, _ in page.tags}
     assert f"{name}: violates" in page.words
     assert f"{kind}(term=1, vote_granted=true)" in page.words
     assert shlex.quote(argument) in page.text
-    assert page.having("line", "arrow") == 4, "messages of unknown kinds are shown, too"
+    assert page.having("path", "arrow") == 4, "messages of unknown kinds are shown, too"
 
 
 def test_hidden_fields_are_marked_as_not_shown(tmp_path: Path) -> None:
@@ -240,7 +244,8 @@ def test_hidden_fields_are_marked_as_not_shown(tmp_path: Path) -> None:
     assert page.text.count("not shown") == 1 + 2 * 3
     assert "Roles are not shown." in page.words
     assert "voted for" not in page.text
-    assert "follower" not in page.text.replace("follower_commit", "")  # a milestone
+    of_servers = page.text.partition("The core obeys it in")[0]
+    assert "follower" not in of_servers.replace("follower_commit", "")  # a milestone
 
 
 def test_a_command_line_with_any_bytes_can_be_shown(tmp_path: Path) -> None:

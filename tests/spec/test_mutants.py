@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from jsonschema import Draft202012Validator, ValidationError
 from model_check.cli import output
 from model_check.cli.main import run
 from model_check.kernel.explore import Beam
+from model_check.present.html.pages import found_page, kept_page
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import WORKERS_OF_BEAM, MutantRun, run_mutant
@@ -104,6 +106,12 @@ def test_the_checker_gives_the_expected_verdict(name: str) -> None:
     if found.verdict == "killed":
         assert run_ is not None
         assert run_.violation == found.result.exploration.violation
+    # The site shows the kept run. Which of several runs a search finds may depend on timing.
+    new, kept = found_page(found), kept_page(MUTANTS[name])
+    assert (kept.verdict, kept.is_auxiliary) == (new.verdict, new.is_auxiliary)
+    if kept.run is not None and kept.is_shortest:
+        assert new.is_shortest
+        assert len(kept.run.moments) == found.result.exploration.depth
 
 
 @pytest.mark.parametrize(
@@ -166,7 +174,8 @@ def test_each_mutant_is_described_and_has_the_signature_it_replaces(each: Mutant
         replacement = inspect.signature(substitution.replacement)
         assert list(original.parameters) == list(replacement.parameters)
         assert substitution.where.startswith("raft_ref.")
-    assert all("+" in diff or "def crash_leaves" in diff for diff in each.diffs())
+    assert all(diff.startswith(("+", "-", "def crash_leaves")) for diff in each.diffs())
+    assert not any(re.search("^[-+ ]def ", diff, re.MULTILINE) for diff in each.diffs())
     assert not any(
         '"""' in line for diff in each.diffs() for line in diff.splitlines() if line[0] == "+"
     )

@@ -2,30 +2,41 @@
 messages.
 
 An arrow leads from the step that sent a message to the step in which it arrived, so a message that
-was long in flight is a long arrow. This module computes positions; a template draws them. Runs of
-implementations are drawn like those of the core.
+was long in flight is a long arrow. A message that is still in flight is a dotted line that ends
+before its receiver. This module computes positions; a template draws them. Runs of implementations
+are drawn like those of the core.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from textwrap import wrap
 from types import MappingProxyType
 from typing import Literal, TypeAlias, assert_never
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.kernel.counterexample import Moment
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignMessage,
-    ForeignMoment,
-    ForeignReplay,
     understood,
 )
-from model_check.oracle.describe import AnyEvent, changes, describe_entries, describe_message
-from model_check.raft.check import RaftReplay
+from model_check.oracle.describe import (
+    AnyEvent,
+    AnyMessage,
+    AnyMoment,
+    AnyReplay,
+    changes,
+    describe_entries,
+    describe_message,
+    describe_outputs,
+    describe_way,
+)
+from model_check.present.html.routes import GUTTER, Point, lanes, svg_path
+from model_check.present.html.states import describe_state
+from model_check.raft.most_general import Forged
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -33,31 +44,26 @@ from raft_ref import (
     ConflictHint,
     ElectionTimeout,
     HeartbeatTimeout,
-    Message,
     NodeId,
-    NodeState,
-    Output,
     Receive,
     RequestVote,
     RequestVoteReply,
     Restart,
     role_name,
 )
-from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.disk import WriteCompleted
 from spec.monitor.run import RuleViolation
 
-DrawnRun: TypeAlias = RaftReplay | ForeignReplay
-DrawnMessage: TypeAlias = Message | ForeignMessage
-DrawnMoment: TypeAlias = Moment[NodeState, ServerEvent, Output, Message] | ForeignMoment
 Alarms: TypeAlias = Mapping[int, tuple[str, ...]]
 """By the number of an action, from 1: what is wrong with it."""
 NO_ALARMS: Alarms = MappingProxyType({})
 Face: TypeAlias = Literal["heading", "change", "alarm"]
 """The style of a line of text."""
 
-COLUMN, BOX, MARGIN = 256, 232, 30
-"""Widths in pixels: of a server's column, of a box in it, and of the margin with the numbers."""
-LINE, PADDING, GAP = 16, 7, 16
+BOX, MARGIN = 232, 44
+COLUMN = BOX + GUTTER
+"""Widths in pixels: of a box, of the margin with the numbers, and of a server's column."""
+LINE, PADDING, GAP = 16, 8, 10
 """Heights in pixels: of a line of text, of the padding of a box, and between two boxes."""
 CHARACTERS = 31
 """The length of a line of text in a box."""
@@ -78,12 +84,18 @@ class Box:
     """The role of the server after the step; ``lost`` for a message that is lost."""
     alarms: tuple[str, ...]
     """The problem with it."""
+    server: NodeId
+    term: int | None
+    """The term of the server after the step, if that is known."""
+    state: str
+    """All of the server's state after the step."""
+    outputs: tuple[str, ...]
 
     width: float = BOX
 
     @property
     def middle(self) -> float:
-        """The height at which arrows begin and end."""
+        """The height at which arrows begin."""
         return self.top + self.height / 2
 
     def baselines(self) -> Iterator[tuple[float, str, Face]]:
@@ -99,11 +111,27 @@ class Box:
 class Arrow:
     """A message from sending to arrival."""
 
-    start: tuple[float, float]
-    end: tuple[float, float]
+    start: Point
+    lane: float
+    end: Point
     text: str
     is_alarming: bool
     """Whether something is wrong with the step in which it arrived."""
+    is_lost: bool
+
+    @property
+    def path(self) -> str:
+        """Its way, for SVG."""
+        return svg_path(self.start, self.lane, self.end)
+
+
+@dataclass(frozen=True, slots=True)
+class InFlight:
+    """The messages of one step to one server that have neither arrived nor been lost."""
+
+    start: Point
+    end: Point
+    text: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,10 +154,11 @@ class Diagram:
     """By server, the position of its line and its name."""
     segments: tuple[Segment, ...]
     arrows: tuple[Arrow, ...]
+    in_flight: tuple[InFlight, ...]
     boxes: tuple[Box, ...]
 
 
-def alarms_of(run: DrawnRun, breach: RuleViolation | None) -> Alarms:
+def alarms_of(run: AnyReplay, breach: RuleViolation | None) -> Alarms:
     """The action that breaks the first rule, and the one that violates the property."""
     alarms: dict[int, tuple[str, ...]] = {}
     if breach is not None:
@@ -140,24 +169,36 @@ def alarms_of(run: DrawnRun, breach: RuleViolation | None) -> Alarms:
     return alarms
 
 
-def diagram(run: DrawnRun, alarms: Alarms = NO_ALARMS) -> Diagram:
-    """Lay out ``run``."""
-    boxes = tuple(_boxes(run.moments, alarms))
+def diagram(
+    run: AnyReplay,
+    alarms: Alarms = NO_ALARMS,
+    hidden: Collection[str] = (),
+    first: int = 1,
+    headings: Mapping[int, str] = MappingProxyType({}),
+) -> Diagram:
+    """Lay out ``run``, of whose servers the fields ``hidden`` are not known.
+
+    If it is a part of a longer run, ``first`` is the number of its first action there. ``headings``
+    replace those of the actions with these numbers.
+    """
+    moments: tuple[AnyMoment, ...] = run.moments
+    boxes = tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings))
     bottom = (boxes[-1].top + boxes[-1].height if boxes else TOP) + GAP
     servers = range(1, len(run.initial) + 1)
     return Diagram(
-        width=MARGIN + COLUMN * len(run.initial),
+        width=MARGIN + COLUMN * len(run.initial) - GUTTER + 2,
         height=bottom,
         servers=tuple((_line(server), f"S{server}") for server in servers),
         segments=tuple(
             segment for server in servers for segment in _segments(server, run, boxes, bottom)
         ),
         arrows=tuple(_arrows(run.moments, boxes)),
+        in_flight=tuple(_in_flight(moments, boxes)),
         boxes=boxes,
     )
 
 
-def brief(message: DrawnMessage) -> str:
+def brief(message: AnyMessage) -> str:
     """A message in a few words."""
     match message:
         case RequestVote(term=term, last_log_index=index, last_log_term=last_term):
@@ -175,6 +216,8 @@ def brief(message: DrawnMessage) -> str:
             return f"success in term {term}: match {index}"
         case AppendEntriesReply(term=term, hint=hint):
             return f"rejection in term {term}{_conflict(hint)}"
+        case Forged(sender, forged):
+            return f"{brief(forged)}, forged by S{sender}"
         case ForeignMessage():
             known = understood(message)
             return describe_message(message) if known is None else brief(known)
@@ -192,7 +235,7 @@ def _conflict(hint: ConflictHint | None) -> str:
             return f": conflict with term {term} from {index} on"
 
 
-def _heading(moment: DrawnMoment) -> str:
+def _heading(moment: AnyMoment) -> str:
     match moment.action:
         case Deliver(message):
             return f"from S{message.source}: {brief(message)}"
@@ -220,7 +263,7 @@ def _event(event: AnyEvent) -> str:
             assert_never(event)
 
 
-def _where(moment: DrawnMoment) -> NodeId:
+def _where(moment: AnyMoment) -> NodeId:
     """The server at which an action happens."""
     if isinstance(moment.action, Deliver | Lose):
         return moment.action.message.destination
@@ -231,53 +274,91 @@ def _line(server: NodeId) -> float:
     return MARGIN + COLUMN * (server - 1) + BOX / 2
 
 
-def _boxes(moments: Iterable[DrawnMoment], alarms: Alarms) -> Iterator[Box]:
+def _boxes(
+    moments: Iterable[tuple[int, AnyMoment]],
+    alarms: Alarms,
+    hidden: Collection[str],
+    headings: Mapping[int, str],
+) -> Iterator[Box]:
     top: float = TOP
-    for number, moment in enumerate(moments, start=1):
-        changed, role = [], "lost"
+    for number, moment in moments:
+        changed, outputs, role, term, state = [], [], "lost", None, ""
         if moment.before is not None and moment.outcome is not None:
-            changed = changes(moment.before, moment.outcome.state)
+            after = moment.outcome.state
+            changed = changes(moment.before, after)
             changed += [f"fails: {moment.outcome.failure}"] if moment.outcome.failure else []
-            role = role_name(moment.outcome.state.role)
-        heading, lines = _wrapped([_heading(moment)]), _wrapped(changed)
-        warned = _wrapped(alarms.get(number, ()))
+            outputs = list(describe_outputs(moment.outcome))
+            role, state = role_name(after.role), describe_state(after, hidden)
+            term = None if "current_term" in hidden else after.current_term
+        heading, lines = _wrapped(headings.get(number) or _heading(moment)), _wrapped(*changed)
+        warned, server = _wrapped(*alarms.get(number, ())), _where(moment)
         height = LINE * len((*heading, *lines, *warned)) + 2 * PADDING
-        left = _line(_where(moment)) - BOX / 2
-        yield Box(number, left, top, height, heading, lines, role, warned)
+        place = number, _line(server) - BOX / 2, top, height
+        yield Box(*place, heading, lines, role, warned, server, term, state, tuple(outputs))
         top += height + GAP
 
 
-def _wrapped(texts: Iterable[str]) -> tuple[str, ...]:
-    return tuple(line for text in texts for line in wrap(text, CHARACTERS))
+@lru_cache(maxsize=1024)
+def _wrapped(*texts: str) -> tuple[str, ...]:
+    lines = (wrap(text, CHARACTERS, break_on_hyphens=False, max_lines=8) for text in texts)
+    return tuple(line for each in lines for line in each)
 
 
-def _arrows(moments: tuple[DrawnMoment, ...], boxes: tuple[Box, ...]) -> Iterator[Arrow]:
-    sent: dict[DrawnMessage, list[Box]] = {}
-    gone: Counter[DrawnMessage] = Counter()
+def _side(box: Box, towards: NodeId) -> float:
+    """The edge of a box that faces another server."""
+    return box.left + BOX if box.server < towards else box.left
+
+
+def _arrows(moments: tuple[AnyMoment, ...], boxes: tuple[Box, ...]) -> Iterator[Arrow]:
+    sent: dict[AnyMessage, list[Box]] = {}
+    gone: Counter[AnyMessage] = Counter()
+    ways: list[tuple[Point, Point]] = []
+    arrived: list[tuple[AnyMessage, Box]] = []
     for moment, box in zip(moments, boxes, strict=True):
-        if isinstance(moment.action, Deliver | Lose):
+        # A part of a run, or a trace, may lack the step that sent a message.
+        if isinstance(moment.action, Deliver | Lose) and moment.action.message in sent:
             message = moment.action.message
             # What was sent again is taken to arrive in the order in which it was sent.
-            start = sent[message][: gone[message] + 1][-1]
-            gone[message] += 1
-            is_rightward = start.left < box.left
-            yield Arrow(
-                (start.left + BOX if is_rightward else start.left, start.middle),
-                (box.left if is_rightward else box.left + BOX, box.middle),
-                describe_message(message),
-                bool(box.alarms),
-            )
-        if moment.outcome is not None:
-            for message in moment.outcome.messages:
-                sent.setdefault(message, []).append(box)
+            sender = sent[message][: gone[message] + 1][-1]
+            gone[message] = min(gone[message] + 1, len(sent[message]))
+            if sender.server != box.server:
+                start = _side(sender, box.server), sender.middle
+                ways.append((start, (_side(box, sender.server), box.top + PADDING)))
+                arrived.append((message, box))
+        for message in _sent_in(moment):
+            sent.setdefault(message, []).append(box)
+    for (start, end), lane, (message, box) in zip(ways, lanes(ways), arrived, strict=True):
+        yield Arrow(start, lane, end, describe_way(message), bool(box.alarms), box.role == "lost")
+
+
+def _sent_in(moment: AnyMoment) -> tuple[AnyMessage, ...]:
+    return () if moment.outcome is None else moment.outcome.messages
+
+
+def _in_flight(moments: tuple[AnyMoment, ...], boxes: tuple[Box, ...]) -> Iterator[InFlight]:
+    waiting: dict[AnyMessage, list[Box]] = {}
+    for moment, box in zip(moments, boxes, strict=True):
+        if isinstance(moment.action, Deliver | Lose):
+            del waiting.get(moment.action.message, [])[:1]
+        for message in _sent_in(moment):
+            waiting.setdefault(message, []).append(box)
+    texts: dict[tuple[Box, NodeId], list[str]] = {}
+    for message, senders in waiting.items():
+        for box in senders:
+            texts.setdefault((box, message.destination), []).append(describe_way(message))
+    for (box, receiver), lines in texts.items():
+        if receiver != box.server:
+            y, short = box.top + box.height - PADDING, 10 if box.server < receiver else -10
+            end = _line(receiver) - short, y
+            yield InFlight((_side(box, receiver), y), end, "\n".join(lines))
 
 
 def _segments(
-    server: NodeId, run: DrawnRun, boxes: tuple[Box, ...], bottom: float
+    server: NodeId, run: AnyReplay, boxes: tuple[Box, ...], bottom: float
 ) -> Iterator[Segment]:
     top = TOP - 14.0
     role: str = role_name(run.initial[server - 1].role)
-    moments: tuple[DrawnMoment, ...] = run.moments
+    moments: tuple[AnyMoment, ...] = run.moments
     for moment, box in zip(moments, boxes, strict=True):
         if moment.node == server:
             yield Segment(_line(server), top, box.top, role)

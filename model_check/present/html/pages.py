@@ -1,29 +1,64 @@
-"""Pages about the bug catalogue and the rules, made from templates."""
+"""Pages about the bug catalogue, the rules and the proof, made from templates."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import assert_never
 
-from markupsafe import Markup
-from pygments import highlight
-from pygments.formatters import HtmlFormatter
-from pygments.lexers import DiffLexer, PythonLexer
+from jinja2 import Environment
 
-from model_check.oracle.describe import server_name
 from model_check.present.html.diagram import alarms_of, diagram
-from model_check.present.html.environment import environment
-from model_check.present.html.proof import CELL, proof_drawing
+from model_check.present.html.environment import environment, rule_page
+from model_check.present.html.proof import proof_drawing
 from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised
-from model_check.raft.mutant_run import MutantRun
-from model_check.raft.mutants.catalogue import breaking, name_of
+from model_check.raft.check import RaftReplay, Setup
+from model_check.raft.monitored import core_steps
+from model_check.raft.most_general import most_general_steps
+from model_check.raft.mutant_run import MutantRun, MutantVerdict
+from model_check.raft.mutants.catalogue import MUTANTS, breaking
+from model_check.raft.mutants.mutant import Mutant
+from model_check.studies.kept_runs import run_of_mutant, run_without
 from model_check.studies.necessity import NECESSITY
-from raft_ref import Candidate, Follower, IndexMap, Leader, Role
+from spec.monitor.run import rule_violations
 from spec.proof.guards import WITHOUT_GUARD
 from spec.properties import PROPERTIES
 from spec.rules import RULES
-from spec.rules.rule import Rule
+
+
+@dataclass(frozen=True, slots=True)
+class MutantPage:
+    """The result that the page of a mutant shows."""
+
+    mutant: Mutant
+    verdict: MutantVerdict
+    run: RaftReplay | None
+    is_shortest: bool
+    is_auxiliary: bool
+    """Whether it violates auxiliary properties, and no others."""
+    states: int | None = None
+    """The size of the search, if there has just been one."""
+
+
+def found_page(run: MutantRun) -> MutantPage:
+    """The result of a search."""
+    found, counterexample = run.result.exploration, run.result.counterexample
+    is_shortest = counterexample is not None and found.is_shortest
+    return MutantPage(
+        run.mutant, run.verdict, counterexample, is_shortest, bool(run.tripped), found.states
+    )
+
+
+def kept_page(mutant: Mutant) -> MutantPage:
+    """The result that is kept. The tests of the catalogue compare it with `found_page`."""
+    run = run_of_mutant(mutant)
+    return MutantPage(
+        mutant,
+        "killed" if mutant.kind == "bug" else mutant.kind,
+        run,
+        is_shortest=run is not None and not mutant.eager and mutant.beam is None,
+        is_auxiliary=run is not None and mutant.is_auxiliary,
+    )
 
 
 def write_mutants(runs: Sequence[MutantRun], directory: Path) -> None:
@@ -33,30 +68,7 @@ def write_mutants(runs: Sequence[MutantRun], directory: Path) -> None:
 
     Raises: OSError: if a file cannot be written.
     """
-    directory.mkdir(parents=True, exist_ok=True)
-    pages = environment()
-    index = pages.get_template("mutants.html.j2").render(runs=runs, properties=PROPERTIES)
-    (directory / "index.html").write_text(index, "utf-8")
-    for number, run in enumerate(runs):
-        counterexample, breach = run.result.counterexample, run.first_breach
-        drawn = None
-        if counterexample is not None:
-            drawn = diagram(counterexample, alarms_of(counterexample, breach))
-        states = () if counterexample is None else counterexample.last
-        page = pages.get_template("mutant.html.j2").render(
-            run=run,
-            breach=breach,
-            mutant=run.mutant,
-            bounds=describe_bounds(run.result.setup),
-            diffs=[coloured(diff) for diff in run.mutant.diffs()],
-            diagram=drawn,
-            states=states,
-            beliefs=[_belief(state.role) for state in states],
-            statement=STATEMENTS.get(run.killed_by or "", ""),
-            previous=runs[number - 1] if number else None,
-            following=runs[number + 1] if number + 1 < len(runs) else None,
-        )
-        (directory / f"{run.mutant.id}.html").write_text(page, "utf-8")
+    _write_mutants(_templates(directory), [*map(found_page, runs)], directory)
 
 
 def write_rules(directory: Path) -> None:
@@ -66,43 +78,64 @@ def write_rules(directory: Path) -> None:
 
     Raises: OSError: if it cannot be written.
     """
-    directory.mkdir(parents=True, exist_ok=True)
-    groups: dict[str, list[Rule]] = {}
+    _write(_templates(directory), "rules", directory / "rules.html")
+
+
+def write_gallery(site: Path) -> None:
+    """Write the pages of all mutants, all rules and the proof into a site, from the kept runs.
+
+    Raises:
+        LookupError: if a kept run no longer leads to its violation.
+        OSError: if a file cannot be written.
+    """
+    directory = site / "gallery"
+    pages = _templates(directory, site="../")
+    _write_mutants(pages, [*map(kept_page, MUTANTS.values())], directory)
+    _write(pages, "rules", directory / "rules.html")
+    _write(pages, "proof_page", directory / "proof.html")
     for rule in RULES:
-        groups.setdefault(rule.group, []).append(rule)
-    template = environment().get_template("rules.html.j2")
-    page = template.render(
-        groups=groups,
-        necessity=NECESSITY,
-        name_of=name_of,
-        describe_exercised=describe_exercised,
-        breaking=breaking,
-        has_page=lambda mutant: (directory / f"{mutant}.html").is_file(),
-        proof=proof_drawing(),
-        cell=CELL,
-        without_guard=WITHOUT_GUARD,
-    )
-    (directory / "rules.html").write_text(page, "utf-8")
+        run, breach = run_without(rule), None
+        if run is not None:
+            broken = rule_violations(run.initial, most_general_steps(run.moments))
+            breach = next((each for each in broken if each.rule is rule), None)
+        _write(pages, "rule", site / rule_page(rule.id), rule=rule, run=run, breach=breach)
 
 
-def coloured(source: str) -> Markup:
-    """Python code, or a difference of it, with syntax highlighting."""
-    lexer = DiffLexer() if source.startswith("---") else PythonLexer()
-    # Pygments escapes what it is given.
-    return Markup(highlight(source, lexer, HtmlFormatter(nowrap=True)))  # noqa: S704
+def _templates(directory: Path, site: str | None = None) -> Environment:
+    directory.mkdir(parents=True, exist_ok=True)
+    pages = environment(site=site)
+    pages.globals |= {
+        "alarms_of": alarms_of,
+        "breaking": breaking,
+        "describe_exercised": describe_exercised,
+        "diagram": diagram,
+        "has_page": lambda mutant: (directory / f"{mutant}.html").is_file(),
+        "necessity": NECESSITY,
+        "proof_drawing": proof_drawing,
+        "properties": PROPERTIES,
+        "statements": STATEMENTS,
+        "without_guard": WITHOUT_GUARD,
+    }
+    return pages
 
 
-def _belief(role: Role) -> str:
-    match role:
-        case Follower(leader):
-            return "knows no leader" if leader is None else f"follows {server_name(leader)}"
-        case Candidate(votes_granted):
-            return f"has the votes of {', '.join(map(server_name, sorted(votes_granted)))}"
-        case Leader(next_index, match_index):
-            return f"next_index {_indexes(next_index)}; match_index {_indexes(match_index)}"
-        case _:
-            assert_never(role)
+def _write(pages: Environment, template: str, path: Path, **values: object) -> None:
+    path.write_text(pages.get_template(f"{template}.html.j2").render(values), "utf-8")
 
 
-def _indexes(indexes: IndexMap) -> str:
-    return ", ".join(f"{server_name(server)} {index}" for server, index in indexes.items())
+def _write_mutants(pages: Environment, results: Sequence[MutantPage], directory: Path) -> None:
+    _write(pages, "mutants", directory / "index.html", results=results)
+    for number, result in enumerate(results):
+        run, breach = result.run, None
+        if run is not None:
+            breach = next(rule_violations(run.initial, core_steps(run.moments)), None)
+        _write(
+            pages,
+            "mutant",
+            directory / f"{result.mutant.id}.html",
+            result=result,
+            breach=breach,
+            bounds=describe_bounds(Setup(bounds=result.mutant.bounds)),
+            previous=results[number - 1] if number else None,
+            following=results[number + 1] if number + 1 < len(results) else None,
+        )

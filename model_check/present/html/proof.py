@@ -21,19 +21,13 @@ from spec.proof.invariants.consequences import CONSEQUENCES
 from spec.proof.invariants.invariant import Invariant, Layer
 from spec.proof.obligations import PROPERTY_LAYERS
 
-NAMES, CELL, GAP, HEAD = 285, 13, 13, 150
-"""In pixels: the width of the row names; the side of a cell; the gap between blocks of columns, and
-between layers; the height of the column headings."""
-
 
 @dataclass(frozen=True, slots=True)
 class ProofRow:
     """An invariant, or a consequence of invariants."""
 
-    number: int
     invariant: Invariant
     is_consequence: bool
-    top: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,10 +35,10 @@ class ProofColumn:
     """Something that is proved: an invariant, a property, or that an action preserves all
     invariants."""
 
-    block: Literal["invariant", "property", "action"]
+    block: Layer | Literal["property", "action"]
+    """The part of the matrix that is drawn as one table."""
     heading: str
     title: str
-    left: int
     needed: frozenset[str]
     """The names of all hypotheses that its proofs need."""
 
@@ -70,15 +64,10 @@ class ProofDrawing:
         """The layers of the proof, in order."""
         return tuple(dict.fromkeys(row.invariant.layer for row in self.rows))
 
-    @property
-    def width(self) -> int:
-        """The width of the matrix in pixels."""
-        return self.columns[-1].left + CELL
-
-    @property
-    def height(self) -> int:
-        """The height of the matrix in pixels."""
-        return self.rows[-1].top + CELL
+    def part(self, columns: Iterable[ProofColumn]) -> tuple[ProofRow, ...]:
+        """The rows that have a dot in one of ``columns``."""
+        needed = frozenset[str]().union(*(column.needed for column in columns))
+        return tuple(row for row in self.rows if row.invariant.name in needed)
 
     @property
     def dots(self) -> tuple[tuple[ProofRow, ProofColumn], ...]:
@@ -95,42 +84,31 @@ def proof_drawing() -> ProofDrawing:
     """The drawing of the proof."""
     rows = tuple(_rows())
     invariants = [
-        ProofColumn("invariant", str(row.number), row.invariant.name, 0, _needed_for_row(row))
+        ProofColumn(
+            row.invariant.layer, row.invariant.name, row.invariant.name, _needed_for_row(row)
+        )
         for row in rows
     ]
     properties = [
-        ProofColumn("property", name, name, 0, _needed_for("property", name))
+        ProofColumn("property", name, name, _needed_for("property", name))
         for name in PROPERTY_LAYERS
     ]
     actions = [
-        ProofColumn("action", each.name, each.does, 0, _needed_for_action(each)) for each in ACTIONS
+        ProofColumn("action", each.name, each.does, _needed_for_action(each)) for each in ACTIONS
     ]
     rules = tuple(
         ActionRules(each, tuple(rule for rule in GUARDS if rule in _needed_for_action(each)))
         for each in ACTIONS
     )
-    return ProofDrawing(rows, tuple(_placed(invariants, properties, actions)), rules)
+    return ProofDrawing(rows, (*invariants, *properties, *actions), rules)
 
 
 def _rows() -> Iterator[ProofRow]:
     """Layer by layer; in each, the consequences come last."""
-    number, top = 0, HEAD
     for layer in get_args(Layer):
         for each in (*INVARIANTS, *CONSEQUENCES):
             if each.layer == layer:
-                number += 1
-                yield ProofRow(number, each, each in CONSEQUENCES, top)
-                top += CELL
-        top += GAP
-
-
-def _placed(*blocks: list[ProofColumn]) -> Iterator[ProofColumn]:
-    left = NAMES
-    for block in blocks:
-        for each in block:
-            yield ProofColumn(each.block, each.heading, each.title, left, each.needed)
-            left += CELL
-        left += GAP
+                yield ProofRow(each, each in CONSEQUENCES)
 
 
 # --- needed hypotheses ---------------------------------------------------------------------------

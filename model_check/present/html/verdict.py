@@ -8,17 +8,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from model_check.oracle.adapter.process import STEP_TIMEOUT
-from model_check.oracle.adapter.protocol import StateField
-from model_check.oracle.describe import server_name
 from model_check.oracle.learn.finding import Finding
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
 from model_check.present.html.diagram import alarms_of, diagram
-from model_check.present.html.environment import describe_log, environment
+from model_check.present.html.environment import environment
+from model_check.present.html.states import describe_state
 from model_check.present.text.runs import RunRow, rows_of
 from model_check.present.text.summary import statement_of
 from model_check.present.text.verdict_text import VerdictText
-from raft_ref import NodeState, role_name
 from spec.describe import describe_undecidable
 from spec.monitor.profiles import PAPER
 from spec.properties import WITHOUT_REDIRECTS
@@ -35,11 +33,14 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         rows=[row for row in text.rows if row[1]],
         describe_undecidable=describe_undecidable,
         statement_of=statement_of,
-        diagram_of=lambda finding: diagram(finding.run, alarms_of(finding.run, finding.breach)),
+        diagram_of=lambda finding: diagram(
+            finding.run, alarms_of(finding.run, finding.breach), text.hidden
+        ),
         actions_of=lambda finding: _actions(finding, text.hidden),
         schedule_of=lambda finding: schedule_text(text.setup, finding.run),
         link_to=_link_to,
         command_with=lambda file: shlex.join(_again(text.setup, file)),
+        explorer_with=lambda file: shlex.join(_in_explorer(text.setup, file)),
     )
     # A command line may be of any bytes, and none of them is a reason to have no page.
     path.write_text(page, "utf-8", errors="backslashreplace")
@@ -52,24 +53,21 @@ def _actions(
     with it."""
     run, alarms = finding.run, alarms_of(finding.run, finding.breach)
     for number, (moment, row) in enumerate(zip(run.moments, rows_of(run), strict=True), start=1):
-        then = "" if moment.outcome is None else _then(moment.outcome.state, hidden)
+        then = "" if moment.outcome is None else describe_state(moment.outcome.state, hidden)
         yield row, then, alarms.get(number, ())
-
-
-def _then(state: NodeState, hidden: frozenset[str]) -> str:
-    shown: dict[StateField, str] = {
-        "role": role_name(state.role),
-        "current_term": f"term {state.current_term}",
-        "voted_for": f"voted for {server_name(state.voted_for)}",
-        "log": f"log {describe_log(state.log)}",
-        "commit_index": f"commit {state.commit_index}",
-    }
-    return ", ".join(text for field, text in shown.items() if field not in hidden)
 
 
 def _link_to(schedule: str) -> str:
     """A schedule as a data URL."""
     return f"data:text/plain;base64,{b64encode(schedule.encode()).decode()}"
+
+
+def _in_explorer(setup: ForeignSetup, file: str) -> Iterator[str]:
+    """The words of the command that opens a schedule in the explorer."""
+    yield from ("raft-ref", "explore", "--replay", file)
+    if setup.profile.name != PAPER.name:
+        yield from ("--profile", setup.profile.name)
+    yield from ("--", *setup.adapter.command)
 
 
 def _again(setup: ForeignSetup, file: str) -> Iterator[str]:

@@ -8,6 +8,7 @@ track of it (`model_check.raft.mutants.node`).
 
 from __future__ import annotations
 
+import ast
 import difflib
 import inspect
 import sys
@@ -50,12 +51,10 @@ class Substitution:
         return f"{self.original.__module__}.{self.original.__qualname__}"
 
     def diff(self) -> str:
-        """A unified diff of the two functions."""
-        name = self.original.__name__
-        old = _definition(self.original, name).splitlines()
-        new = _definition(self.replacement, name).splitlines()
-        lines = difflib.unified_diff(old, new, self.where, "mutant", n=99, lineterm="")
-        return "\n".join(lines)
+        """The lines that differ between the bodies of the two functions, each after - or +."""
+        old, new = _body(self.original), _body(self.replacement)
+        lines = list(difflib.unified_diff(old, new, n=0, lineterm=""))[3:]
+        return "\n".join("     ..." if line.startswith("@@") else line for line in lines)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -191,6 +190,14 @@ def _made_from(function: CoreFunction, declared: _Declared, **others: object) ->
 def _put(original: CoreFunction, function: CoreFunction) -> None:
     """Make the core call ``function`` where it names ``original``."""
     setattr(sys.modules[original.__module__], original.__name__, function)
+
+
+def _body(function: CoreFunction) -> list[str]:
+    """The lines of a function after its signature and its docstring."""
+    source = _definition(function, function.__name__)
+    (definition,) = ast.parse(source).body
+    assert isinstance(definition, ast.FunctionDef)
+    return source.splitlines()[definition.body[0].lineno - 1 :]
 
 
 def _definition(function: CoreFunction, name: str) -> str:

@@ -1,0 +1,110 @@
+"""The state of a server as all pages show it: role, term, vote, and its log as cells."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass
+from typing import assert_never
+
+from model_check.oracle.describe import describe_entries, server_name
+from raft_ref import Candidate, Entry, Follower, Leader, Log, NodeState, Role, role_name
+from spec.observation.disk import disk_of
+
+MOST_CELLS = 16
+"""The number of entries that are drawn, from the end of a log."""
+TERM_COLOURS = 6
+
+
+@dataclass(frozen=True, slots=True)
+class LogCell:
+    """An entry of a server's log."""
+
+    index: int
+    entry: Entry
+    is_committed: bool
+    is_applied: bool
+    is_new: bool
+
+
+@dataclass(frozen=True, slots=True)
+class StateView:
+    """A state, and how it differs from another one."""
+
+    state: NodeState
+    hidden: Collection[str]
+    """The fields that cannot be observed."""
+    changed: frozenset[str]
+    cells: tuple[LogCell, ...]
+    facts: tuple[str, ...]
+    """The contents of its role and of its disk."""
+
+
+def state_view(
+    state: NodeState,
+    other: NodeState | None = None,
+    hidden: Collection[str] = (),
+    applied: int | None = None,
+) -> StateView:
+    """``state`` compared with ``other``. ``applied`` replaces the state's own ``last_applied``."""
+    other, log = other or state, state.log
+    applied = state.last_applied if applied is None else applied
+    numbered = [*enumerate(log.entries, start=log.snapshot_index + 1)][-MOST_CELLS:]
+    cells = tuple(
+        LogCell(at, entry, at <= state.commit_index, at <= applied, other.log.entry_at(at) != entry)
+        for at, entry in numbered
+    )
+    now, then = _fields(state), _fields(other)
+    changed = frozenset(field for field in now if now[field] != then[field])
+    return StateView(state, hidden, changed, cells, (*_of_role(state.role), *_of_disk(state)))
+
+
+def describe_state(state: NodeState, hidden: Collection[str] = ()) -> str:
+    """All of a state that can be observed, in one line."""
+    shown = (text for field, text in _fields(state).items() if field not in hidden)
+    return ", ".join((*shown, *_of_role(state.role), *_of_disk(state)))
+
+
+def term_class(term: int) -> str:
+    """The CSS class with the colour of a term. Terms that follow each other never share one."""
+    return f"t{(term - 1) % TERM_COLOURS + 1 if term else 0}"
+
+
+def _fields(state: NodeState) -> dict[str, str]:
+    return {
+        "role": role_name(state.role),
+        "current_term": f"term {state.current_term}",
+        "voted_for": f"voted for {server_name(state.voted_for)}",
+        "log": f"log {_describe_log(state.log)}",
+        "commit_index": f"commit {state.commit_index}",
+    }
+
+
+def _describe_log(log: Log) -> str:
+    entries = describe_entries(log.entries)
+    if not log.snapshot_index:
+        return entries
+    return f"{entries} after entry {log.snapshot_index}"
+
+
+def _of_role(role: Role) -> Iterator[str]:
+    """Nothing for an empty role: that of another implementation is empty whatever it knows."""
+    match role:
+        case Follower(leader):
+            if leader is not None:
+                yield f"follows {server_name(leader)}"
+        case Candidate(votes):
+            if votes:
+                yield f"has the votes of {', '.join(map(server_name, sorted(votes)))}"
+        case Leader(next_index, match_index):
+            for peer, following in next_index.items():
+                yield f"{server_name(peer)}: match {match_index[peer]}, next {following}"
+        case _:
+            assert_never(role)
+
+
+def _of_disk(state: NodeState) -> Iterator[str]:
+    disk = disk_of(state)
+    if disk is not None and disk.writes:
+        durable = _fields(NodeState(disk.durable))
+        yield f"outstanding writes: {len(disk.writes)}"
+        yield f"durable: {durable['current_term']}, {durable['voted_for']}, {durable['log']}"
