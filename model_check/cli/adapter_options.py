@@ -14,9 +14,10 @@ from model_check.oracle.adapter.process import STEP_TIMEOUT
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 
-def _pairs(
+def option_pairs(
     _context: object, _option: object, texts: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
+    """The names and values that ``--option`` was given."""
     pairs = [text.partition("=") for text in texts]
     for name, equals, _ in pairs:
         if not name or not equals:
@@ -33,7 +34,7 @@ def adapter_options(command: _F) -> _F:
             "adapter_options",
             metavar="NAME=VALUE",
             multiple=True,
-            callback=_pairs,
+            callback=option_pairs,
             help="Pass an option to the adapter; may be repeated.",
         ),
         click.option(

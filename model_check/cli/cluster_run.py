@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import time
 from collections.abc import Iterable, Iterator, Mapping
 
@@ -49,6 +50,8 @@ def watch(cluster: LocalCluster, max_seconds: float | None) -> None:
             _show(cluster, end)
         except KeyboardInterrupt:
             click.echo("\nstopping")
+    traces = shlex.quote(str(cluster.directory))
+    click.echo(f"to step through what they did: raft-ref explore --trace {traces}")
     click.echo("all servers have stopped")
 
 

@@ -3,19 +3,59 @@
 from __future__ import annotations
 
 import webbrowser
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
+from typing import Any, get_args
 
 import click
+from click.core import ParameterSource
 
+from model_check.cli.adapter_options import option_pairs
 from model_check.cli.check import read_report
-from model_check.explorer.address import AddressError, RunAddress, parse_address
-from model_check.explorer.run import following, known_run
+from model_check.cli.conform import EXIT_CODES
+from model_check.cli.profile_option import ProfileOption
+from model_check.cli.schedule import read_schedule
+from model_check.cli.trace import PROFILE_OF
+from model_check.explorer.address import (
+    MOST_SERVERS,
+    ClusterAddress,
+    RunAddress,
+    cluster_of,
+    parse_address,
+)
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.moves import AddressError
+from model_check.explorer.recordings import setup_for
+from model_check.explorer.schedules import on_adapter, on_core
 from model_check.explorer.server import serve
+from model_check.explorer.subjects import adapter_subject
+from model_check.explorer.traces import traced_run
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.schedule import NetworkPart, Schedule
+from model_check.oracle.learn.learner import Learner
+from model_check.oracle.schedules.steps import TextSchedule
+from model_check.oracle.traces.files import TraceFormat, read_trace
+from model_check.oracle.traces.steps import TraceError
+from model_check.raft.check import NETWORK_NAMES
 from model_check.raft.mutants import MUTANTS
+from spec.monitor.profiles import PAPER, PROFILES
+
+_MODES = {
+    "command": {"replay", "profile", "option", "servers", "network", "at"},
+    "trace": {"format", "profile", "at"},
+    "mutant": {"replay"},
+    "replay": set(),
+    "open": set(),
+    "at": set(),
+}
+"""The parameters that say what to explore, each with those that go with it."""
+_LINK = 99
+"""The number of messages that a link of the network ``fifo`` holds."""
 
 
 @click.command("explore")
-@click.argument("address", default="", metavar="[ADDRESS]")
 @click.option(
     "--mutant",
     type=click.Choice(list(MUTANTS)),
@@ -23,48 +63,167 @@ from model_check.raft.mutants import MUTANTS
     help="Begin with the run to the violation by this mutant of the core (see raft-ref mutants).",
 )
 @click.option(
+    "--open",
+    metavar="NAME",
+    help="Begin with a scenario, such as figure-8, with a finding, or with the run without a rule.",
+)
+@click.option(
     "--replay",
-    "report",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Begin with the counterexample of this report, which raft-ref check --json has written.",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="Begin with the run in a report of raft-ref check --json, or in a schedule, which is "
+    "played on the core, the mutant or the adapter.",
+)
+@click.option(
+    "--trace",
+    type=click.Path(exists=True, path_type=Path),
+    multiple=True,
+    help="Step through a trace; may be repeated for the files of several servers. A directory, "
+    "such as that of raft-ref cluster run, stands for all .ndjson files below it.",
+)
+@click.option("--at", metavar="ADDRESS", help="Begin at the address of a page that was shared.")
+@click.option(
+    "--format",
+    type=click.Choice(get_args(TraceFormat)),
+    default="raft-ref",
+    help="Format of the trace.",
+)
+@click.option(
+    "--profile",
+    type=ProfileOption(),
+    help="Allow what the implementation does differently on purpose.",
+)
+@click.option(
+    "--option",
+    metavar="NAME=VALUE",
+    multiple=True,
+    callback=option_pairs,
+    help="Pass an option to the adapter; may be repeated.",
+)
+@click.option(
+    "--servers", type=click.IntRange(1, MOST_SERVERS), default=3, help="Number of servers."
+)
+@click.option(
+    "--network", type=click.Choice(NETWORK_NAMES), default="replayable", help="How messages travel."
 )
 @click.option("--port", type=click.IntRange(0, 65535), default=0, help="By default, any free port.")
 @click.option("--browser/--no-browser", default=True, help="Open the page in the browser.")
-def explore_command(
-    *, address: str, mutant: str | None, report: Path | None, port: int, browser: bool
-) -> int:
+@click.argument("command", metavar="[-- ADAPTER...]", nargs=-1, type=click.UNPROCESSED)
+@click.pass_context
+def explore_command(context: click.Context, /, *, port: int, browser: bool, **params: Any) -> int:
     """Take a run of Raft step by step, in the browser.
 
-    Choose what happens next: a timeout, a client request, a crash, or the arrival of a message. The
-    page says what each server would do, why it refuses, and which properties hold. ADDRESS is the
-    part after the question mark in the address of such a page.
+    Choose what happens next: a timeout, a client request, a crash, or the fate of a message. The
+    page says what each server would do, why it refuses, and which properties and rules hold. The
+    servers run the reference core, or the implementation that ADAPTER starts.
 
     The program listens on this machine only, until it is interrupted.
 
-    Exit codes: 0 when it is interrupted, 2 usage error.
+    Exit codes: 0 when it is interrupted, 2 usage error or malformed input, 3 the adapter failed.
     """
+    given = {name for name in params if params[name] and _is_given(context, name)}
+    _refuse_mixtures(given)
     try:
-        first = _first(address, mutant, report)
-    except AddressError as error:
-        raise click.UsageError(str(error)) from None
+        pages, first = _beginning(context, [*_arguments(params, given)])
+        if params["at"] is not None:
+            first = parse_address(params["at"].rpartition("?")[2])
+        pages.page(first)
+    except (AddressError, TraceError) as error:
+        raise click.ClickException(str(error)) from None
+    except AdapterFailed as failed:
+        click.echo(f"adapter-failed: {failed}", err=True)
+        return EXIT_CODES["adapter-failed"]
 
     def show(url: str) -> None:
         click.echo(f"{url}\nCtrl-C ends it.")
         if browser:
             webbrowser.open(url)
 
-    serve(first, port, show)
+    try:
+        with suppress(KeyboardInterrupt):
+            serve(pages, first, port, show)
+    except OSError as error:
+        raise click.ClickException(f"cannot listen on port {port}: {error.strerror}") from None
     return 0
 
 
-def _first(address: str, mutant: str | None, report: Path | None) -> RunAddress:
-    if sum(map(bool, (address, mutant, report))) > 1:
-        raise click.UsageError("give an address, --mutant or --replay, not several of them")
-    if mutant is not None:
-        return known_run(mutant)
-    if report is None:
-        return parse_address(address)
-    setup, actions = read_report(report)
+def _is_given(context: click.Context, name: str) -> bool:
+    return context.get_parameter_source(name) is ParameterSource.COMMANDLINE
+
+
+def _refuse_mixtures(given: set[str]) -> None:
+    mode = next((name for name in _MODES if name in given), "")
+    if others := given - {mode} - _MODES.get(mode, {"servers", "network"}):
+        chosen = {"": "the reference core", "command": "an adapter"}.get(mode, f"--{mode}")
+        raise click.UsageError(f"--{min(others)} does not go with {chosen}")
+    if "replay" in given and given & {"servers", "network"}:
+        raise click.UsageError("a schedule names its servers and its network itself")
+
+
+def _arguments(params: dict[str, Any], given: set[str]) -> Iterator[str]:
+    """The words that name the same adapter or trace again."""
+    yield from (
+        f"--{name}={params[name]}"
+        for name in sorted(given - {"at", "command", "option", "profile", "trace"})
+    )
+    yield from (f"--trace={path}" for path in params["trace"])
+    yield from (f"--option={name}={value}" for name, value in params["option"])
+    if params["profile"]:
+        yield f"--profile={params['profile'].name}"
+    if params["command"]:
+        yield from ("--", *params["command"])
+
+
+def _beginning(context: click.Context, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+    params = context.params
+    if params["command"]:
+        return _of_adapter(context, arguments)
+    if params["trace"]:
+        return _of_trace(params, arguments)
+    pages = ExplorerPages()
+    if params["replay"] is not None:
+        return pages, _of_file(pages, params["replay"], params["mutant"])
+    if name := params["mutant"] or params["open"]:
+        return pages, pages.opened(name)
+    names = (name for name in ("servers", "network") if _is_given(context, name))
+    return pages, parse_address("&".join(f"{name}={params[name]}" for name in names))
+
+
+def _of_file(pages: ExplorerPages, path: Path, mutant: str | None) -> RunAddress:
+    if not path.read_bytes().lstrip().startswith(b"{"):
+        schedule = read_schedule(path)
+        assert isinstance(schedule, TextSchedule)
+        return pages.address_of(*on_core(schedule, mutant))
+    setup, actions = read_report(path)
     if setup.core is not None:
-        raise click.UsageError(f"{report} is about another core, {setup.core}")
-    return following(RunAddress(servers=setup.bounds.servers, mutant=setup.mutant), actions)
+        raise click.UsageError(f"{path} is about another core, {setup.core}")
+    return pages.address_of(cluster_of(replace(setup, mutant=mutant or setup.mutant)), actions)
+
+
+def _of_adapter(context: click.Context, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+    params = context.params
+    network = NetworkPart(name=params["network"], max_in_flight=_LINK)
+    schedule: Schedule | TextSchedule = Schedule(params["servers"], {}, network, "", ())
+    if params["replay"] is not None:
+        schedule = read_schedule(params["replay"])
+    schedule = replace(schedule, options=schedule.options | dict(params["option"]))
+    setup = setup_for(schedule, params["command"], params["profile"] or PAPER)
+    learner = context.with_resource(Learner(setup.adapter, workers=1))
+    pages = ExplorerPages(given={"adapter": adapter_subject(setup, learner)}, arguments=arguments)
+    return pages, pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
+
+
+def _of_trace(params: dict[str, Any], arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+    files: list[Path] = []
+    for path in params["trace"]:
+        below = sorted((*path.rglob("*.ndjson"), *path.rglob("*.ndjson.gz")))
+        if path.is_dir() and not below:
+            raise click.ClickException(f"there is no .ndjson file below {path}")
+        # Beside the traces of its servers, a cluster may keep the history of its clients.
+        files += [each for each in below if each.name.startswith("trace")] or below or [path]
+    try:
+        trace = read_trace(files, params["format"])
+    except OSError as error:
+        raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
+    run = traced_run(trace, params["profile"] or PROFILES[PROFILE_OF[params["format"]]])
+    pages = ExplorerPages(given={"trace": run}, arguments=arguments)
+    return pages, pages.address_of(ClusterAddress(of="trace"), ())

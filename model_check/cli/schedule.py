@@ -62,7 +62,7 @@ def schedule_command(
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
-    schedule, setup = _read_schedule(path), foreign_setup(context)
+    schedule, setup = read_schedule(path), foreign_setup(context)
     if setup.adapter.command:
         refuse(given(context, ["mutant"]), "changes the core: leave it out, or the adapter")
         return _play(context, schedule, setup)
@@ -94,7 +94,7 @@ def conform_replay_command(context: click.Context, /, *, path: Path, **_: object
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
     """
-    return _play(context, _read_schedule(path), foreign_setup(context))
+    return _play(context, read_schedule(path), foreign_setup(context))
 
 
 def _play(context: click.Context, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
@@ -124,7 +124,8 @@ def _replay_exactly(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> in
     return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
 
 
-def _read_schedule(path: Path) -> Schedule | TextSchedule:
+def read_schedule(path: Path) -> Schedule | TextSchedule:
+    """The schedule in a file, as JSON or as text."""
     try:
         data = path.read_bytes()
         if data.lstrip().startswith(b"{"):

@@ -1,15 +1,24 @@
 """The interactive explorer: a run of Raft, step by step, in a browser.
 
 The address of a page holds everything that the page shows: the cluster, the run, and the position
-in it (`model_check.explorer.address`). So the program that makes the pages keeps no state. It takes
-the run again for each page, which costs some milliseconds, and each thing that can happen next is a
-link to another address. The browser's own buttons go back and forth, and sharing a run is sharing a
-link. Without scripts the pages work, too.
+in it. So the program that makes the pages keeps nothing but caches, the browser's own buttons go
+back and forth, and sharing a run is sharing a link. A page is one form, and each thing that can
+happen next is a button of it. So the pages work without scripts, too.
 
-`run`      takes the actions of an address on the core, and checks them
-`choices`  what can happen next at each server, and what cannot
-`reasons`  why a server refuses or ignores something, with the rule that demands it
-`page`     an address as a page
-`answers`  the answer to each request
-`server`   a local web server for these pages
+`moves`       the actions of a run, as an address writes them
+`address`     everything that a page shows
+`subjects`    the code that the servers run: the core, a mutant, all rules but one, an adapter
+`recordings`  findings in other implementations, as recorded runs
+`run`         takes moves, and checks each step
+`schedules`   a schedule as a run
+`traces`      a trace as a run
+`choices`     what can happen next at each server, and what cannot
+`reasons`     why a server refuses or ignores something, with the rule that demands it
+`comparison`  the reference core on the actions of another subject
+`search`      the nearest moment at which something happens
+`scenarios`   runs to begin with, with captions and exercises; `stories` helps to write them
+`exports`     a run as a test, a diagram or a command
+`page`        an address as a page
+`answers`     the answer to each request
+`server`      a local web server; on the site, ``static/worker.js`` takes its place
 """

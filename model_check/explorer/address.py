@@ -1,68 +1,101 @@
-"""The address of a page in the explorer: a cluster, a run, and a position in the run.
+"""The address of a page in the explorer: a cluster, a run, a position, and how to show them.
 
-An example is ``servers=3&run=timeout-1.deliver-1.deliver-3&at=2``. Each part of ``run`` is a move:
-an event at a server, such as ``timeout-1`` or ``request-1-v1``, or what happens to a message, such
-as ``deliver-3``. Messages are numbered in the order in which they are first sent.
+An example is ``servers=5&window=2&run=timeout-1.deliver-1.deliver-5&at=2``. The bounds have the
+names of the options of ``raft-ref check``.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias, get_args
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
+from model_check.explorer.moves import AddressError, Move, Moves, parse_moves, write_moves
+from model_check.raft.bounds import OF_THE_CORE, Bounds
+from model_check.raft.check import Setup
 from model_check.raft.mutants.catalogue import MUTANTS
-from raft_ref import Command, NodeId
+from model_check.raft.option import options_of
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
 
-EventWord: TypeAlias = Literal["timeout", "heartbeat", "restart", "write"]
-Fate: TypeAlias = Literal["deliver", "lose"]
-
-MOST_SERVERS, MOST_MOVES, MOST_BRANCHES = 9, 500, 12
+MOST_SERVERS, MOST_MOVES, MOST_BRANCHES = 9, 1000, 12
 """Limits, so that no address keeps the program busy."""
 
-
-class AddressError(ValueError):
-    """An address names no run; the message says why."""
-
-
-@dataclass(frozen=True, slots=True)
-class EventAt:
-    """A timeout, a crash, or a completed write at a server."""
-
-    word: EventWord
-    server: NodeId
-
-    def __str__(self) -> str:
-        return f"{self.word}-{self.server}"
+UNBOUNDED = Bounds(
+    max_term=10**9, max_log=10**9, values=99, max_writes=10**9, restarts=True, redirects=True
+)
+_OF_BOUNDS = ("servers", "max_term", "max_log", *OF_THE_CORE)
+_OF_NETWORK = ("network", "max_in_flight", "loss")
+OPTIONS = {name: options_of(Bounds)[name] for name in _OF_BOUNDS} | {
+    name: options_of(Setup)[name] for name in _OF_NETWORK
+}
+"""The options that an address may set."""
+SWITCH = {"on": True, "off": False}
 
 
-@dataclass(frozen=True, slots=True)
-class RequestAt:
-    """A client sends a command to a server."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterAddress:
+    """The part of an address that says which servers there are. By default, they run the core.
 
-    server: NodeId
-    command: Command
+    Raises:
+        AddressError: if there is no such cluster.
+    """
 
-    def __str__(self) -> str:
-        return f"request-{self.server}-{self.command}"
+    mutant: str = ""
+    without: str = ""
+    """A rule: the servers do anything that the other rules allow."""
+    of: str = ""
+    """A finding, or ``adapter`` or ``trace`` for the one that the command line has named."""
+    options: tuple[tuple[str, str], ...] = ()
+    """Those of `OPTIONS` that are given. The others are as the mutant needs them, or unbounded."""
+
+    def __post_init__(self) -> None:
+        if self.mutant and self.mutant not in MUTANTS:
+            raise AddressError(f"there is no mutant {self.mutant!r}")
+        if self.without and self.without not in RULES_BY_ID:
+            raise AddressError(f"there is no rule {self.without!r}")
+        if sum(map(bool, (self.mutant or self.options, self.without, self.of))) > 1:
+            raise AddressError("'without' and 'of' each name a whole cluster: give nothing else")
+        if (servers := self.setup().bounds.servers) > MOST_SERVERS:
+            raise AddressError(f"servers must be at most {MOST_SERVERS}, not {servers}")
+
+    def setup(self) -> Setup:
+        """The bounds and the network of the core or the mutant."""
+        given: dict[str, Any] = {name: _value(name, text) for name, text in self.options}
+        network = {name: given.pop(name) for name in _OF_NETWORK if name in given}
+        if self.mutant:
+            needed = MUTANTS[self.mutant].bounds
+            given = {name: getattr(needed, name) for name in ("servers", *OF_THE_CORE)} | given
+        try:
+            bounds, mutant = replace(UNBOUNDED, **given), self.mutant or None
+            return Setup(bounds=bounds, properties=PROPERTY_NAMES, mutant=mutant, **network)
+        except ValueError as error:
+            raise AddressError(str(error)) from None
 
 
-@dataclass(frozen=True, slots=True)
-class OfMessage:
-    """A message is delivered or lost."""
+def cluster_of(setup: Setup) -> ClusterAddress:
+    """The servers and the network of a check, without its limits on terms and logs."""
 
-    fate: Fate
-    number: int
-    """From 1, in the order in which messages are first sent."""
+    def written(of: Setup) -> Iterator[tuple[str, str]]:
+        for name in ("servers", *OF_THE_CORE, *_OF_NETWORK):
+            value = getattr(of if name in _OF_NETWORK else of.bounds, name)
+            yield name, "on" if value is True else str(value or "off")
 
-    def __str__(self) -> str:
-        return f"{self.fate}-{self.number}"
+    plain = ClusterAddress(mutant=setup.mutant or "")
+    default = set(written(plain.setup()))
+    return replace(plain, options=tuple(each for each in written(setup) if each not in default))
 
 
-Move: TypeAlias = EventAt | RequestAt | OfMessage
-Moves: TypeAlias = tuple[Move, ...]
+def _value(name: str, text: str) -> object:
+    declared = OPTIONS[name]
+    if declared.least is not None:
+        is_off = text == "off" and getattr(UNBOUNDED, name, 0) is None
+        return None if is_off else parse_number(name, text)
+    words: Mapping[str, object] = {each: each for each in declared.choices} or SWITCH
+    if text not in words:
+        raise AddressError(f"{name} must be one of {', '.join(words)}, not {text!r}")
+    return words[text]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,136 +103,126 @@ class RunAddress:
     """The contents of a page.
 
     Raises:
-        AddressError: if there is no such server, mutant or position.
+        AddressError: if it has too many moves or branches.
     """
 
-    servers: int = 3
-    mutant: str | None = None
-    """The mutant of the core that the servers run; None for the core itself."""
+    cluster: ClusterAddress = field(default_factory=ClusterAddress)
+    scenario: str = ""
+    """The scenario whose captions are shown, as long as the run follows it."""
     run: Moves = ()
-    at: int | None = None
-    """The number of moves that have been made; None for all."""
     branches: tuple[Moves, ...] = ()
     """Other runs that the reader has left."""
+    at: int | None = None
+    """The number of actions that have been taken; None for all."""
+    pin: int | None = None
+    """The position that states are compared with; None for the one before."""
+    only: int | None = None
+    """The server whose actions alone are listed, and whose messages are all shown."""
 
     def __post_init__(self) -> None:
-        if not 1 <= self.servers <= MOST_SERVERS:
-            raise AddressError(f"servers must be 1 to {MOST_SERVERS}, not {self.servers}")
-        if self.mutant is not None and self.mutant not in MUTANTS:
-            raise AddressError(f"there is no mutant {self.mutant!r}")
         if max(map(len, (self.run, *self.branches))) > MOST_MOVES:
             raise AddressError(f"a run has at most {MOST_MOVES} moves")
-        if self.at is not None and not 0 <= self.at <= len(self.run):
-            raise AddressError(f"at must be 0 to {len(self.run)}, not {self.at}")
+        if len(self.branches) > MOST_BRANCHES:
+            raise AddressError(f"an address has at most {MOST_BRANCHES} branches")
 
     @property
-    def position(self) -> int:
-        """The number of moves that have been made."""
-        return len(self.run) if self.at is None else self.at
+    def made(self) -> Moves:
+        """The moves up to the position."""
+        return self.run[: self.at]
 
-    @property
-    def whole_run(self) -> RunAddress:
-        """The run alone, at its end."""
-        return replace(self, at=None, branches=())
+    def then(self, *moves: Move) -> RunAddress:
+        """The address with ``moves`` made at this position. A run that is left stays a branch."""
+        made = (*self.made, *moves)
+        runs = dict.fromkeys((self.run, *self.branches))
+        run = next((each for each in runs if each[: len(made)] == made), made)
+        left = tuple(each for each in runs if run[: len(each)] != each)
+        keeps_pin = run[: self.pin] == self.run[: self.pin]
+        return replace(
+            self,
+            run=run,
+            branches=left[:MOST_BRANCHES],
+            at=None if run == made else len(made),
+            pin=self.pin if keeps_pin else None,
+        )
 
-    def moved_to(self, position: int) -> RunAddress:
-        """The same run at another position."""
-        return replace(self, at=None if position == len(self.run) else position)
-
-    def then(self, move: Move) -> RunAddress:
-        """The run with ``move`` made at this position.
-
-        If that leaves the rest of the run, the run stays as a branch.
-        """
-        made = (*self.run[: self.position], move)
-        if self.run[: len(made)] == made:
-            return self.moved_to(len(made))
-        return replace(self, run=made, at=None, branches=tuple(self._branches_with(made)))
-
-    def switched_to(self, branch: Moves) -> RunAddress:
-        """The run ``branch``, with this run among the branches."""
-        return replace(self, run=branch, at=None, branches=tuple(self._branches_with(branch)))
-
-    def _branches_with(self, run: Moves) -> Iterator[Moves]:
-        """The runs that have been left, the latest first, but for those that ``run`` contains."""
-        left = dict.fromkeys((self.run, *self.branches))
-        kept = [each for each in left if run[: len(each)] != each]
-        yield from kept[:MOST_BRANCHES]
-
-    def pairs(self) -> tuple[tuple[str, str], ...]:
+    def pairs(self) -> list[tuple[str, str]]:
         """The names and values of the query string, without what is as by default."""
-        given = {
-            "servers": "" if self.servers == DEFAULT.servers else str(self.servers),
-            "mutant": self.mutant or "",
-            "run": _written(self.run),
-            "at": "" if self.at is None else str(self.at),
-        }
-        branches = (("branch", _written(branch)) for branch in self.branches)
-        return (*((name, value) for name, value in given.items() if value), *branches)
+        given = (
+            *((name, getattr(self.cluster, name)) for name in _SUBJECTS),
+            *self.cluster.options,
+            ("scenario", self.scenario),
+            ("run", write_moves(self.run)),
+            *(("branch", write_moves(branch)) for branch in self.branches),
+            *((name, getattr(self, name)) for name in _NUMBERS),
+        )
+        return [(name, str(value)) for name, value in given if value not in ("", None)]
 
     def __str__(self) -> str:
         """The address as a query string."""
         return urlencode(self.pairs())
 
 
-DEFAULT = RunAddress()
+_SUBJECTS, _NUMBERS = ("mutant", "without", "of"), ("at", "pin", "only")
 
 
 def parse_address(query: str) -> RunAddress:
-    """The address that a query string gives.
+    """The address that a query string gives. Of two values for a name, the later one counts.
 
     Raises:
         AddressError: if it gives none.
     """
-    given = parse_qsl(query, keep_blank_values=True)
-    branches = tuple(_moves(value) for name, value in given if name == "branch")
-    single = {name: value for name, value in given if name != "branch" and value}
-    unknown = sorted(single.keys() - {"servers", "mutant", "run", "at"})
-    if unknown:
-        raise AddressError(f"an address has no part {unknown[0]!r}")
-    servers = _number(single, "servers")
+    pairs = parse_qsl(query, keep_blank_values=True)
+    if unknown := dict(pairs).keys() - {
+        *_SUBJECTS,
+        *_NUMBERS,
+        *OPTIONS,
+        "scenario",
+        "run",
+        "branch",
+    }:
+        raise AddressError(f"an address has no part {min(unknown)!r}")
+    given = {name: value for name, value in dict(pairs).items() if value}
     return RunAddress(
-        servers=DEFAULT.servers if servers is None else servers,
-        mutant=single.get("mutant"),
-        run=_moves(single.get("run", "")),
-        at=_number(single, "at"),
-        branches=branches,
+        cluster=ClusterAddress(
+            options=tuple((name, given[name]) for name in OPTIONS if name in given),
+            **{name: given.get(name, "") for name in _SUBJECTS},
+        ),
+        scenario=given.get("scenario", ""),
+        run=parse_moves(given.get("run", "")),
+        branches=tuple(parse_moves(value) for name, value in pairs if name == "branch" and value),
+        **{name: parse_number(name, given[name]) for name in _NUMBERS if name in given},
     )
 
 
-def _number(given: Mapping[str, str], name: str) -> int | None:
-    text = given.get(name)
-    if text is None:
-        return None
+def parse_number(name: str, text: str) -> int:
+    """The number that is given for ``name``.
+
+    Raises:
+        AddressError: if ``text`` is none.
+    """
     if not text.isdecimal() or len(text) > 9:
         raise AddressError(f"{name} must be a number, not {text!r}")
     return int(text)
 
 
-def _written(moves: Iterable[Move]) -> str:
-    return ".".join(map(str, moves))
+class BranchNode(NamedTuple):
+    """Moves that some runs have in common, and the ways in which these go on."""
+
+    start: int
+    moves: Moves
+    """From the beginning of the runs; those from ``start`` on are this node's own."""
+    children: tuple[BranchNode, ...]
 
 
-def _moves(text: str) -> Moves:
-    return tuple(map(_move, text.split("."))) if text else ()
-
-
-_MOVE = re.compile(
-    rf"(?P<event>{'|'.join(get_args(EventWord))})-(?P<at>\d{{1,9}})"
-    r"|request-(?P<to>\d{1,9})-(?P<command>\w{1,40})"
-    rf"|(?P<fate>{'|'.join(get_args(Fate))})-(?P<message>\d{{1,9}})",
-    re.ASCII,
-)
-
-
-def _move(text: str) -> Move:
-    match = _MOVE.fullmatch(text)
-    if match is None:
-        raise AddressError(f"{text!r} is no move, such as timeout-1, request-1-v1 or deliver-3")
-    for word in get_args(EventWord):
-        if match["event"] == word:
-            return EventAt(word, int(match["at"]))
-    for fate in get_args(Fate):
-        if match["fate"] == fate:
-            return OfMessage(fate, int(match["message"]))
-    return RequestAt(int(match["to"]), match["command"])
+def branch_tree(runs: Iterable[Moves], start: int = 0) -> tuple[BranchNode, ...]:
+    """``runs``, which share their first ``start`` moves, as a forest."""
+    groups: dict[Move, list[Moves]] = {}
+    for run in sorted(runs):
+        if len(run) > start:
+            groups.setdefault(run[start], []).append(run)
+    nodes = []
+    for group in groups.values():
+        first, last = group[0], group[-1]
+        end = next((at for at, move in enumerate(first) if move != last[at]), len(first))
+        nodes.append(BranchNode(start, first[:end], branch_tree(group, end)))
+    return tuple(nodes)

@@ -4,97 +4,165 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import assert_never, get_args
+from typing import Any, assert_never
 
-from model_check.explorer.address import EventAt, EventWord, Move, OfMessage, RequestAt
+from model_check.explorer.moves import EVENTS, Move
 from model_check.explorer.reasons import RefusalReason, reason_against, reason_for
-from model_check.explorer.run import EVENTS, ClusterFrame, Sent
-from model_check.kernel.contracts import attempt
-from model_check.oracle.describe import describe_entries, server_name
-from model_check.raft.system import RaftOutcome, RaftSystem
+from model_check.explorer.run import LivePosition, SentRecord, SubjectOutcome, outcomes_of
+from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.oracle.adapter.observed import Arrival, ForeignMessage, understood
+from model_check.oracle.describe import AnyMessage, describe_entries, server_name
+from model_check.present.html.diagram import brief
+from model_check.raft.most_general import Forged
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    Apply,
     ClientRequest,
-    Message,
+    Command,
+    Leader,
     NodeId,
     NodeState,
+    NotLeader,
     Receive,
     RequestVote,
     RequestVoteReply,
     role_name,
 )
-from raft_ref.disk import ServerEvent
 from spec.observation.disk import disk_of
 
-LABELS: dict[EventWord, str] = {
+LABELS = {
     "timeout": "Election timeout",
     "heartbeat": "Heartbeat timeout",
     "restart": "Crash and restart",
     "write": "Write completed",
 }
+_NO_STEP = {
+    "recording": "This was not recorded.",
+    "rules": "The rules allow no step here, within the scope.",
+}
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """Something that may happen at a server."""
+    """Something that may happen at a server, or cannot."""
 
     label: str
-    move: Move | None
-    """None if it cannot happen now."""
-    effects: tuple[str, ...] = ()
-    """The things that the server would do."""
+    steps: tuple[tuple[Move, str], ...] = ()
+    """Each step that the server may take, with its effects; none if this cannot happen."""
     reason: RefusalReason | None = None
     """Why it would do no more than that, or why this cannot happen."""
-    message: Sent | None = None
-    """The message that would arrive."""
-    is_late: bool = False
-    """Whether the message is of an earlier term than the server's, or has arrived before."""
+    fates: tuple[Move, ...] = ()
+    """The other things that the network may do with the message."""
 
 
-def events_at(
-    system: RaftSystem, frame: ClusterFrame, server: NodeId, command: str
-) -> Iterator[Choice]:
-    """The timeouts, client requests and crashes of ``server``. Clients would send ``command``."""
-    state = frame.servers[server - 1]
-    possible = frozenset(system.node.events(server, state))
-    for word in get_args(EventWord):
-        if EVENTS[word] in possible:
-            yield _choice(system, server, state, EVENTS[word], LABELS[word], EventAt(word, server))
-        elif word != "write" or disk_of(state) is not None:
-            yield Choice(LABELS[word], None, reason=reason_against(state, EVENTS[word]))
-    request, move = ClientRequest(command), RequestAt(server, command)
-    yield _choice(system, server, state, request, f"Client request {command}", move)
+def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
+    """The timeouts, crashes, completed writes and client requests of ``server``."""
+    state = position.servers[server - 1]
+    possible = list(position.system.node.events(server, state))
+    offered = [(LABELS[word], Move(word, server), event) for word, event in EVENTS.items()]
+    for command in _commands(position, possible):
+        move = Move("request", server, command)
+        offered.append((f"Client request {command}", move, ClientRequest(command)))
+    for label, move, event in offered:
+        if event in possible:
+            yield _choice(position, server, event, label, move)
+        elif position.subject.kind != "recording" and (move.word != "write" or disk_of(state)):
+            yield Choice(label, reason=reason_against(state, event))
 
 
-def arrivals_at(system: RaftSystem, frame: ClusterFrame, server: NodeId) -> Iterator[Choice]:
-    """The messages that may arrive at ``server``, the latest first."""
-    state = frame.servers[server - 1]
-    for sent in sorted(frame.messages, key=lambda each: (-each.last_sent, each.number)):
-        if sent.message.destination == server and not sent.is_lost:
-            label = f"{type(sent.message).__name__} from {server_name(sent.message.source)}"
-            move = OfMessage("deliver", sent.number)
-            choice = _choice(system, server, state, Receive(sent.message), label, move)
-            is_late = bool(sent.delivered) or sent.message.term < state.current_term
-            yield replace(choice, message=sent, is_late=is_late)
+def _commands(position: LivePosition, possible: list[Any]) -> list[Command]:
+    """A command that no client has sent yet; or all, where there are only a few."""
+    commands = [each.command for each in possible if isinstance(each, ClientRequest)]
+    if position.subject.kind in _NO_STEP:
+        return commands
+    used = {action.event for action in position.actions if isinstance(action, Occur)}
+    return [next((each for each in commands if ClientRequest(each) not in used), "v1")]
 
 
-def _choice(
-    system: RaftSystem, server: NodeId, state: NodeState, event: ServerEvent, label: str, move: Move
-) -> Choice:
-    """The choice of an event that is possible."""
-    outcome = attempt(system.node, server, state, event)[0]
-    if outcome.failure is not None:
-        return Choice(label, move, (f"fails: {outcome.failure}",))
-    majority = system.node.count // 2 + 1
-    reason = reason_for(state, event, outcome.state, outcome.messages, majority)
-    return Choice(label, move, effects(server, state, outcome), reason)
+def messages_for(
+    position: LivePosition, server: NodeId
+) -> tuple[list[SentRecord], list[SentRecord]]:
+    """The messages in flight to ``server``, and those that have arrived and may arrive again.
+
+    The latest come first; on links that keep the order, the oldest.
+    """
+    network = position.system.network
+    carried = {
+        message
+        for own in position.state.in_flight
+        for message in network.messages(own)
+        if message.destination == server
+    }
+    sent = [each for each in position.messages if each.message in carried]
+    sent.sort(key=lambda each: each.last_sent, reverse=not network.keeps_order)
+    arrived = [each for each in sent if each.is_delivered and network.keeps_delivered]
+    return [each for each in sent if not (each.is_delivered and network.keeps_delivered)], arrived
 
 
-def effects(server: NodeId, before: NodeState, outcome: RaftOutcome) -> tuple[str, ...]:
+def arrival_of(position: LivePosition, sent: SentRecord) -> Choice:
+    """The delivery of a message, and its other fates."""
+    message, node, network = sent.message, position.system.node, position.system.network
+    own = position.state.in_flight[node.sender(message) - 1]
+    label = f"From {server_name(message.source)}: {brief(message)}"
+    if not network.keeps_order or Deliver(message) in dict(network.deliveries(own)):
+        choice = _choice(position, *node.arrival(message), label, Move("deliver", sent.number))
+    else:
+        choice = Choice(label, reason=RefusalReason("An earlier message is ahead of it."))
+    possible = {
+        "duplicate": network.keeps_delivered and len(choice.steps) == 1 and not sent.is_delivered,
+        "lose": not network.keeps_order or Lose(message) in dict(network.losses(own)),
+    }
+    return replace(
+        choice, fates=tuple(Move(word, sent.number) for word in possible if possible[word])
+    )
+
+
+def _choice(position: LivePosition, server: NodeId, event: Any, label: str, move: Move) -> Choice:
+    state = position.servers[server - 1]
+    outcomes = outcomes_of(position.system.node, server, state, event)
+    if not outcomes:
+        why = _NO_STEP.get(position.subject.kind, "The server waits for its disk.")
+        return Choice(label, reason=RefusalReason(why))
+    # A most general server sends all that it may in every step.
+    with_messages = position.subject.kind != "rules"
+    steps = tuple(
+        (move._replace(choice=number), _effects(server, state, outcome, with_messages))
+        for number, outcome in enumerate(outcomes)
+    )
+    return Choice(label, steps, _reason(position, state, event, outcomes[0]))
+
+
+def _reason(
+    position: LivePosition, state: NodeState, event: Any, outcome: SubjectOutcome
+) -> RefusalReason | None:
+    """Another implementation does not show what it has counted: only its refusals have reasons."""
+    subject, majority = position.subject, len(position.servers) // 2 + 1
+    if subject.is_ours and outcome.failure is None:
+        return reason_for(state, event, outcome.state, outcome.messages, majority)
+    request = understood(event.message) if isinstance(event, Arrival) else None
+    is_visible = subject.checker.unobserved.isdisjoint({"current_term", "voted_for", "log"})
+    if not is_visible or not isinstance(request, RequestVote | AppendEntries):
+        return None
+    sent = tuple(filter(None, map(understood, outcome.messages)))
+    return reason_for(state, Receive(request), outcome.state, sent, majority)
+
+
+def _effects(
+    server: NodeId, before: NodeState, outcome: SubjectOutcome, with_messages: bool
+) -> str:
     """The effects of a step, in a few words each."""
-    found = (*_changes(server, before, outcome.state), *_described(outcome.messages))
-    return found or ("no effect",)
+    if outcome.failure is not None:
+        return f"fails: {outcome.failure}"
+    found = list(_changes(server, before, outcome.state))
+    for output in outcome.outputs:
+        if isinstance(output, Apply):
+            found.append(f"applies entry {output.index}")
+        elif isinstance(output, NotLeader):
+            found.append(f"names as leader: {server_name(output.leader)}")
+    found += _described(outcome.messages) if with_messages else ()
+    is_same = outcome.state == before and not outcome.messages
+    return "; ".join(found) or ("no effect" if is_same else "keeps its role, term and log")
 
 
 def _changes(server: NodeId, before: NodeState, after: NodeState) -> Iterator[str]:
@@ -108,9 +176,16 @@ def _changes(server: NodeId, before: NodeState, after: NodeState) -> Iterator[st
         yield f"log {describe_entries(after.log.entries)}"
     if before.commit_index != after.commit_index:
         yield f"commit index {after.commit_index}"
+    if isinstance(before.role, Leader) and isinstance(after.role, Leader):
+        for peer, index in after.role.match_index.items():
+            if before.role.match_index.get(peer) != index:
+                yield f"knows that {server_name(peer)} has entry {index}"
+    old, new = disk_of(before), disk_of(after)
+    if old is not None and new is not None and len(old.writes) != len(new.writes):
+        yield f"outstanding writes: {len(new.writes)}"
 
 
-def _described(messages: tuple[Message, ...]) -> Iterator[str]:
+def _described(messages: tuple[AnyMessage, ...]) -> Iterator[str]:
     """The messages that a step sends, those of one kind together."""
     receivers: dict[str, list[str]] = {}
     for message in messages:
@@ -119,7 +194,7 @@ def _described(messages: tuple[Message, ...]) -> Iterator[str]:
         yield f"{kind} to {', '.join(servers)}"
 
 
-def _kind(message: Message) -> str:
+def _kind(message: AnyMessage) -> str:
     match message:
         case RequestVoteReply(vote_granted=granted):
             return "vote granted" if granted else "vote refused"
@@ -129,5 +204,10 @@ def _kind(message: Message) -> str:
             return "rejection"
         case RequestVote() | AppendEntries():
             return type(message).__name__
+        case ForeignMessage():
+            known = understood(message)
+            return message.kind if known is None else _kind(known)
+        case Forged():
+            return f"forged {_kind(message.message)}"
         case _:
             assert_never(message)

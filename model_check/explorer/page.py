@@ -1,240 +1,181 @@
-"""An address as a page: everything that `templates/explorer.html.j2` shows."""
+"""An address as a page: everything that the templates show."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
-from functools import cache
-from inspect import getsource
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
 
-from jinja2 import Environment
-from markupsafe import Markup
-
-from model_check.explorer.address import AddressError, OfMessage, RequestAt, RunAddress
-from model_check.explorer.choices import Choice, arrivals_at, effects, events_at
-from model_check.explorer.run import ExploredRun, ServerMoment, ViolatedAt, system_of, take
+from model_check.explorer.address import RunAddress, branch_tree
+from model_check.explorer.choices import Choice, arrival_of, events_at, messages_for
+from model_check.explorer.comparison import core_beside
+from model_check.explorer.exports import replay_of
+from model_check.explorer.moves import AddressError, Moves
+from model_check.explorer.run import LivePosition, RunAlarm, RunPosition, take
 from model_check.explorer.scenarios import SCENARIOS
-from model_check.explorer.search import GOALS
-from model_check.kernel.actions import Occur
-from model_check.kernel.contracts import attempt
-from model_check.oracle.describe import describe_action, server_name
-from model_check.present.html.diagram import Alarms, brief, diagram
-from model_check.present.html.environment import environment
-from model_check.present.html.pages import coloured
+from model_check.explorer.search import goals
+from model_check.explorer.stories import Caption
+from model_check.explorer.subjects import ExploredSubject
+from model_check.explorer.traces import TracedRun
+from model_check.oracle.describe import changes, server_name
+from model_check.present.html.diagram import Diagram, diagram
+from model_check.present.html.states import StateView, state_view
 from model_check.raft.check import unexercised
-from model_check.raft.mutants.catalogue import MUTANTS
-from model_check.raft.system import RaftSystem
-from raft_ref import (
-    Candidate,
-    Command,
-    Entry,
-    Follower,
-    Leader,
-    NodeId,
-    NodeState,
-    Receive,
-    role_name,
-)
-from spec.monitor.run import RuleViolation
+from raft_ref import NodeId
+from spec.observation.evidence import NO_EVIDENCE, VARIABLES
 from spec.properties import PROPERTIES
-from spec.property_forms import Property
-from spec.rules.rule import CoreFunction, Rule
+from spec.rules import RULES
+
+MESSAGES, LISTED, DRAWN = 3, 10, 24
+"""So that a page stays quick and readable, however long its run: the messages that a server shows
+unless the reader asks for all; the actions listed on either side of the position; those drawn."""
 
 
 @dataclass(frozen=True, slots=True)
-class LogCell:
-    """An entry of a server's log."""
-
-    index: int
-    entry: Entry
-    is_committed: bool
-    is_new: bool
-    """Whether the last action put it there."""
-
-
-@dataclass(frozen=True, slots=True)
-class ServerView:
+class ServerColumn:
     """A server, and what can happen to it."""
 
-    number: NodeId
-    state: NodeState
-    changed: frozenset[str]
-    """The fields that the last action changed."""
-    log: tuple[LogCell, ...]
-    role_facts: tuple[str, ...]
-    """The state of its role: votes, or indexes of its peers."""
-    events: tuple[Choice, ...]
-    arrivals: tuple[Choice, ...]
+    view: StateView
+    evidence: tuple[str, ...] = ()
+    events: tuple[Choice, ...] = ()
+    in_flight: tuple[Choice, ...] = ()
+    arrived: tuple[Choice, ...] = ()
+    """Messages that may arrive once more."""
+    more: int = 0
+    """The number of messages that are not shown."""
 
 
-@dataclass(frozen=True, slots=True)
-class ActionView:
-    """An action of the run, in the list of all actions."""
+class CheckStatus(NamedTuple):
+    """The status of a property or a rule at a position."""
 
-    number: int
-    text: str
-    broken_rules: tuple[RuleViolation, ...]
-    violations: tuple[ViolatedAt, ...]
-    of_core: tuple[str, ...]
-    """The effects on the reference core instead; empty if they are the same."""
+    name: str
+    statement: str
+    status: Literal["violated", "unknown", "untested", "holds"]
+    alarm: RunAlarm | None
 
 
-@dataclass(frozen=True, slots=True)
-class PropertyView:
-    """The status of a property at a position of a run."""
+def statuses(positions: Sequence[LivePosition]) -> Iterator[CheckStatus]:
+    """Each property and each rule at the last of ``positions``."""
+    here, checker = positions[-1], positions[-1].subject.checker
+    alarms = {alarm.name: alarm for each in reversed(positions) for alarm in each.alarms}
+    unknown = {each.name for each in PROPERTIES if each not in here.subject.properties}
+    unknown |= {rule.id for rule in RULES if rule.observes & checker.unobserved}
+    unknown |= {each.rule.id for each in checker.profile.departures} | set(here.monitor.undecided)
+    needs = {each.name: each.exercised_by for each in PROPERTIES}
+    untested = unexercised(needs | {rule.id: (rule.exercised_by,) for rule in RULES}, here.reached)
+    statements = {each.name: each.statement for each in PROPERTIES}
+    for name, statement in (statements | {rule.id: rule.statement for rule in RULES}).items():
+        if name in alarms:
+            yield CheckStatus(name, statement, "violated", alarms[name])
+        elif name in unknown:
+            yield CheckStatus(name, statement, "unknown", None)
+        else:
+            is_tested = here.number and name not in untested
+            yield CheckStatus(name, statement, "holds" if is_tested else "untested", None)
 
-    property: Property
-    violation: ViolatedAt | None
-    missing: tuple[str, ...]
-    """The milestones without which nothing could have violated it."""
 
-
-def page(address: RunAddress) -> str:
-    """The page of ``address``.
+class RunPage:
+    """The run of an address, seen from its position.
 
     Raises:
-        AddressError: if its run is not possible.
+        AddressError: if the run is not possible, or has no such position or server.
     """
-    run, position = take(address.whole_run), address.position
-    shown = replace(run.replay, moments=run.replay.moments[:position])
-    servers = tuple(_servers(address, run))
-    broken = [each for each in run.broken_rules if each.action <= position]
-    return (
-        _environment()
-        .get_template("explorer.html.j2")
-        .render(
-            address=address,
-            position=position,
-            length=len(address.run),
-            servers=servers,
-            actions=tuple(_actions(address, run)),
-            properties=tuple(_properties(run, position)),
-            broken=broken,
-            rules=tuple(_rules(servers, broken)),
-            diagram=diagram(shown, _alarms(run)),
-            goals=GOALS,
-            scenarios=SCENARIOS,
-            mutants=MUTANTS,
-            mutant=None if address.mutant is None else MUTANTS[address.mutant],
+
+    def __init__(self, address: RunAddress, source: ExploredSubject | TracedRun) -> None:
+        self.address, self.name = address, source.name
+        self.trace = source if isinstance(source, TracedRun) else None
+        self.subject = source if isinstance(source, ExploredSubject) else None
+        self.hidden = source.hidden if isinstance(source, TracedRun) else source.checker.unobserved
+        if self.trace and (address.run or address.branches):
+            raise AddressError("a trace has no other run than its own")
+        live = take(self.subject, address.run) if self.subject else []
+        self.positions: Sequence[RunPosition] = self.trace.positions if self.trace else live
+        self.length = len(self.positions) - 1
+        self.at = _within("at", self.length if address.at is None else address.at, self.length)
+        pin = max(self.at - 1, 0) if address.pin is None else address.pin
+        self.here, self.compared = (
+            self.positions[self.at],
+            self.positions[_within("pin", pin, self.length)],
         )
-    )
+        _within("only", address.only or 0, len(self.here.servers))
+        self._live = live[: self.at + 1]
+        kind = self.subject.kind if self.subject else None
+        self.core = core_beside(self._live) if kind in ("mutant", "rules") else None
+        self.goals = {} if kind in (None, "recording") else goals(self._live[-1])
+        self.statuses = list(statuses(self._live)) if live else []
+        self.tree = branch_tree((address.run, *address.branches)) if address.branches else ()
+
+    def captions(self) -> Mapping[Moves, Caption]:
+        """The captions of the scenario, if the cluster is that of one."""
+        scenario = SCENARIOS.get(self.address.scenario)
+        if scenario is None or scenario.address().cluster != self.address.cluster:
+            return {}
+        return scenario.captions
+
+    def action_text(self, moves: Moves) -> str:
+        """The last of ``moves``, which may be of another branch."""
+        assert self.subject is not None
+        return take(self.subject, moves)[-1].text
+
+    def columns(self) -> Iterator[ServerColumn]:
+        """All servers."""
+        for server, state in enumerate(self.here.servers, start=1):
+            other = self.compared.servers[server - 1]
+            if not self._live:
+                yield ServerColumn(state_view(state, other, self.hidden))
+                continue
+            here = self._live[-1]
+            flying, arrived = messages_for(here, server)
+            count = len(flying) + len(arrived)
+            if server != self.address.only:
+                flying, arrived = flying[:MESSAGES], []
+            yield ServerColumn(
+                state_view(state, other, self.hidden, here.monitor.evidence(server).last_applied),
+                tuple(_evidence(here, server)),
+                tuple(events_at(here, server)),
+                tuple(arrival_of(here, each) for each in flying),
+                tuple(arrival_of(here, each) for each in arrived),
+                count - len(flying) - len(arrived),
+            )
+
+    def differences(self) -> Iterator[str]:
+        """Each field that differs from the position before, or the pinned one."""
+        pairs = zip(self.compared.servers, self.here.servers, strict=True)
+        for server, (then, now) in enumerate(pairs, start=1):
+            yield from (f"{server_name(server)} {change}" for change in changes(then, now))
+
+    def listed(self) -> list[RunPosition]:
+        """The actions around the position; of one server, if the address names one."""
+        only = self.address.only
+        own = [each for each in self.positions if each.moment and only in (None, each.moment.node)]
+        taken = sum(each.number <= self.at for each in own)
+        return own[max(taken - LISTED, 0) : taken + LISTED]
+
+    def diagram(self, most: int = DRAWN) -> Diagram:
+        """The last actions up to the position."""
+        drawn = self.positions[max(self.at - most, 0) : self.at + 1]
+        alarms = {
+            each.number: tuple(f"{alarm.verb} {alarm.name}" for alarm in each.alarms)
+            for each in drawn
+        }
+        headings = self.trace.headings if self.trace else {}
+        return diagram(replay_of(drawn), alarms, self.hidden, drawn[0].number + 1, headings)
 
 
-def error_page(error: AddressError) -> str:
-    """The page for an address that shows nothing."""
-    return _environment().get_template("error.html.j2").render(error=error, scenarios=SCENARIOS)
+def _within(name: str, value: int, most: int) -> int:
+    if value > most:
+        raise AddressError(f"{name} must be at most {most}, not {value}")
+    return value
 
 
-@cache
-def _environment() -> Environment:
-    pages = environment("model_check.explorer")
-    pages.filters["source"] = _source
-    pages.filters["brief"] = brief
-    pages.filters["loss"] = lambda sent: OfMessage("lose", sent.number)
-    return pages
-
-
-@cache
-def _source(function: CoreFunction) -> Markup:
-    return coloured(getsource(function))
-
-
-def _servers(address: RunAddress, run: ExploredRun) -> Iterator[ServerView]:
-    system, frame = system_of(address), run.frames[address.position]
-    previous = run.frames[max(address.position - 1, 0)]
-    command = _next_command(address)
-    for number, state in enumerate(frame.servers, start=1):
-        before = previous.servers[number - 1]
-        yield ServerView(
-            number=number,
-            state=state,
-            changed=frozenset(_changed(before, state)),
-            log=tuple(_log(before, state)),
-            role_facts=tuple(_role_facts(state)),
-            events=tuple(events_at(system, frame, number, command)),
-            arrivals=tuple(arrivals_at(system, frame, number)),
-        )
-
-
-def _rules(servers: Iterable[ServerView], broken: Iterable[RuleViolation]) -> Iterator[Rule]:
-    """The rules that the page names, each once."""
-    choices = (each for server in servers for each in (*server.events, *server.arrivals))
-    reasons = (each.reason.rule for each in choices if each.reason is not None)
-    named = (*(each.rule for each in broken), *(rule for rule in reasons if rule is not None))
-    yield from {each.id: each for each in named}.values()
-
-
-def _next_command(address: RunAddress) -> Command:
-    """A command that no client has sent in the run."""
-    used = {move.command for move in address.run[: address.position] if isinstance(move, RequestAt)}
-    return next(name for number in range(1, 100) if (name := f"v{number}") not in used)
-
-
-def _changed(before: NodeState, after: NodeState) -> Iterator[str]:
-    for field in ("current_term", "voted_for", "commit_index"):
-        if getattr(before, field) != getattr(after, field):
-            yield field
-    if role_name(before.role) != role_name(after.role):
-        yield "role"
-
-
-def _log(before: NodeState, after: NodeState) -> Iterator[LogCell]:
-    for index, entry in enumerate(after.log.entries, start=after.log.snapshot_index + 1):
-        is_new = before.log.entry_at(index) != entry
-        yield LogCell(index, entry, index <= after.commit_index, is_new)
-
-
-def _role_facts(state: NodeState) -> Iterator[str]:
-    match state.role:
-        case Follower(leader):
-            yield "knows no leader" if leader is None else f"follows {server_name(leader)}"
-        case Candidate(votes_granted):
-            yield f"has the votes of {', '.join(map(server_name, sorted(votes_granted)))}"
-        case Leader(next_index, match_index):
-            for peer, following in next_index.items():
-                name = server_name(peer)
-                yield f"{name} has {match_index[peer]}, next {following}"
-
-
-def _alarms(run: ExploredRun) -> Alarms:
-    """Each broken rule and violated property, at its action."""
-    alarms: dict[int, tuple[str, ...]] = {}
-    for breach in run.broken_rules:
-        alarms[breach.action] = (*alarms.get(breach.action, ()), f"breaks {breach.rule.id}")
-    for violation in run.violations:
-        known = alarms.get(violation.action, ())
-        alarms[violation.action] = (*known, f"violates {violation.name}")
-    return alarms
-
-
-def _actions(address: RunAddress, run: ExploredRun) -> Iterator[ActionView]:
-    core = system_of(replace(address, mutant=None))
-    for number, moment in enumerate(run.replay.moments, start=1):
-        yield ActionView(
-            number,
-            describe_action(moment.action),
-            tuple(each for each in run.broken_rules if each.action == number),
-            tuple(each for each in run.violations if each.action == number),
-            _of_core(core, moment),
-        )
-
-
-def _of_core(core: RaftSystem, moment: ServerMoment) -> tuple[str, ...]:
-    """The step of ``core`` where the servers of a run did something else."""
-    if moment.outcome is None or type(moment.before) is not NodeState:
-        return ()  # a lost message, or a mutant whose servers have more state
-    assert moment.node is not None
-    event = (
-        moment.action.event if isinstance(moment.action, Occur) else Receive(moment.action.message)
-    )
-    outcome = attempt(core.node, moment.node, moment.before, event)[0]
-    same = (outcome.state, outcome.messages) == (moment.outcome.state, moment.outcome.messages)
-    return () if same else effects(moment.node, moment.before, outcome)
-
-
-def _properties(run: ExploredRun, position: int) -> Iterator[PropertyView]:
-    violated = {each.name: each for each in run.violations if each.action <= position}
-    exercised_by = {each.name: each.exercised_by for each in PROPERTIES}
-    missing = unexercised(exercised_by, run.frames[position].reached)
-    for each in PROPERTIES:
-        yield PropertyView(each, violated.get(each.name), missing.get(each.name, ()))
+def _evidence(position: LivePosition, server: NodeId) -> Iterator[str]:
+    """The variables of the monitor that are no longer as at first."""
+    for name in VARIABLES:
+        value = getattr(position.monitor.evidence(server), name)
+        if value == getattr(NO_EVIDENCE, name):
+            continue
+        if isinstance(value, frozenset):
+            value = ", ".join(map(server_name, sorted(value)))
+        elif isinstance(value, Mapping):
+            value = ", ".join(f"{server_name(peer)} {index}" for peer, index in value.items())
+        yield f"{name.replace('_', ' ')}: {value}"

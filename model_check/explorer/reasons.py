@@ -25,7 +25,7 @@ from raft_ref import (
     RequestVoteReply,
     role_name,
 )
-from raft_ref.disk import ServerEvent
+from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.election import is_up_to_date
 from raft_ref.replication import is_consistent
 from spec.rules import RULES_BY_ID
@@ -66,7 +66,7 @@ def reason_for(
             return _why_not_elected(before, reply, after, majority)
         case Receive(AppendEntriesReply() as reply):
             return _why_not_committed(before, reply, after, majority)
-        case ClientRequest() if isinstance(before.role, Follower | Candidate):
+        case ClientRequest() if isinstance(before.role, Follower | Candidate) and after == before:
             return _reason("Only a leader appends commands.", "LOG-SOURCE")
         case _:
             return None
@@ -74,14 +74,16 @@ def reason_for(
 
 def reason_against(state: NodeState, event: ServerEvent) -> RefusalReason:
     """The reason why ``event`` cannot happen to a server in this state."""
+    is_leader = isinstance(state.role, Leader)
     match event:
-        case ElectionTimeout():
+        case ElectionTimeout() if is_leader:
             return _reason("A leader has no election timer.")
-        case HeartbeatTimeout():
-            role = role_name(state.role)
-            return _reason(f"A {role} sends no AppendEntries.", "APPEND-LEADER")
+        case HeartbeatTimeout() if not is_leader:
+            return _reason(f"A {role_name(state.role)} sends no AppendEntries.", "APPEND-LEADER")
+        case WriteCompleted():
+            return _reason("No write is outstanding.")
         case _:
-            return _reason("This cannot happen now.")
+            return _reason("It is beyond the bounds, or not supported.")
 
 
 def _older(term: int, state: NodeState) -> str:
@@ -114,6 +116,10 @@ def _why_rejected(state: NodeState, request: AppendEntries) -> RefusalReason | N
 def _why_not_elected(
     before: NodeState, reply: RequestVoteReply, after: NodeState, majority: int
 ) -> RefusalReason | None:
+    if reply.term != before.current_term and after != before:
+        return None
+    if isinstance(after.role, Leader) and not isinstance(before.role, Leader):
+        return None
     if reply.term < before.current_term:
         return _reason(_older(reply.term, before), "ELECT-QUORUM")
     if not isinstance(before.role, Candidate):
@@ -128,7 +134,7 @@ def _why_not_committed(
     before: NodeState, reply: AppendEntriesReply, after: NodeState, majority: int
 ) -> RefusalReason | None:
     if reply.term < before.current_term:
-        return _reason(_older(reply.term, before), "COMMIT-QUORUM")
+        return _reason(_older(reply.term, before), "COMMIT-QUORUM") if after == before else None
     if not isinstance(after.role, Leader) or not reply.success:
         return None
     index = reply.match_index

@@ -1,7 +1,7 @@
-"""The run of an address: its actions, taken on the core or a mutant, and what is wrong with them.
+"""A run: moves that are taken one by one, each checked against all properties and rules.
 
-The network is `model_check.kernel.network.Replayable`: a message may arrive any number of times, in
-any order, or never. A lost message is one that the reader does not want to see any more.
+A position never changes, and the position after a move is cached. So a page costs one new step,
+however long its run is, and branches share their beginning. A run goes on after a violation.
 """
 
 from __future__ import annotations
@@ -9,279 +9,257 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import NamedTuple, TypeAlias, assert_never, cast
+from typing import Any, NamedTuple, TypeAlias
 
-from model_check.explorer.address import (
-    AddressError,
-    EventAt,
-    EventWord,
-    Fate,
-    Move,
-    OfMessage,
-    RequestAt,
-    RunAddress,
-)
-from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.explorer.moves import EVENTS, FATES, AddressError, Move, Moves
+from model_check.explorer.subjects import AnySystem, ExploredSubject
+from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
-from model_check.kernel.counterexample import Moment, Replay, replay
-from model_check.kernel.network import Replayable
-from model_check.raft.bounds import OF_THE_CORE, Bounds
-from model_check.raft.check import RaftReplay
-from model_check.raft.disk import disk_system
-from model_check.raft.known_runs import recorded_runs
-from model_check.raft.monitored import core_steps
-from model_check.raft.mutants.catalogue import MUTANTS
-from model_check.raft.mutants.node import MutantNode
-from model_check.raft.system import AnyDiskAction, RaftNetwork, RaftNode, RaftSystem
-from raft_ref import (
-    ClientRequest,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    Message,
-    NodeState,
-    Output,
-    Restart,
-)
-from raft_ref.disk import ServerEvent, WriteCompleted
-from spec.monitor.run import RuleViolation, rule_violations
-from spec.properties import PROPERTIES
-from spec.property_forms import Property
+from model_check.kernel.counterexample import Moment
+from model_check.kernel.monitor import TOTALITY, Memory, Violation
+from model_check.kernel.node import Node, Outcome
+from model_check.kernel.system import State, StepTarget
+from model_check.oracle.describe import AnyMessage, describe_action
+from model_check.oracle.learn.foreign_node import in_core_terms
+from model_check.raft.monitored import step_of
+from raft_ref import ClientRequest, NodeId, NodeState
+from spec.monitor.run import MonitoredStep, RunMonitor
+from spec.rules import RULES_BY_ID
 
-ServerMoment: TypeAlias = Moment[NodeState, ServerEvent, Output, Message]
-
-EVENTS: dict[EventWord, ServerEvent] = {
-    "timeout": ElectionTimeout(),
-    "heartbeat": HeartbeatTimeout(),
-    "restart": Restart(),
-    "write": WriteCompleted(),
-}
-
-_UNBOUNDED, _COMMANDS, _WRITES = 10**9, 99, 4
+SubjectAction: TypeAlias = Action[Any, Any]
+SubjectMoment: TypeAlias = Moment[Any, Any, Any, Any]
+SubjectOutcome: TypeAlias = Outcome[Any, Any, Any]
+SubjectState: TypeAlias = State[Any, Any, Memory]
 
 
-@dataclass(frozen=True, slots=True)
-class Sent:
-    """A message that has been sent, and what has happened to it."""
+class SentRecord(NamedTuple):
+    """A message that has been sent."""
 
     number: int
     """From 1, in the order in which messages are first sent."""
-    message: Message
+    message: AnyMessage
     last_sent: int
     """The number of the action that last sent it."""
-    delivered: int = 0
-    """How often it has arrived since it was last sent."""
-    is_lost: bool = False
+    is_delivered: bool = False
+    """Whether it has arrived since then."""
 
 
-class ClusterFrame(NamedTuple):
-    """The cluster at one position of a run."""
-
-    servers: tuple[NodeState, ...]
-    messages: tuple[Sent, ...]
-    reached: frozenset[str]
-    """The milestones reached until then."""
-
-
-class ViolatedAt(NamedTuple):
-    """A property that a run violates."""
+class RunAlarm(NamedTuple):
+    """An action breaks a rule, or violates a property."""
 
     action: int
-    """The number of the first action after which it is violated."""
     name: str
     explanation: str
+    is_certain: bool = True
+    """False if a line that a trace lacks may explain it."""
+
+    @property
+    def verb(self) -> str:
+        """The words before its name."""
+        verb = "break" if self.name in RULES_BY_ID else "violate"
+        return f"{verb}s" if self.is_certain else f"may {verb}"
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ExploredRun:
-    """A run, from its beginning to its end, and what is wrong with it."""
+@dataclass(frozen=True, eq=False, kw_only=True)
+class RunPosition:
+    """The cluster after some actions."""
 
-    frames: tuple[ClusterFrame, ...]
-    """The cluster before the first action, and after each."""
-    replay: RaftReplay
-    violations: tuple[ViolatedAt, ...]
-    broken_rules: tuple[RuleViolation, ...]
+    servers: tuple[NodeState, ...]
+    number: int = 0
+    moment: SubjectMoment | None = None
+    """The last action."""
+    text: str = "Nothing has happened yet."
+    alarms: tuple[RunAlarm, ...] = ()
+    """Those of the last action."""
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class LivePosition(RunPosition):
+    """A position from which the reader may go on in any way."""
+
+    subject: ExploredSubject
+    system: AnySystem
+    """It checks the properties that are not `violated` yet."""
+    state: SubjectState
+    monitor: RunMonitor
+    actions: tuple[SubjectAction, ...] = ()
+    messages: tuple[SentRecord, ...] = ()
+    reached: frozenset[str] = frozenset()
+    violated: frozenset[str] = frozenset()
 
 
 @lru_cache(maxsize=64)
-def take(address: RunAddress) -> ExploredRun:
-    """Take the run of ``address`` to its end.
-
-    Raises:
-        AddressError: if one of its moves is not possible.
-    """
-    cluster = SteppedCluster(address)
-    cluster.take_all(address.run)
-    run: RaftReplay = Replay(cluster.frames[0].servers, tuple(cluster.moments), None, None)
-    return ExploredRun(
-        frames=tuple(cluster.frames),
-        replay=run,
-        violations=tuple(_violations(address, run.moments)),
-        broken_rules=tuple(rule_violations(run.initial, core_steps(run.moments))),
+def beginning(subject: ExploredSubject) -> LivePosition:
+    """The position before the first action."""
+    system = subject.system(subject.setup.bounds, subject.properties)
+    state = system.initial()
+    monitor = RunMonitor(state.nodes, subject.checker)
+    return LivePosition(
+        servers=state.nodes, subject=subject, system=system, state=state, monitor=monitor
     )
 
 
-def following(address: RunAddress, actions: Iterable[AnyDiskAction]) -> RunAddress:
-    """``address`` with ``actions`` taken after its whole run.
+def take(subject: ExploredSubject, moves: Iterable[Move]) -> list[LivePosition]:
+    """The position before the first of ``moves``, and after each.
 
     Raises:
         AddressError: if one of them is not possible.
     """
-    cluster, moves = SteppedCluster(address), list(address.run)
-    cluster.take_all(moves)
-    for action in actions:
-        moves.append(_move(action, cluster.frames[-1].messages))
-        if not cluster.take(action):
-            raise AddressError(f"after {len(moves) - 1} moves, {moves[-1]} is not possible")
-    return replace(address, run=tuple(moves), at=None)
+    positions = [beginning(subject)]
+    for move in moves:
+        positions.append(require_after(positions[-1], move))
+    return positions
 
 
-def known_run(mutant: str) -> RunAddress:
-    """The known run to the violation by a mutant of the catalogue.
+def moves_for(position: LivePosition, actions: Iterable[SubjectAction]) -> Moves:
+    """The moves that take ``actions`` from ``position`` on.
 
     Raises:
-        AddressError: if there is none.
+        AddressError: if one of them is not possible.
     """
-    if mutant not in recorded_runs():
-        raise AddressError(f"no run to a violation by {mutant!r} is known")
-    address = RunAddress(servers=MUTANTS[mutant].bounds.servers, mutant=mutant)
-    return following(address, recorded_runs()[mutant])
+    moves = []
+    for action in actions:
+        moves.append(move_for(position, action))
+        following = after(position, moves[-1])
+        if following is None:
+            number, text = position.number + 1, describe_action(action)
+            raise AddressError(f"action {number} of the run is not possible: {text}")
+        position = following
+    return tuple(moves)
 
 
-class SteppedCluster:
-    """The cluster of an address, at the beginning of its run, and what happens to it."""
-
-    def __init__(self, address: RunAddress, properties: Iterable[Property] = ()) -> None:
-        self.system = system_of(address, properties)
-        self.state = self.system.initial()
-        self.frames = [ClusterFrame(self.state.nodes, (), frozenset())]
-        self.moments: list[ServerMoment] = []
-
-    def take_all(self, moves: Iterable[Move]) -> None:
-        """Take ``moves``.
-
-        Raises:
-            AddressError: if one of them is not possible.
-        """
-        for number, move in enumerate(moves, start=1):
-            action = _action(move, self.system.node.count, self.frames[-1].messages)
-            if action is None or not self.take(action):
-                raise AddressError(f"move {number} of the run, {move}, is not possible")
-
-    def take(self, action: AnyDiskAction) -> bool:
-        """Take ``action``, and say whether it was possible."""
-        before, reached = self.frames[-1], frozenset[str]()
-        moment: ServerMoment = Moment(action, None, None, None)
-        if not isinstance(action, Lose):  # no event on this network, which may keep a message back
-            taken = self.system.take(self.state, action)
-            if taken is None:
-                return False
-            moment = _moment(self.system, self.state.nodes, action)
-            self.state, _, milestones = taken
-            reached = frozenset(milestones)
-        self.moments.append(moment)
-        messages = tuple(_messages_after(before.messages, moment, len(self.moments)))
-        self.frames.append(ClusterFrame(self.state.nodes, messages, before.reached | reached))
-        return True
-
-
-def system_of(
-    address: RunAddress, properties: Iterable[Property] = (), bounds: Bounds | None = None
-) -> RaftSystem:
-    """The cluster of an address within ``bounds``; by default, anything may happen at any time."""
-    bounds = bounds or Bounds(
-        servers=address.servers,
-        max_term=_UNBOUNDED,
-        max_log=_UNBOUNDED,
-        values=_COMMANDS,
-        restarts=True,
-        redirects=True,
-    )
-    node = RaftNode(bounds)
-    if address.mutant is not None:
-        mutant = MUTANTS[address.mutant]
-        of_mutant = {name: getattr(mutant.bounds, name) for name in OF_THE_CORE}
-        node = MutantNode(replace(bounds, **of_mutant), mutant)
-    # What is in flight has a type of its own, which only the network itself looks into.
-    return disk_system(node, cast(RaftNetwork, Replayable()), properties)
-
-
-def _moment(
-    system: RaftSystem,
-    servers: tuple[NodeState, ...],
-    action: Occur[ServerEvent] | Deliver[Message],
-) -> ServerMoment:
-    """The step that ``action`` causes at one of ``servers``."""
+def move_for(position: LivePosition, action: SubjectAction) -> Move:
+    """The move that names ``action``. A message that was never sent has the number 0."""
     if isinstance(action, Occur):
-        node, event = action.node, action.event
-    else:
-        node, event = system.node.arrival(action.message)
-    before = servers[node - 1]
-    return Moment(action, node, before, attempt(system.node, node, before, event)[0])
+        if isinstance(action.event, ClientRequest):
+            return Move("request", action.node, action.event.command, action.choice)
+        word = next((word for word in EVENTS if EVENTS[word] == action.event), "request")
+        return Move(word, action.node, choice=action.choice)
+    number = next((each.number for each in position.messages if each.message == action.message), 0)
+    if isinstance(action, Lose):
+        return Move("lose", number)
+    return Move("deliver", number, choice=action.choice)
 
 
-def _action(move: Move, servers: int, sent: tuple[Sent, ...]) -> AnyDiskAction | None:
+def require_after(position: LivePosition, move: Move) -> LivePosition:
+    """The position after ``move``.
+
+    Raises:
+        AddressError: if it is not possible.
+    """
+    following = after(position, move)
+    if following is None:
+        raise AddressError(f"move {position.number + 1} of the run, {move}, is not possible")
+    return following
+
+
+@lru_cache(maxsize=4096)
+def after(position: LivePosition, move: Move) -> LivePosition | None:
+    """The position after ``move``; None if it is not possible."""
+    action, number = _action(position, move), position.number + 1
+    taken = None if action is None else _target(position.system, position.state, action)
+    if action is None or taken is None:
+        return None
+    state, violation, reached = taken
+    moment, step = _step(position, action)
+    monitor = position.monitor.copy()
+    broken = () if step is None else monitor.observe(step)
+    following = replace(
+        position,
+        servers=state.nodes,
+        number=number,
+        moment=moment,
+        text=describe_action(action),
+        alarms=tuple(RunAlarm(number, rule.id, f"S{moment.node}: {how}") for rule, how in broken),
+        state=state,
+        monitor=monitor,
+        actions=(*position.actions, action),
+        messages=tuple(_messages_after(position, move, moment)),
+        reached=position.reached | set(reached),
+    )
+    return _with_violations(following, violation)
+
+
+@lru_cache(maxsize=4096)
+def outcomes_of(
+    node: Node[Any, Any, Any, Any], server: NodeId, state: NodeState, event: object
+) -> tuple[SubjectOutcome, ...]:
+    """The steps that a server may take. Most are asked for again on the next page."""
+    return attempt(node, server, state, event)
+
+
+def _action(position: LivePosition, move: Move) -> SubjectAction | None:
     """The action that a move names; None if there is no such server or message."""
-    match move:
-        case EventAt(word, server):
-            return Occur(server, EVENTS[word]) if 1 <= server <= servers else None
-        case RequestAt(server, command):
-            return Occur(server, ClientRequest(command)) if 1 <= server <= servers else None
-        case OfMessage(fate, number):
-            if not 1 <= number <= len(sent):
-                return None
-            message = sent[number - 1].message
-            return Deliver(message) if fate == "deliver" else Lose(message)
-        case _:
-            assert_never(move)
+    if not 1 <= move.number <= len(position.messages if move.word in FATES else position.servers):
+        return None
+    if move.word not in FATES:
+        return Occur(move.number, EVENTS.get(move.word, ClientRequest(move.command)), move.choice)
+    if move.word == "duplicate" and not position.system.network.keeps_delivered:
+        return None
+    message = position.messages[move.number - 1].message
+    return Lose(message) if move.word == "lose" else Deliver(message, move.choice)
 
 
-def _move(action: AnyDiskAction, sent: tuple[Sent, ...]) -> Move:
-    """The move that names ``action``."""
-    match action:
-        case Occur(server, ClientRequest(command)):
-            return RequestAt(server, command)
-        case Occur(server, event):
-            return EventAt(next(word for word in EVENTS if EVENTS[word] == event), server)
-        case Deliver(message) | Lose(message):
-            numbers = (each.number for each in sent if each.message == message)
-            fate: Fate = "deliver" if isinstance(action, Deliver) else "lose"
-            return OfMessage(fate, next(numbers, len(sent) + 1))
+def _target(
+    system: AnySystem, state: SubjectState, action: SubjectAction
+) -> StepTarget[Any, Any, Memory] | None:
+    """As `System.take`. A network without order has no losses of its own, since it need not deliver
+    a message; here, the reader may take one out of it."""
+    network = system.network
+    if not isinstance(action, Lose) or network.keeps_order:
+        return system.take(state, action)
+    left = tuple(network.without(own, {action.message}) for own in state.in_flight)
+    return None if left == state.in_flight else (state._replace(in_flight=left), None, ())
+
+
+def _step(
+    position: LivePosition, action: SubjectAction
+) -> tuple[SubjectMoment, MonitoredStep | None]:
+    """The moment of ``action``, and the step as the rules see it, if a server has taken one."""
+    local = position.system.step_of(position.state, action)
+    if local is None or isinstance(action, Lose):
+        return Moment(action, None, None, None), None
+    server, before, event = local
+    outcome = outcomes_of(position.system.node, server, before, event)[action.choice]
+    moment = Moment(action, server, before, outcome)
+    if outcome.failure is not None:
+        return moment, None
+    step = step_of(moment, event)
+    return moment, step if position.subject.foreign is None else in_core_terms(step)
 
 
 def _messages_after(
-    messages: tuple[Sent, ...], moment: ServerMoment, number: int
-) -> Iterator[Sent]:
-    """All messages sent until then, after action ``number``."""
-    sent = () if moment.outcome is None else moment.outcome.messages
-    for each in messages:
-        if each.message in sent:
-            yield Sent(each.number, each.message, last_sent=number)
-        elif moment.action == Deliver(each.message):
-            yield replace(each, delivered=each.delivered + 1)
-        elif moment.action == Lose(each.message):
-            yield replace(each, is_lost=True)
+    before: LivePosition, move: Move, moment: SubjectMoment
+) -> Iterator[SentRecord]:
+    new = dict.fromkeys(() if moment.outcome is None else moment.outcome.messages, True)
+    for each in before.messages:
+        if new.pop(each.message, False):
+            yield SentRecord(each.number, each.message, before.number + 1)
+        elif (move.word, move.number) == ("deliver", each.number):
+            yield each._replace(is_delivered=True)
         else:
             yield each
-    known = {each.message for each in messages}
-    new = [message for message in dict.fromkeys(sent) if message not in known]
-    for position, message in enumerate(new, start=len(messages) + 1):
-        yield Sent(position, message, last_sent=number)
+    for number, message in enumerate(new, start=len(before.messages) + 1):
+        yield SentRecord(number, message, before.number + 1)
 
 
-def _violations(address: RunAddress, moments: Iterable[ServerMoment]) -> Iterator[ViolatedAt]:
-    """Each property that the run violates, in the order in which that happens."""
-    numbered = [
-        (number, moment.action)
-        for number, moment in enumerate(moments, start=1)
-        if not isinstance(moment.action, Lose)
-    ]
-    left = {each.name: each for each in PROPERTIES}
-    while True:
-        # Of several violations, a system reports one, and a replay ends there.
-        found = replay(system_of(address, left.values()), (action for _, action in numbered))
-        if found.violation is None:
-            return
-        number = numbered[len(found.moments) - 1][0]
-        yield ViolatedAt(number, found.violation.property, found.violation.explanation)
-        if left.pop(found.violation.property, None) is None:  # `TOTALITY`, which is always checked
-            return
+def _with_violations(position: LivePosition, violation: Violation | None) -> LivePosition:
+    """``position`` with all properties that its last action violates.
+
+    A system reports only the first. So the run is taken again without that one, until none is left.
+    """
+    while violation is not None:
+        alarm = RunAlarm(position.number, violation.property, violation.explanation)
+        position = replace(position, alarms=(*position.alarms, alarm))
+        if violation.property == TOTALITY:  # the step has failed, and has had no effect
+            break
+        subject, violated = position.subject, position.violated | {violation.property}
+        left = [each for each in subject.properties if each.name not in violated]
+        system = subject.system(subject.setup.bounds, left)
+        state = system.initial()
+        for action in position.actions:
+            taken = _target(system, state, action)
+            assert taken is not None
+            state, violation, _ = taken
+        position = replace(position, system=system, state=state, violated=violated)
+    return position

@@ -3,25 +3,32 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import NamedTuple
 
-from model_check.explorer.address import AddressError, RunAddress
-from model_check.explorer.run import SteppedCluster, following, system_of
+from model_check.explorer.moves import AddressError, Moves
+from model_check.explorer.run import LivePosition, moves_for
+from model_check.explorer.subjects import AnySystem
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
+from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, explore_system
+from model_check.raft.check import EngineName, Means, explore_system
 from raft_ref import Event, NodeState, Output
-from spec.milestones import MILESTONES, RaftMilestone
-from spec.properties import PROPERTIES, RaftStep
-from spec.property_forms import Property, StepProperty
+from spec.milestones import RaftMilestone
+from spec.observation.disk import disk_of
+from spec.properties import RaftStep
+from spec.property_forms import StepProperty
 
-MOST_SECONDS = 4
+MOST_SECONDS = 10
 VIOLATION = "violation"
-GOALS = {each.name: each.description for each in MILESTONES} | {
-    VIOLATION: "a property was violated"
-}
-"""The moments to search for: the milestones, and a violation."""
+
+
+class SearchAnswer(NamedTuple):
+    """The moves to a goal, and what was searched. No moves if it was not found."""
+
+    moves: Moves
+    note: str
 
 
 class _NotReached(StepProperty[NodeState, Event, Output]):
@@ -35,36 +42,66 @@ class _NotReached(StepProperty[NodeState, Event, Output]):
         return self._milestone.description if self._milestone.reached_by(step) else None
 
 
-def nearest(address: RunAddress, goal: str) -> RunAddress:
-    """``address`` with the fewest actions after its position that lead to ``goal``.
+def goals(position: LivePosition) -> dict[str, str]:
+    """The moments to search for, with their descriptions: a violation, and the milestones."""
+    named = {each.name: each.description for each in position.subject.setup.bounds.milestones}
+    return {VIOLATION: "a property was violated"} | named
 
-    The search stays within one more term and two more entries than there are.
+
+def nearest(position: LivePosition, goal: str, engine: EngineName) -> SearchAnswer:
+    """The fewest moves from ``position`` to ``goal``, within bounds just beyond the position.
 
     Raises:
-        AddressError: if there is no such goal, or it is not found in `MOST_SECONDS`.
+        AddressError: if there is no such goal.
     """
-    if goal not in GOALS:
+    if goal not in goals(position):
         raise AddressError(f"there is no goal {goal!r}")
-    milestone = next((each for each in MILESTONES if each.name == goal), None)
-    properties: tuple[Property, ...] = (
-        PROPERTIES if milestone is None else (_NotReached(milestone),)
-    )
-    here = replace(address, run=address.run[: address.position], at=None)
-    cluster = SteppedCluster(here, properties)
-    cluster.take_all(here.run)
-    nodes = cluster.state.nodes
-    bounds = Bounds(
-        servers=address.servers,
-        max_term=max(node.current_term for node in nodes) + 1,
-        max_log=max(node.log.last_index for node in nodes) + 2,
-        restarts="restart" in goal,
-        redirects=goal == "redirect",
-    )
-    within = system_of(address, properties, bounds)
-    system = System(within.node, within.network, within.monitor, cluster.state)
+    if engine == "compiled":
+        # Imported here, since a browser has no compiler. Compiling does not count as searching.
+        from model_check.kernel.engine.prepared import prepare
+
+        prepare(Deadline())
+    bounds = _bounds(position, goal)
+    means = Means(engine=engine, workers=1, symmetry=False)  # a position is not symmetric
     budget = Budget(deadline=Deadline(MOST_SECONDS))
-    found = explore_system(system, budget, Means(engine="reference"))
-    if found.violation is None:
-        where = "nearby" if found.stopped_by is None else f"within {MOST_SECONDS} seconds"
-        raise AddressError(f"{GOALS[goal]!r} was not found {where}")
-    return following(here, found.actions)
+    found = explore_system(_system(position, goal, bounds), budget, means)
+    searched = (
+        f"The {engine} explorer searched {found.states:,} states, with terms to {bounds.max_term}, "
+        f"logs to {bounds.max_log}, and {'any' if bounds.restarts else 'no'} restarts."
+    )
+    if found.violation is not None:
+        has_failed = found.violation.property == TOTALITY
+        what = "a server failed" if has_failed else goals(position)[goal]
+        note = f"After action {position.number + len(found.actions)}, {what}. {searched}"
+        return SearchAnswer(moves_for(position, found.actions), note)
+    if found.stopped_by is None:
+        return SearchAnswer((), f"No run from here leads there within the bounds. {searched}")
+    return SearchAnswer((), f"Not found before the search was stopped; it may exist. {searched}")
+
+
+def _bounds(position: LivePosition, goal: str) -> Bounds:
+    """One more term and one more entry than there are; two terms if there has been none."""
+    given = position.subject.setup.bounds
+    if position.subject.kind == "rules":
+        return given
+    term = max(1, *(each.current_term for each in position.servers))
+    disks = map(disk_of, position.servers)
+    return replace(
+        given,
+        max_term=min(given.max_term, term + 1),
+        max_log=min(given.max_log, max(each.log.last_index for each in position.servers) + 1),
+        values=2 if goal == VIOLATION else 1,
+        max_writes=1 + max((len(disk.writes) for disk in disks if disk), default=0),
+        restarts=goal in (VIOLATION, "lost_write") or "restart" in goal,
+        redirects=goal in (VIOLATION, "redirect"),
+    )
+
+
+def _system(position: LivePosition, goal: str, bounds: Bounds) -> AnySystem:
+    """A system that begins at ``position``, in which reaching ``goal`` is a violation."""
+    wanted = [_NotReached(each) for each in bounds.milestones if each.name == goal]
+    within = position.subject.system(bounds, wanted)
+    if goal == VIOLATION:
+        return System(within.node, within.network, position.system.monitor, position.state)
+    start = position.state._replace(memory=within.monitor.initial())
+    return System(within.node, within.network, within.monitor, start)

@@ -15,34 +15,37 @@ from pathlib import Path
 import uvicorn
 from starlette.applications import Starlette
 from starlette.requests import Request
-from starlette.responses import HTMLResponse, RedirectResponse, Response
+from starlette.responses import HTMLResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from model_check.explorer.address import RunAddress
-from model_check.explorer.answers import answer
+from model_check.explorer.answers import ExplorerPages
 
 STATIC = Path(__file__).with_name("static")
 
 
-def application(secret: str) -> Starlette:
-    """The pages, below the path ``/secret/``."""
-    pages = [
-        Mount("/static", StaticFiles(directory=STATIC)),
-        Route("/{path:path}", _respond),
-    ]
-    return Starlette(routes=[Mount(f"/{secret}", routes=pages)])
+_HEADERS = {"Referrer-Policy": "no-referrer", "Cache-Control": "no-store"}
+_LONGEST_REQUEST = 1 << 20
+"""Bytes; an address holds whole runs."""
 
 
-def _respond(request: Request) -> Response:
-    path = request.path_params["path"]
-    found = answer(path, request.url.query)
-    if found.address is not None:
-        return RedirectResponse(f"{'../' * path.count('/') or './'}?{found.address}", found.status)
-    return HTMLResponse(found.html, found.status)
+def application(pages: ExplorerPages, secret: str) -> Starlette:
+    """``pages``, at the path ``/secret/``."""
+
+    # A coroutine that never waits, so that requests take turns: a mutant changes the core while it
+    # takes a step, and an adapter answers one request at a time.
+    async def respond(request: Request) -> Response:
+        found = pages.answer(request.url.query, is_part="explorer-part" in request.headers)
+        return HTMLResponse(found.html.encode(errors="backslashreplace"), found.status, _HEADERS)
+
+    routes = [Mount("/static", StaticFiles(directory=STATIC)), Route("/", respond)]
+    return Starlette(routes=[Mount(f"/{secret}", routes=routes)])
 
 
-def serve(address: RunAddress, port: int, on_start: Callable[[str], None]) -> None:
+def serve(
+    pages: ExplorerPages, address: RunAddress, port: int, on_start: Callable[[str], None]
+) -> None:
     """Serve the pages until an interrupt, and call ``on_start`` with the URL of ``address``.
 
     Raises:
@@ -50,6 +53,12 @@ def serve(address: RunAddress, port: int, on_start: Callable[[str], None]) -> No
     """
     secret = secrets.token_urlsafe(12)
     with closing(socket.create_server(("127.0.0.1", port))) as listener:
+        # Or the body of a short answer would wait for the acknowledgement of its head.
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         on_start(f"http://127.0.0.1:{listener.getsockname()[1]}/{secret}/?{address}")
-        config = uvicorn.Config(application(secret), log_level="warning")
+        config = uvicorn.Config(
+            application(pages, secret),
+            log_level="warning",
+            h11_max_incomplete_event_size=_LONGEST_REQUEST,
+        )
         uvicorn.Server(config).run([listener])

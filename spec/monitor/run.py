@@ -11,6 +11,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from copy import copy
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
@@ -20,7 +21,7 @@ from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import NodeId, NodeState
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.disk import Released, disk_of
-from spec.observation.evidence import MonitorState, ObservedEvent, initial_evidence
+from spec.observation.evidence import Evidence, MonitorState, ObservedEvent, initial_evidence
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
 from spec.rules.rule import Mismatch, Rule
@@ -55,6 +56,16 @@ class RunMonitor:
             )
             for node, state in enumerate(initial, start=1)
         }
+
+    def copy(self) -> RunMonitor:
+        """A monitor that knows the same, for another continuation of the run."""
+        other = copy(self)
+        other.undecided, other._servers = dict(self.undecided), dict(self._servers)
+        return other
+
+    def evidence(self, node: NodeId) -> Evidence:
+        """The evidence that has reached a server so far."""
+        return self._servers[node].evidence
 
     def observe(self, step: MonitoredStep) -> tuple[tuple[Rule, Mismatch], ...]:
         """The rules that the next step of the run breaks, in their order."""

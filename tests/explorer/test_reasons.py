@@ -6,10 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from model_check.explorer.address import parse_address
-from model_check.explorer.choices import Choice, arrivals_at, events_at
-from model_check.explorer.run import known_run, system_of, take
-from model_check.raft.known_runs import recorded_runs
+from model_check.explorer.choices import Choice, arrival_of, events_at
+from model_check.explorer.moves import write_moves
+from tests.support.explorer import PAGES, position_of
 
 ELECTED = "timeout-1.deliver-1.deliver-3"
 ELECTED_OF_5 = "timeout-1.deliver-1.deliver-5.deliver-2.deliver-6"
@@ -17,11 +16,10 @@ ELECTED_OF_5 = "timeout-1.deliver-1.deliver-5.deliver-2.deliver-6"
 
 def choices(query: str) -> Iterator[Choice]:
     """All choices at the end of a run."""
-    address = parse_address(query)
-    system, frame = system_of(address), take(address).frames[-1]
-    for server in range(1, address.servers + 1):
-        yield from events_at(system, frame, server, "v1")
-        yield from arrivals_at(system, frame, server)
+    position = position_of(query)
+    yield from (arrival_of(position, each) for each in position.messages)
+    for server in range(1, len(position.servers) + 1):
+        yield from events_at(position, server)
 
 
 @pytest.mark.parametrize(
@@ -45,15 +43,13 @@ def test_each_refusal_has_its_rule(query: str, rule: str) -> None:
 
 def test_figure_8_is_explained() -> None:
     """An entry of an older term is on a majority, and not committed."""
-    address = known_run("commit-old-term-by-counting")
-    moves = str(address).partition("&run=")[2].split(".")
-    reasons = [each.reason for each in choices(f"run={'.'.join(moves[:17])}")]
+    moves = PAGES.opened("commit-old-term-by-counting").run[:17]
+    reasons = [each.reason for each in choices(f"run={write_moves(moves)}")]
     assert "COMMIT-CURRENT-TERM" in {each.rule.id for each in reasons if each and each.rule}
 
 
-@pytest.mark.parametrize("mutant", ["commit-by-half", "vote-without-log-check"])
-def test_the_core_refuses_nothing_without_a_reason(mutant: str) -> None:
-    assert mutant in recorded_runs()
-    for each in choices(str(known_run(mutant)).replace(f"mutant={mutant}&", "")):
-        refuses = any("refused" in effect or "rejection" in effect for effect in each.effects)
+@pytest.mark.parametrize("scenario", ["figure-7", "figure-8", "split-vote"])
+def test_the_core_refuses_nothing_without_a_reason(scenario: str) -> None:
+    for each in choices(f"{PAGES.opened(scenario)}&at="):
+        refuses = all("refused" in text or "rejection" in text for _, text in each.steps)
         assert each.reason is not None or not refuses, each

@@ -1,65 +1,155 @@
-"""Runs in the explorer: taken on the core or a mutant, checked, and searched."""
+"""Runs in the explorer: taken on the core or a mutant, checked, compared, and searched."""
 
 from __future__ import annotations
 
+import random
+import re
+from dataclasses import replace
+
 import pytest
 
-from model_check.explorer.address import AddressError, parse_address
-from model_check.explorer.run import known_run, take
-from model_check.explorer.search import GOALS, nearest
-from model_check.raft.known_runs import recorded_runs
+from model_check.explorer import search
+from model_check.explorer.address import parse_address
+from model_check.explorer.choices import messages_for
+from model_check.explorer.moves import write_moves
+from model_check.explorer.page import RunPage
+from model_check.explorer.recordings import finding_files
+from model_check.explorer.scenarios import SCENARIOS
+from model_check.explorer.search import nearest
+from model_check.raft.check import ENGINE_NAMES
+from model_check.raft.mutants import MUTANTS
+from tests.core.test_paper_figures import FOLLOWERS, LEADER
+from tests.support.explorer import PAGES, position_of
+from tests.support.paths import PEERS
+from tests.support.write_findings import page_of
+
+ELECTED = "timeout-1.deliver-1.deliver-3"
 
 
-@pytest.mark.parametrize("mutant", recorded_runs())
-def test_the_known_run_of_each_bug_shows_what_is_wrong(mutant: str) -> None:
-    run = take(known_run(mutant))
-    assert run.violations
-    assert run.violations[-1].action <= len(run.replay.moments)
+def alarms(page: RunPage) -> list[str]:
+    return [alarm.name for each in page.positions for alarm in each.alarms]
 
 
-def test_a_run_goes_on_after_a_violation() -> None:
-    address = known_run("commit-by-half")
-    longer = parse_address(f"{address}.timeout-3")
-    assert len(take(longer).frames) == len(address.run) + 2
-    assert take(longer).violations == take(address).violations
+@pytest.mark.parametrize("name", [each.id for each in MUTANTS.values() if each.expected])
+def test_the_run_of_a_mutant_accuses_it_and_not_the_core_beside_it(name: str) -> None:
+    page = PAGES.page(PAGES.opened(name))
+    assert MUTANTS[name].breaks in alarms(page)
+    assert {alarm.name for alarm in page.here.alarms} & set(MUTANTS[name].expected)
+    assert page.core is not None
+    assert not page.core.position.violated
+
+
+def test_the_core_refuses_the_vote_that_servers_without_the_rule_grant() -> None:
+    page = PAGES.page(PAGES.opened("VOTE-UP-TO-DATE"))
+    assert alarms(page) == ["VOTE-UP-TO-DATE", "LeaderCompleteness"]
+    assert page.core is not None
+    assert "vote_refused_for_log" in page.core.position.reached
+
+
+@pytest.mark.parametrize("name", sorted(each.stem for each in PEERS.glob("findings/*.md")))
+def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
+    assert name in finding_files(), "record it: see docs/how-to/build-the-site.md"
+    last = PAGES.page(PAGES.opened(name)).here.alarms
+    assert any(each.name in page_of(name) or each.explanation in page_of(name) for each in last)
+    assert PAGES.answer(f"open={name}", is_part=True).status == 200
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_only_the_scenario_of_a_mutant_violates_something(name: str) -> None:
+    address = PAGES.opened(name)
+    for run in (address.run, *address.branches):
+        assert bool(alarms(PAGES.page(replace(address, run=run)))) == bool(address.cluster.mutant)
 
 
 @pytest.mark.parametrize(
-    "run", ["heartbeat-1", "deliver-1", "timeout-4", "timeout-1.deliver-3", "write-1", "lose-2"]
+    ("name", "label", "logs"),
+    [
+        ("figure-7", "the figure", [LEADER, *FOLLOWERS.values()]),
+        ("figure-8", "(a)", [[1, 2], [1, 2], [1], [1], [1]]),
+        ("figure-8", "(b)", [[1, 2], [1, 2], [1], [1], [1, 3]]),
+        ("figure-8", "(c)", [[1, 2, 4], [1, 2], [1, 2], [1], [1, 3]]),
+        ("figure-8", "(d)", [[1, 3]] * 5),
+        ("figure-8", "(e)", [[1, 2, 4], [1, 2, 4], [1, 2, 4], [1], [1, 3]]),
+    ],
 )
-def test_what_is_not_possible_is_refused(run: str) -> None:
-    with pytest.raises(AddressError, match="is not possible"):
-        take(parse_address(f"run={run}"))
+def test_the_figures_have_the_logs_of_the_paper(
+    name: str, label: str, logs: list[list[int]]
+) -> None:
+    (moves,) = (moves for moves, each in SCENARIOS[name].captions.items() if each.label == label)
+    servers = position_of(f"{SCENARIOS[name].cluster}&run={write_moves(moves)}").servers
+    assert [[entry.term for entry in each.log.entries] for each in servers] == logs
 
 
-def test_a_lost_message_may_be_sent_again() -> None:
-    elected = "timeout-1.deliver-1.deliver-3"
-    (lost,) = (
-        each
-        for each in take(parse_address(f"run={elected}.lose-4")).frames[-1].messages
-        if each.is_lost
-    )
-    assert lost.number == 4
-    again = take(parse_address(f"run={elected}.lose-4.heartbeat-1")).frames[-1].messages
-    assert not any(each.is_lost for each in again)
+@pytest.mark.parametrize(
+    "cluster",
+    ["servers=1", "window=2", "network=once", "network=fifo&loss=off", "network=fifo&disk=async"],
+)
+def test_every_button_works_and_the_core_is_never_accused(cluster: str) -> None:
+    chance, run = random.Random(1), list[str]()  # noqa: S311
+    for _ in range(40):
+        status, html = PAGES.answer(f"{cluster}&only=1&run={'.'.join(run)}", is_part=True)
+        assert status == 200
+        assert 'class="broken"' not in html
+        moves = re.findall(r'name="do" value="(.*?)"', html)
+        run += chance.choices(moves, [8 if each[0] in "dw" else 1 for each in moves])
 
 
-@pytest.mark.parametrize("goal", ["election", "commit", "redirect", "restart_of_leader"])
-def test_the_nearest_moment_reaches_its_goal(goal: str) -> None:
-    address = parse_address("run=timeout-1.deliver-1.deliver-3.request-1-v1&at=2")
-    found = nearest(address, goal)
-    assert found.run[:2] == address.run[:2]
-    frames = take(found).frames
-    assert goal in frames[-1].reached
-    assert goal not in frames[-2].reached
+def test_the_status_is_that_of_the_position_and_a_run_goes_on_after_a_violation() -> None:
+    address = parse_address(f"{PAGES.opened('commit-by-half')}.restart-3")
+    pages = (PAGES.page(replace(address, at=at)) for at in (1, 8))
+    first, last = ({each.name: each.status for each in page.statuses} for page in pages)
+    for name in ("COMMIT-QUORUM", "LeaderCompleteness"):
+        assert (first[name], last[name]) == ("untested", "violated")
+    assert first["VOTE-SELF"] == "holds"
 
 
-def test_the_nearest_violation_of_a_mutant() -> None:
-    found = take(nearest(parse_address("mutant=vote-forgets-voted-for"), "violation"))
-    assert found.violations[0].action == len(found.replay.moments)
+@pytest.mark.parametrize(
+    "query",
+    [
+        *("run=heartbeat-1", "run=deliver-1", "run=timeout-4", "run=write-1", "run=timeout-1~1"),
+        *("run=timeout-1.lose-1.deliver-1", "network=once&run=timeout-1.duplicate-1"),
+        *("network=fifo&run=timeout-1.timeout-1.deliver-3", "max_term=0&run=timeout-1"),
+        *("at=1", "pin=1", "only=4", "of=adapter", "open=<b>", "copy=x", "search=&goal=x"),
+        *("of=raftos-forgets-its-vote&run=restart-1", "of=ovsdb-votes-in-an-old-term&do=lose-1"),
+    ],
+)
+def test_what_is_not_possible_is_refused(query: str) -> None:
+    status, html = PAGES.answer(query, is_part=True)
+    assert status == 404
+    assert "<b>" not in html
 
 
-def test_a_goal_that_there_is_not() -> None:
-    assert "violation" in GOALS
-    with pytest.raises(AddressError, match="no goal"):
-        nearest(parse_address(""), "happiness")
+@pytest.mark.parametrize(
+    ("moves", "is_in_flight"),
+    [("deliver-4", False), ("duplicate-4", True), ("lose-4", False), ("lose-4.heartbeat-1", True)],
+)
+def test_the_fates_of_a_message(moves: str, is_in_flight: bool) -> None:
+    flying, _ = messages_for(position_of(f"run={ELECTED}.{moves}"), 2)
+    assert [each.number for each in flying] == [4] * is_in_flight
+
+
+@pytest.mark.parametrize(
+    ("query", "goal"),
+    [
+        ("run=timeout-1.deliver-1.lose-3", "commit"),
+        (f"run={ELECTED}", "leader_change"),
+        (f"network=fifo&run={ELECTED}", "commit"),
+        ("disk=async&run=timeout-1", "lost_write"),
+        (f"mutant=commit-by-half&run={ELECTED}.request-1-v1", "violation"),
+    ],
+)
+def test_both_explorers_find_an_equally_near_moment(
+    query: str, goal: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(search, "MOST_SECONDS", None)
+    found = [nearest(position_of(query), goal, engine).moves for engine in ENGINE_NAMES]
+    assert len(found[0]) == len(found[1]) > 0
+    for moves in found:
+        end = position_of(f"{query}.{write_moves(moves)}")
+        assert goal in end.reached or end.violated
+
+
+def test_a_search_says_whether_it_was_complete(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert nearest(position_of("servers=1"), "violation", "reference").note.startswith("No run")
+    monkeypatch.setattr(search, "MOST_SECONDS", 1e-6)
+    assert "it may exist" in nearest(position_of(""), "violation", "reference").note

@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
+from model_check.explorer.recordings import finding_files
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.play.campaign import Campaign, run_campaign
@@ -20,6 +21,7 @@ from model_check.raft.check import Means, NetworkName, Setup
 from spec.monitor.profiles import PROFILES
 from spec.properties import PROPERTY_NAMES
 from tests.support.paths import PEERS
+from tests.support.write_findings import peer_of, recording_of
 
 pytestmark = pytest.mark.peers
 
@@ -93,6 +95,14 @@ def found(result: Conformance) -> list[tuple[str, str]]:
 
 FIGURE_3 = ("ElectionSafety", "LogMatching", "LeaderCompleteness", "StateMachineSafety")
 RESTART = Bounds(max_log=0, restarts=True, max_restarts=1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "name", [name for name, file in finding_files().items() if file.suffix == ".json"]
+)
+def test_a_finding_is_as_the_site_shows_it(name: str, build: Build) -> None:
+    assert recording_of(name, build(*peer_of(name))) == finding_files()[name].read_bytes()
 
 
 # --- etcd ------------------------------------------------------------------------------------

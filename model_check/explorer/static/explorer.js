@@ -1,89 +1,130 @@
-// @ts-check
 /**
- * Follows links between pages of the explorer without loading the whole page again, so that the
- * reader's place on the page is kept, and adds keys for the position in the run.
- *
- * Where there is no server, `answer` is replaced by one that asks Python in this browser.
- */
-
-const ROOT = "explorer";
-
-/**
- * The answer to a request, and the address to which it has led.
- * @typedef {{html: string, query: string}} Answer
+ * Sends the forms of the explorer without loading the whole page again, so that the reader keeps
+ * place and focus, and adds keys. Everything that a page says is decided in Python.
  */
 
 export const explorer = {
   /**
-   * Asks the server.
-   * @param {string} request a relative address, such as "?run=timeout-1" or "bug/commit-by-half"
-   * @returns {Promise<Answer>}
+   * The part of the page that depends on the address. A site without a server replaces this.
+   * @param {string} query
+   * @returns {Promise<string>}
    */
-  async answer(request) {
-    const response = await fetch(request || "?");
-    return { html: await response.text(), query: new URL(response.url).search || "?" };
+  async answer(query) {
+    const response = await fetch(`?${query}`, { headers: { "Explorer-Part": "1" } });
+    return response.text();
   },
 };
 
-/** The page that is shown, or that will be once it is loaded. */
-let page = Promise.resolve();
+/** @param {string} id of an element that the page is known to have */
+const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
-/**
- * Shows the answer to a request.
- * @param {string} request
- * @param {boolean} isNew whether the browser's history should remember it
- */
-async function show(request, isNew) {
-  document.getElementById(ROOT)?.setAttribute("aria-busy", "true");
-  const { html, query } = await explorer.answer(request);
-  if (isNew) history.pushState(null, "", query);
-  const shown = new DOMParser().parseFromString(html, "text/html").getElementById(ROOT);
-  const key = document.activeElement?.getAttribute("data-key");
-  if (shown) document.getElementById(ROOT)?.replaceWith(document.adoptNode(shown));
-  const focus = (key && linkFor(key)) || document.querySelector(".now");
-  if (focus instanceof HTMLElement) focus.focus({ preventScroll: true });
+/** Requests take turns, so that each key acts on the page that the one before has led to. */
+let queue = Promise.resolve();
+
+/** @param {() => Promise<void> | void} task */
+function inTurn(task) {
+  queue = queue.then(task).catch((error) => {
+    byId("explorer").ariaBusy = "false";
+    const text = `No answer (${error}). Is the explorer still running?`;
+    byId("now").textContent = byId("spoken").textContent = text;
+  });
 }
 
 /**
  * Shows the answer to a request after those before it.
- * @param {string} request
+ * @param {string} query
+ * @param {boolean} isNew whether it is a new entry in the browser's history
  */
-export function go(request, isNew = true) {
-  page = page.then(() => show(request, isNew));
-  return page;
+export function go(query, isNew = true) {
+  inTurn(() => show(query, isNew));
 }
 
 /**
- * The link that a key stands for, if there is one now.
- * @param {string} key as in KeyboardEvent.key
+ * @param {string} query
+ * @param {boolean} isNew
  */
-function linkFor(key) {
-  return document.querySelector(`a[data-key="${CSS.escape(key)}"]`);
+async function show(query, isNew) {
+  byId("explorer").ariaBusy = "true";
+  const html = await explorer.answer(query);
+  const focused = [document.activeElement, document.activeElement?.closest(".server")];
+  const opened = [...document.querySelectorAll("details[id][open]")];
+  byId("explorer").outerHTML = html;
+  const address = `?${byId("explorer").dataset.address ?? query}`;
+  history[isNew && address !== location.search ? "pushState" : "replaceState"](null, "", address);
+  for (const { id } of opened) document.getElementById(id)?.setAttribute("open", "");
+  const again = focused.map((each) => (each?.id ? document.getElementById(each.id) : null));
+  (again.find((each) => each?.matches(":not(:disabled)")) ?? byId("now")).focus({
+    preventScroll: true,
+  });
+  const spoken = [...document.querySelectorAll("[data-spoken]")];
+  byId("spoken").textContent = spoken.map((each) => each.textContent).join(" ");
+  await copy();
 }
 
-document.addEventListener("click", (event) => {
-  const link = event.target instanceof Element && event.target.closest(`#${ROOT} a`);
-  if (!link || event.ctrlKey || event.metaKey || event.shiftKey || event.button) return;
-  event.preventDefault();
-  void go(link.getAttribute("href") ?? "");
-});
+/** Puts an exported run on the clipboard, or selects it where the browser does not allow that. */
+async function copy() {
+  const text = document.querySelector("textarea");
+  if (!text) return;
+  try {
+    await navigator.clipboard.writeText(text.value);
+    byId("clipboard").textContent = byId("spoken").textContent = "(copied)";
+  } catch {
+    text.select();
+  }
+}
+
+/**
+ * @param {HTMLFormElement} form
+ * @param {HTMLElement | null} button
+ */
+function queryOf(form, button) {
+  const fields = [...new FormData(form, button)].map(([name, value]) => [name, String(value)]);
+  return String(new URLSearchParams(fields));
+}
+
+function closeCards() {
+  /** @type {HTMLElement | null} */ (document.querySelector(":popover-open"))?.hidePopover();
+}
 
 document.addEventListener("submit", (event) => {
   if (!(event.target instanceof HTMLFormElement)) return;
   event.preventDefault();
-  const fields = [...new FormData(event.target)].map(([name, value]) => [name, String(value)]);
-  void go(`${event.target.getAttribute("action") ?? ""}?${new URLSearchParams(fields)}`);
+  closeCards();
+  go(queryOf(event.target, event.submitter));
 });
 
-addEventListener("popstate", () => void go(location.search, false));
+document.addEventListener("change", ({ target }) => {
+  if (target instanceof HTMLInputElement && target.type === "range") target.form?.requestSubmit();
+});
+
+document.addEventListener("click", (event) => {
+  const href = event.target instanceof Element && event.target.closest("a")?.getAttribute("href");
+  if (!href || !/^[?#]/.test(href) || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  closeCards();
+  const rest = href.slice(1);
+  if (href.startsWith("?")) go(rest);
+  else if (byId(rest).popover) {
+    byId(rest).showPopover();
+    byId(rest).querySelector("a")?.focus();
+  }
+});
+
+addEventListener("popstate", () => go(location.search.slice(1), false));
 
 addEventListener("keydown", (event) => {
-  const isTyping = event.target instanceof Element && event.target.closest("input, select");
-  if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
-  if (!document.querySelector(`[data-key="${CSS.escape(event.key)}"]`)) return;
+  const typing = "input:not([type=range]), select, textarea, .run, .wide, .card";
+  if (event.target instanceof Element && event.target.closest(typing)) return;
+  const selector = `[aria-keyshortcuts="${CSS.escape(event.key)}"]`;
+  if (event.ctrlKey || event.metaKey || event.altKey || !document.querySelector(selector)) return;
   event.preventDefault();
-  page = page.then(async () => {
-    const link = linkFor(event.key);
-    if (link) await show(link.getAttribute("href") ?? "", true);
+  inTurn(async () => {
+    const target = document.querySelector(selector);
+    if (target instanceof HTMLButtonElement && target.form) {
+      if (!target.disabled) await show(queryOf(target.form, target), true);
+    } else if (target instanceof HTMLElement) {
+      target.focus();
+      target.click();
+    }
   });
 });

@@ -1,31 +1,14 @@
-// @ts-check
-/** The explorer on a site without a server: Python answers in this browser. */
+/** The explorer on a site without a server: Python answers, in a worker of this browser. */
 
 import { explorer, go } from "./explorer.js";
-// @ts-ignore - it is fetched when the site is built
-import { loadPyodide } from "../python/pyodide.mjs";
 
-const ARCHIVES = /** @type {string[]} */ (await (await fetch("python/archives.json")).json());
+const worker = new Worker(new URL("worker.js", import.meta.url), { type: "module" });
 
-const python = await loadPyodide();
-for (const name of ARCHIVES) {
-  const archive = await (await fetch(`python/${name}`)).arrayBuffer();
-  python.unpackArchive(archive, name.endsWith(".gz") ? "gztar" : "zip");
-}
-const answer = python.runPython(`
-import sys
-from pathlib import Path
-sys.path[:0] = [".", *map(str, Path(".").glob("*/src"))]
-from model_check.explorer.answers import answer
-answer
-`);
+explorer.answer = (query) =>
+  new Promise((resolve, reject) => {
+    worker.onmessage = ({ data }) => ("html" in data ? resolve(data.html) : reject(data.error));
+    worker.onerror = () => reject("Python could not be loaded");
+    worker.postMessage(query);
+  });
 
-explorer.answer = async (request) => {
-  const [path, query] = request.split(/\?(.*)/s);
-  const found = answer(path, query ?? "");
-  return found.address === undefined
-    ? { html: found.html, query: request }
-    : explorer.answer(`?${found.address}`);
-};
-
-await go(location.search || "?", false);
+go(location.search.slice(1), false);

@@ -1,0 +1,170 @@
+"""Findings in other implementations, as runs that can be shown without the implementation.
+
+A recording holds a schedule, and what the servers did in each step. It holds no verdict: rules and
+properties are checked when it is shown. A finding that was made in a trace is kept as that trace.
+``python -m tests.support.write_findings`` writes the recordings in ``findings/``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+
+from model_check.explorer.address import UNBOUNDED
+from model_check.explorer.subjects import ExploredSubject, foreign_subject
+from model_check.kernel.node import Node, Outcome
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import (
+    Arrival,
+    ForeignEvent,
+    ForeignMessage,
+    ForeignOutcome,
+    ForeignOutput,
+    ForeignReplay,
+    ObservedState,
+)
+from model_check.oracle.adapter.process import STEP_TIMEOUT
+from model_check.oracle.adapter.schedule import (
+    Schedule,
+    local_event,
+    parse_schedule,
+    write_schedule,
+)
+from model_check.oracle.learn.foreign_node import outcome_of
+from model_check.oracle.learn.table import LearntStep, LocalEvent, learnt_from
+from model_check.oracle.schedules.steps import TextSchedule
+from model_check.oracle.setup import ForeignSetup, schedule_of
+from model_check.raft.check import Setup
+from raft_ref import Apply, NodeId, PersistentState, Restart, RoleName, role_name
+from spec.monitor.profiles import PROFILES, Profile
+from spec.observation.observed_step import BARE_ROLES
+
+DIRECTORY = Path(__file__).with_name("findings")
+
+
+class FindingStep(Struct, omit_defaults=True):
+    """The state of a server after a step, and its outputs."""
+
+    persistent: PersistentState
+    role: RoleName
+    commit_index: int
+    messages: tuple[ForeignMessage, ...] = ()
+    applied: tuple[Apply, ...] = ()
+    redirect: int | None = None
+    failure: str | None = None
+
+
+class FindingRecord(Struct):
+    """A run of an implementation with a synchronous disk."""
+
+    name: str
+    profile: str
+    hidden: list[str]
+    schedule: msgspec.Raw
+    initial: list[FindingStep]
+    steps: list[FindingStep]
+    """One for each action that is no loss."""
+
+
+@cache
+def finding_files() -> dict[str, Path]:
+    """By the name of a finding's page: its recording (``.json``), or its trace."""
+    files = sorted(DIRECTORY.iterdir())
+    return {each.name.removesuffix(".gz").rpartition(".")[0]: each for each in files}
+
+
+def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignReplay) -> bytes:
+    """The recording of a run of the implementation ``name``."""
+
+    def recorded(step: LearntStep) -> FindingStep:
+        state = step.state.persistent, role_name(step.state.role), step.state.commit_index
+        return FindingStep(*state, step.messages, step.applied, step.redirect, step.failure)
+
+    recording = FindingRecord(
+        name,
+        setup.profile.name,
+        sorted(hidden),
+        msgspec.Raw(write_schedule(schedule_of(setup, run)).strip()),
+        [recorded(LearntStep(state)) for state in run.initial],
+        [recorded(learnt_from(each.outcome)) for each in run.moments if each.outcome is not None],
+    )
+    return msgspec.json.format(msgspec.json.encode(recording), indent=0) + b"\n"
+
+
+def setup_for(
+    schedule: Schedule | TextSchedule, command: tuple[str, ...], profile: Profile
+) -> ForeignSetup:
+    """The adapter ``command`` with the servers, options and network of ``schedule``, unbounded."""
+    servers, network = schedule.servers, schedule.network
+    options = tuple(sorted(schedule.options.items()))
+    adapter = Adapter(command=command, servers=servers, options=options, step_timeout=STEP_TIMEOUT)
+    space = Setup(
+        bounds=replace(UNBOUNDED, servers=servers),
+        network=network.name,
+        max_in_flight=network.max_in_flight,
+        loss=network.loss,
+    )
+    return ForeignSetup(adapter=adapter, space=space, profile=profile)
+
+
+@cache
+def read_recording(path: Path) -> tuple[ExploredSubject, Schedule]:
+    """Servers that take the steps of a recording, and its actions."""
+    recording = msgspec.json.decode(path.read_bytes(), type=FindingRecord)
+    schedule = parse_schedule(bytes(recording.schedule))
+    setup = setup_for(schedule, ("./adapter",), PROFILES[recording.profile])
+    node, hidden = _RecordedNode(recording, schedule), frozenset(recording.hidden)
+    return foreign_subject("recording", recording.name, setup, hidden, lambda _: node), schedule
+
+
+class _RecordedNode(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
+    """Servers that can take the recorded steps, and no others."""
+
+    def __init__(self, recording: FindingRecord, schedule: Schedule) -> None:
+        self._initial = [_learnt(each, 0).state for each in recording.initial]
+        self._outcomes: dict[LocalEvent, tuple[ForeignOutcome, ...]] = {}
+        states = dict(enumerate(self._initial, start=1))
+        steps = zip(filter(None, map(local_event, schedule.actions)), recording.steps, strict=True)
+        for number, ((node, event), step) in enumerate(steps, start=1):
+            outcome = outcome_of(states[node], event, _learnt(step, number), self.count)
+            if step.failure is not None:
+                outcome = Outcome(states[node], failure=step.failure)
+            self._outcomes[node, states[node], event] = (outcome,)
+            states[node] = outcome.state
+
+    @property
+    def count(self) -> int:
+        return len(self._initial)
+
+    def initial(self, node: NodeId) -> ObservedState:
+        return self._initial[node - 1]
+
+    def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
+        own = (event for at, before, event in self._outcomes if (at, before) == (node, state))
+        return (event for event in own if not isinstance(event, Arrival))
+
+    def outcomes(
+        self, node: NodeId, state: ObservedState, event: ForeignEvent
+    ) -> tuple[ForeignOutcome, ...]:
+        return self._outcomes.get((node, state, event), ())
+
+    def arrival(self, message: ForeignMessage) -> tuple[NodeId, ForeignEvent]:
+        return message.destination, Arrival(message)
+
+    def sender(self, message: ForeignMessage) -> NodeId:
+        return message.source
+
+    def is_restart(self, event: ForeignEvent) -> bool:
+        return isinstance(event, Restart)
+
+
+def _learnt(step: FindingStep, number: int) -> LearntStep:
+    """States may differ where nobody can see it, so each has the number of its step."""
+    role = BARE_ROLES[step.role]
+    state = ObservedState(step.persistent, role, step.commit_index, fingerprint=str(number))
+    return LearntStep(state, step.messages, step.applied, step.redirect)

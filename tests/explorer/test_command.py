@@ -1,0 +1,135 @@
+"""``raft-ref explore`` opens what other commands have written, and these read what it copies."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import socket
+import sys
+from collections.abc import Callable
+from contextlib import closing, nullcontext
+from html import unescape
+from http.client import HTTPConnection
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import pytest
+
+from model_check.cli import explore
+from model_check.cli.main import run
+from model_check.explorer.address import RunAddress
+from model_check.explorer.answers import ExplorerPages
+from tests.support.explorer import PAGES, explorer
+from tests.support.paths import PEERS, ROOT
+
+TOY = ("--", sys.executable, str(PEERS / "toy/adapter.py"))
+Opened = Callable[..., str]
+
+
+@pytest.fixture
+def opened(monkeypatch: pytest.MonkeyPatch) -> Opened:
+    """A function that runs the command without a server, and returns its first page."""
+
+    def first_page(*arguments: str, request: str = "") -> str:
+        answers = []
+
+        def serve(pages: ExplorerPages, address: RunAddress, *_: object) -> None:
+            answers.append(pages.answer(f"{address}&{request}", is_part=True))
+
+        monkeypatch.setattr(explore, "serve", serve)
+        assert run(["explore", *arguments]) == 0
+        assert answers[0].status == 200
+        return answers[0].html
+
+    return first_page
+
+
+def copied(html: str) -> str:
+    return unescape(html.partition("readonly>")[2].partition("</textarea>")[0])
+
+
+@pytest.mark.parametrize("option", ["--json", "--save-schedule"])
+def test_a_counterexample_of_check(opened: Opened, tmp_path: Path, option: str) -> None:
+    file, mutant = str(tmp_path / "run"), "--mutant=vote-forgets-voted-for"
+    assert run(["check", mutant, "--engine=reference", "--network=fifo", option, file]) == 1
+    page = opened("--replay", file, mutant)
+    assert "This action violates ElectionSafety" in page
+    assert "network fifo" in page
+
+
+def test_a_finding_of_conform(opened: Opened, tmp_path: Path) -> None:
+    file = str(tmp_path / "run.txt")
+    options = "--schedules=mutants", "--option=bug=votes-twice", f"--save-schedule={file}"
+    assert run(["conform", "play", *options, *TOY]) == 1
+    page = opened("--replay", file, *TOY, request="do=restart-1&copy=command")
+    assert "breaks VOTE-ONCE" in page
+    again = opened(*shlex.split(copied(page))[2:], request="copy=command")
+    assert again == page
+
+
+def test_an_adapter_is_searched_and_its_refusals_have_reasons(opened: Opened) -> None:
+    page = opened(*TOY, request="run=timeout-1.timeout-2&search=&goal=election")
+    assert "After action 4, a candidate became leader" in page
+    assert re.search("It has voted for S. in term 1", page)
+    assert 'class="broken"' not in page
+
+
+def test_a_schedule_with_commands_of_its_own(opened: Opened, tmp_path: Path) -> None:
+    (tmp_path / "run").write_text('timeout 1\nsettle\nrequest 1 "a b"\nrequest 1\nsettle\n')
+    assert "Entry 1 of term 1, committed, applied: v2" in opened(f"--replay={tmp_path}/run")
+
+
+@pytest.mark.parametrize(
+    ("name", "verdict"), [("toy", "conforms"), ("etcd", "conforms"), ("raftos", "violates")]
+)
+def test_a_trace(opened: Opened, name: str, verdict: str) -> None:
+    options = [f"--trace={ROOT}/tests/traces/{name}.ndjson", *["--profile=etcd"] * (name == "etcd")]
+    page = opened(*options, request="at=&only=2")
+    assert f"Verdict: <b>{verdict}" in page
+    assert 'name="do"' not in page
+
+
+@pytest.mark.parametrize("name", ["lost-acknowledgement", "lost-vote", "commit-by-half"])
+def test_a_copied_test_fails_only_for_a_violation(name: str, tmp_path: Path) -> None:
+    query, is_bug = f"{PAGES.opened(name)}&at=&copy=", name == "commit-by-half"
+    (tmp_path / "run").write_text(copied(PAGES.answer(f"{query}scripted+test", True).html))
+    assert run(["schedule", f"{tmp_path}/run", *[f"--mutant={name}"] * is_bug]) == int(is_bug)
+    names: dict[str, Any] = {}
+    exec(copied(PAGES.answer(f"{query}pytest", True).html), names)  # noqa: S102
+    (test,) = (names[each] for each in names if each.startswith("test_"))
+    with pytest.raises(AssertionError) if is_bug else nullcontext():
+        test()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code", "message"),
+    [
+        (["--open=nothing"], 2, "there is no scenario"),
+        (["--at=run=deliver-1"], 2, "move 1 of the run, deliver-1, is not possible"),
+        (["--mutant=commit-by-half", *TOY], 2, "--mutant does not go with an adapter"),
+        (["--profile=etcd"], 2, "--profile does not go with the reference core"),
+        (["--replay", __file__], 2, "is not a schedule"),
+        (["--trace", __file__], 2, "line 1"),
+        (["--", "false"], 3, "adapter-failed"),
+    ],
+)
+def test_bad_input(
+    arguments: list[str], code: int, message: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["explore", "--no-browser", *arguments]) == code
+    assert message in capsys.readouterr().err
+
+
+def test_a_port_that_is_taken() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        assert run(["explore", "--no-browser", f"--port={taken.getsockname()[1]}"]) == 2
+
+
+def test_nothing_is_served_without_the_secret() -> None:
+    with explorer() as url:
+        assert urlsplit(url).hostname == "127.0.0.1"
+        for path, status in ((urlsplit(url).path, 200), ("/", 404), ("/guess/", 404)):
+            with closing(HTTPConnection(urlsplit(url).netloc)) as connection:
+                connection.request("GET", path)
+                assert connection.getresponse().status == status

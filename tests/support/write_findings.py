@@ -1,0 +1,62 @@
+"""Records the run of a finding for the explorer: see `model_check.explorer.recordings`.
+
+    python -m tests.support.write_findings NAME [SCHEDULE]
+
+builds the implementation as ``tests/peers/findings/NAME.md`` says, and plays on it the file that
+``raft-ref conform --save-schedule`` has written; by default, the recorded schedule.
+"""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from model_check.cli.schedule import read_schedule
+from model_check.explorer.exports import replay_of
+from model_check.explorer.recordings import DIRECTORY, read_recording, record, setup_for
+from model_check.explorer.run import beginning, moves_for, take
+from model_check.explorer.schedules import on_adapter
+from model_check.explorer.subjects import adapter_subject
+from model_check.oracle.adapter.schedule import Schedule
+from model_check.oracle.learn.learner import Learner
+from model_check.oracle.schedules.steps import TextSchedule
+from spec.monitor.profiles import PAPER, PROFILES
+from tests.support.paths import PEERS
+
+
+def page_of(name: str) -> str:
+    return (PEERS / f"findings/{name}.md").read_text("utf-8")
+
+
+def peer_of(name: str) -> tuple[str, ...]:
+    """The directory of the implementation, and the arguments of its ``build``."""
+    peer, arguments = re.findall(r" tests/peers/(\w+)/build DIR(.*)", page_of(name))[0]
+    return peer, *arguments.split()
+
+
+def recording_of(
+    name: str, command: tuple[str, ...], schedule: Schedule | TextSchedule | None = None
+) -> bytes:
+    schedule = schedule or read_recording(DIRECTORY / f"{name}.json")[1]
+    profile = re.search(r"--profile (\w+)", page_of(name))
+    setup = setup_for(schedule, command, PROFILES[profile[1]] if profile else PAPER)
+    with Learner(setup.adapter, workers=1) as learner:
+        subject = adapter_subject(setup, learner)
+        run = replay_of(take(subject, moves_for(beginning(subject), on_adapter(schedule, setup))))
+        return record(subject.name, setup, learner.table.hidden, run)
+
+
+def main(name: str, file: str | None = None) -> None:
+    peer, *arguments = peer_of(name)
+    schedule = None if file is None else read_schedule(Path(file))
+    with TemporaryDirectory() as built:
+        subprocess.run([PEERS / peer / "build", built, *arguments], check=True)  # noqa: S603
+        recording = recording_of(name, (f"{built}/adapter",), schedule)
+    (DIRECTORY / f"{name}.json").write_bytes(recording)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
