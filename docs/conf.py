@@ -1,19 +1,22 @@
-"""The site: all pages of this repository, built by Sphinx.
-
-In a clone, ``pip install '.[site]'`` and ``sphinx-build -W -c docs . build/site``.
-"""
+"""The configuration of Sphinx, for ``docs/build-site``."""
 
 from __future__ import annotations
 
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parent))
+sys.path.insert(0, str(Path(__file__).parents[1]))
 
 project = "raft-ref"
 html_title = "raft-ref"
 root_doc = "docs/index"
-extensions = ["myst_parser", "sphinx_design", "source_pages"]
+extensions = [
+    "myst_parser",
+    "sphinx_design",
+    "sphinx.ext.autodoc",
+    "sphinx.ext.napoleon",
+    "docs.site",
+]
 include_patterns = [
     "README.md",
     "CHANGELOG.md",
@@ -24,11 +27,36 @@ include_patterns = [
 ]
 myst_enable_extensions = ["colon_fence"]
 myst_heading_anchors = 3
-nitpicky = True
+myst_url_schemes = ["http", "https", "mailto", "site"]
+highlight_language = "text"
+default_role = "code"
+autodoc_member_order = "bysource"
+exclude_patterns = [".*", "build"]
 
 html_theme = "furo"
 html_copy_source = False
-html_theme_options = {
-    "light_css_variables": {"color-brand-primary": "#1f5fa8", "color-brand-content": "#1f5fa8"},
-    "dark_css_variables": {"color-brand-primary": "#8ab4f8", "color-brand-content": "#8ab4f8"},
+html_show_copyright = False
+html_favicon = "site/static/logo.svg"
+html_static_path = ["site/static", "../model_check/present/html/templates/style"]
+html_css_files = ["palette.css", "diagram.css", "site.css"]
+html_js_files = [("accessibility.js", {"type": "module"})]
+pygments_style, pygments_dark_style = "a11y-high-contrast-light", "a11y-high-contrast-dark"
+
+_FROM_PALETTE = {
+    "color-background-primary": "paper",
+    "color-background-secondary": "panel",
+    "color-background-border": "rule",
+    "color-foreground-primary": "ink",
+    "color-foreground-secondary": "faint",
+    "color-foreground-muted": "faint",
+    "color-brand-primary": "link",
+    "color-brand-content": "link",
+    "color-brand-visited": "link",
+    "color-problematic": "keyword",
+    "font-stack": "sans",
+    "font-stack--headings": "serif",
+    "font-stack--monospace": "mono",
+    "code-font-size": "text-xs",
 }
+_VARIABLES = {theirs: f"var(--{ours})" for theirs, ours in _FROM_PALETTE.items()}
+html_theme_options = {"light_css_variables": _VARIABLES, "dark_css_variables": _VARIABLES}

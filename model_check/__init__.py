@@ -106,6 +106,11 @@ else:
         "spec.property_forms": "GlobalProperty HistoryProperty PairProperty Step StepProperty",
     }
 
+    __all__ = [name for names in _HOMES.values() for name in names.split()]
+
+    def __dir__() -> list[str]:
+        return [*globals(), *__all__]
+
     def __getattr__(name: str) -> object:
         """Import a public name when it is first used, so that importing the package stays fast."""
         for module, names in _HOMES.items():

@@ -1,0 +1,61 @@
+"""The Sphinx extension that makes a site of the repository's pages. ``docs/build-site`` runs it.
+
+`transforms`    changes the Markdown pages: links to sources, rules and mutants; diagrams
+`browser`       the explorer, with a Python that runs in the reader's browser
+`source_pages`  a page for each file and directory that is linked to
+`links`         finds every link of the built site that leads nowhere
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from pygments.lexers.special import TextLexer
+from sphinx.application import Sphinx
+from sphinx.util.logging import getLogger
+
+from docs.site import transforms
+from docs.site.browser import write_explorer
+from docs.site.links import broken_links
+from docs.site.source_pages import write_sources
+from model_check.present.html.pages import write_gallery
+
+
+def _finish(app: Sphinx, error: Exception | None) -> None:
+    """Write the pages that are not made of Markdown, and check all links."""
+    if error is not None:
+        return
+    root, site = Path(app.srcdir), Path(app.outdir)
+    try:
+        write_gallery(site)
+    except LookupError as stale:
+        _fail(app, str(stale))
+        return
+    write_explorer(root, site, with_python=app.config.with_python)
+    write_sources(root, site)
+    (site / "index.html").write_text(
+        '<!DOCTYPE html><html lang="en"><title>raft-ref</title><link rel="icon" href="data:,">'
+        '<meta http-equiv="refresh" content="0; url=docs/index.html">'
+        '<a href="docs/index.html">raft-ref</a></html>\n'
+    )
+    for link in broken_links(site):
+        _fail(app, f"broken link in {link}")
+
+
+def _fail(app: Sphinx, message: str) -> None:
+    getLogger(__name__).error(message)
+    app.statuscode = 1
+
+
+def setup(app: Sphinx) -> dict[str, bool]:
+    """Register the extension."""
+    app.add_config_value("with_python", False, "")
+    app.add_post_transform(transforms.SiteLinks)
+    app.add_post_transform(transforms.NameLinks)
+    app.add_post_transform(transforms.FindingDiagrams)
+    app.add_directive("scenarios", transforms.ScenarioList)
+    app.add_directive("run", transforms.RunFigure)
+    app.add_directive("schemas", transforms.SchemaList)
+    app.add_lexer("mermaid", TextLexer)
+    app.connect("build-finished", _finish)
+    return {"parallel_read_safe": True}

@@ -1,0 +1,137 @@
+"""The changes that the site makes to pages which are written to be read in the repository."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+from pathlib import Path
+
+from docutils import nodes
+from sphinx.addnodes import download_reference, pending_xref
+from sphinx.transforms.post_transforms import SphinxPostTransform
+from sphinx.util.docutils import SphinxDirective
+
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.page import DRAWN
+from model_check.explorer.recordings import finding_files
+from model_check.explorer.scenarios import SCENARIOS
+from model_check.present.html.environment import environment, rule_page
+from model_check.raft.mutants import MUTANTS
+from spec.rules import RULES_BY_ID
+
+_PAGES = {name: rule_page(name) for name in RULES_BY_ID} | {
+    name: f"gallery/{name}.html" for name in MUTANTS
+}
+_NAME = re.compile(r"(\w+(?:-\w+)+)")
+_WITHOUT_LINKS = nodes.reference | nodes.FixedTextElement | nodes.title | pending_xref
+
+
+def _to_root(docname: str) -> str:
+    return "../" * docname.count("/") or "./"
+
+
+def _link(docname: str, page: str, *children: nodes.Node) -> nodes.reference:
+    return nodes.reference("", "", *children, refuri=_to_root(docname) + page, internal=True)
+
+
+class SiteLinks(SphinxPostTransform):
+    """Links to files and directories lead to their pages, and ``site:PATH`` to a generated page."""
+
+    default_priority = 5  # before references are resolved
+
+    def run(self, **_: object) -> None:
+        """Replace the links of one page."""
+        root, name = Path(self.env.srcdir), self.env.docname
+        for link in [*self.document.findall(nodes.Element)]:
+            if link.get("refuri", "").startswith("site:"):
+                link["refuri"] = _to_root(name) + link["refuri"].removeprefix("site:")
+            elif isinstance(link, download_reference | pending_xref) and link["reftype"] == "myst":
+                target = link["reftarget"].partition("#")[0]
+                path = ((root / name).parent / target).resolve()
+                if target and path.suffix != ".md" and root in path.parents and path.exists():
+                    page = f"source/{path.relative_to(root).as_posix()}.html"
+                    link.replace_self(_link(name, page, *link.children))
+
+
+class NameLinks(SphinxPostTransform):
+    """The name of a rule or a mutant leads to its page in the gallery."""
+
+    default_priority = 6
+
+    def run(self, **_: object) -> None:
+        """Link the names in one page."""
+        for text in [*self.document.findall(nodes.Text)]:
+            parts = _NAME.split(text)
+            if _PAGES.keys().isdisjoint(parts) or not _may_link(text.parent):
+                continue
+            if not isinstance(text.parent, nodes.literal):
+                text.parent.replace(text, [self._linked(each, nodes.Text(each)) for each in parts])
+            elif text in _PAGES:
+                text.parent.replace_self(self._linked(text, text.parent.deepcopy()))
+
+    def _linked(self, name: str, node: nodes.Node) -> nodes.Node:
+        return _link(self.env.docname, _PAGES[name], node) if name in _PAGES else node
+
+
+def _may_link(node: nodes.Element | None) -> bool:
+    return node is None or (not isinstance(node, _WITHOUT_LINKS) and _may_link(node.parent))
+
+
+def _figure(name: str, docname: str) -> nodes.raw:
+    """The diagram of a run that the explorer can open, with a link to there."""
+    pages = ExplorerPages()
+    address = pages.opened(name)
+    page = pages.page(replace(address, at=None) if address.run else address)
+    template = environment(__package__, site=_to_root(docname)).get_template("figure.html.j2")
+    diagram = page.diagram(len(address.run) or DRAWN)
+    return nodes.raw("", template.render(name=name, page=page, diagram=diagram), format="html")
+
+
+class FindingDiagrams(SphinxPostTransform):
+    """The page of a finding shows its recorded run, and folds its Mermaid text."""
+
+    default_priority = 7
+
+    def run(self, **_: object) -> None:
+        """Replace the diagrams of one page."""
+        name = self.env.docname.removeprefix("tests/peers/findings/")
+        if name not in finding_files():
+            return
+        for block in [*self.document.findall(nodes.literal_block)]:
+            if block.get("language") == "mermaid":
+                tags = "<details><summary>As Mermaid text</summary>", "</details>"
+                start, end = (nodes.raw("", tag, format="html") for tag in tags)
+                block.parent.replace(block, [start, block.deepcopy(), end])
+        self.document.append(_figure(name, self.env.docname))
+
+
+class RunFigure(SphinxDirective):
+    """``{run} NAME``: the diagram of a scenario, a mutant, a rule or a finding."""
+
+    required_arguments = 1
+
+    def run(self) -> list[nodes.Node]:
+        """The figure."""
+        return [_figure(self.arguments[0], self.env.docname)]
+
+
+class ScenarioList(SphinxDirective):
+    """``{scenarios}``: a link to each scenario of the explorer."""
+
+    def run(self) -> list[nodes.Node]:
+        """The list."""
+        link = "- [{0.title}](site:explorer/index.html?open={0.id})"
+        return self.parse_text_to_nodes("\n".join(map(link.format, SCENARIOS.values())))
+
+
+class SchemaList(SphinxDirective):
+    """``{schemas}``: a link to each JSON schema, with its title."""
+
+    def run(self) -> list[nodes.Node]:
+        """The table."""
+        root, rows = Path(self.env.srcdir), ["| schema | of |", "|---|---|"]
+        for path in sorted(root.glob("spec/formats/schemas/*.json")):
+            title = json.loads(path.read_text("utf-8"))["title"]
+            rows.append(f"| [`{path.name}`](site:source/{path.relative_to(root)}.html) | {title} |")
+        return self.parse_text_to_nodes("\n".join(rows))
