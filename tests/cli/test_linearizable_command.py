@@ -125,7 +125,7 @@ def test_undecided(
 ) -> None:
     code, report = judged(hopeless(), tmp_path, capsys, *option)
     assert (code, report["verdict"]) == (4, "undecided")
-    assert report["exhausted"] == {"x": option[0].removeprefix("--max-")}
+    assert report["exhausted"] == {"x": "seconds" if option[0] == "--budget" else "states"}
 
 
 @pytest.mark.parametrize(

@@ -80,7 +80,7 @@ def test_every_command_is_listed(name: str) -> None:
 
 
 def test_every_option_of_check_is_listed() -> None:
-    text = text_of("bounds") + text_of("reports")
+    text = text_of("bounds") + text_of("reports") + text_of("ladder")
     (check,) = (command for name, command in commands(cli) if name == "raft-ref check")
     names = [{*each.opts, *each.secondary_opts} for each in check.params]
     assert [each for each in names if not any(f"`{name}" in text for name in each)] == []

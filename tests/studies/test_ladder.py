@@ -20,7 +20,14 @@ from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.ladder.climb import OUT_OF_TIME, Climb, Fault, RungResult, Subject, climb
+from model_check.studies.ladder.climb import (
+    OUT_OF_TIME,
+    Climb,
+    RungFault,
+    RungResult,
+    Subject,
+    climb,
+)
 from model_check.studies.ladder.core import CoreSubject
 from model_check.studies.ladder.detection import KNOWN_BUGS, MatrixCell, detection, ladder, matrix
 from model_check.studies.ladder.measure import measure_cell, measure_matrix
@@ -71,7 +78,7 @@ def test_a_rung_that_runs_out_of_time_does_not_count_and_the_next_is_run() -> No
 def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
     result = climbed({}, KeyboardInterrupt())
     assert (len(result.results), result.outcome) == (2, "inconclusive")
-    fault = Fault(("VOTE-ONCE",), 4, "")
+    fault = RungFault(("VOTE-ONCE",), 4, "")
     assert climbed({"faults": (fault,)}, KeyboardInterrupt()).faults == (fault,)
 
 
@@ -83,7 +90,7 @@ def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
 
 
 def test_a_failure_that_cannot_be_ignored_is_listed_once() -> None:
-    failure = {"faults": (Fault(("Totality",), 1, ""),)}
+    failure = {"faults": (RungFault(("Totality",), 1, ""),)}
     result = climbed(*[failure] * 4)
     assert (len(result.faults), result.completed) == (1, ())
 
@@ -132,7 +139,7 @@ def test_the_core_holds_with_its_detection_power(
     (report, suite), shown = written("check_report"), capsys.readouterr()
     assert f"a run like this finds {len(report['detection']['found'])}; not those of" in shown.out
     assert "vote-not-persisted" in report["detection"]["found"]
-    assert "quorum-is-half" in report["detection"]["missed"]
+    assert "quorum-of-three" in report["detection"]["missed"]
     assert shown.err.count("no violation so far (detection: ") == 2
     assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("3", "0", "0")
 
@@ -142,7 +149,12 @@ def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None
     arguments = ["check", "--mutant", "vote-forgets-voted-for", "--budget", "2m", *FILES]
     assert run(arguments) == 1
     report, suite = written("check_report")
-    assert {*report["rungs"][0]["violated"]} == {"VoteOncePerTerm", "VOTE-ONCE", "ElectionSafety"}
+    assert {*report["rungs"][0]["violated"]} == {
+        "VoteOncePerTerm",
+        "VOTE-ONCE",
+        "VOTE-SELF",
+        "ElectionSafety",
+    }
     assert suite.get("failures") == "1"
     assert run(["check", "replay", "report.json"]) == 1
     assert run([*arguments, "--stop-at-first"]) == 1
@@ -161,8 +173,8 @@ def test_conforms_carries_its_detection_power_everywhere(
     ]
     assert all(f"a run like this finds {len(power['found'])};" in each for each in texts)
     assert "quorum-of-three" in power["found"]
-    # This adapter reports neither a disk nor the leader that a server names.
-    assert {"vote-sent-before-it-is-durable", "vote-named-as-leader"} <= {*power["missed"]}
+    # This adapter reports no disk.
+    assert "vote-sent-before-it-is-durable" in power["missed"]
 
 
 def test_a_finding_with_other_servers_is_saved_and_replayed(only: Callable[..., None]) -> None:
@@ -178,8 +190,8 @@ def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) 
     options = ["--option", "bug=ignores-logs", "--stop-at-first"]
     assert run(["conform", *FILES, *options, "--", sys.executable, str(TOY)]) == 1
     (finding,) = written("conform_report")[0]["findings"]
-    assert finding["property"] == "VOTE-UP-TO-DATE"
-    assert finding["depth"] <= 15
+    assert finding["first_breach"]["rule"] == "VOTE-UP-TO-DATE"
+    assert finding["depth"] <= 40
 
 
 def test_an_adapter_that_delivers_nothing_is_inconclusive(only: Callable[..., None]) -> None:

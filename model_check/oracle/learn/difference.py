@@ -6,8 +6,10 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import zip_longest
+from typing import get_args
 
 from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, ObservedState
+from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.describe import describe_action
 from model_check.oracle.learn.table import LearntStep, kind_of_failure, learnt_from
 from raft_ref import PersistentState, role_name
@@ -79,8 +81,9 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         "writes": [{"durable": _as_stored(each.persistent)} for each in state.disk.writes],
         "messages": [each.payload for each in state.waiting],
     }
-    volatile = {"role": role_name(state.role), "commit_index": state.commit_index}
-    return {**_as_stored(state.persistent), **volatile, "disk": disk}
+    volatile = {"role": role_name(state.role), "commit_index": state.commit_index, "disk": disk}
+    in_order = dict.fromkeys(get_args(StateField))
+    return {**in_order, **_as_stored(state.persistent), **volatile}
 
 
 def _as_stored(state: PersistentState) -> dict[str, object]:

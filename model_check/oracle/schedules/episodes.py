@@ -19,7 +19,7 @@ from model_check.oracle.coverage import Coverage
 from model_check.oracle.learn.finding import Finding
 from model_check.oracle.play.campaign import shortened
 from model_check.oracle.play.player import Player
-from model_check.oracle.schedules.interpreter import play_on
+from model_check.oracle.schedules.interpreter import play_on, play_once
 from model_check.oracle.schedules.parser import parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.schedules.writer import cluster_settings
@@ -83,13 +83,13 @@ def _confirmed(
     name, is_damaged = found.violation.property, found.is_failure
 
     def is_same(rest: TextSchedule) -> bool:
-        nonlocal found, is_damaged
+        nonlocal schedule, is_damaged
         if is_damaged:  # after a failed step, the process must not be used again
             return False
         for each in play_on(player, setup, rest, deadline.check).replay.findings:
             is_damaged = each.is_failure
             if each.violation.property == name:
-                found = each
+                schedule = rest
                 return True
         return False
 
@@ -98,7 +98,7 @@ def _confirmed(
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
     with deadline.finishing():
-        again = player.again(moment.action for moment in found.run.moments).finding
+        again = next(iter(play_once(setup, schedule).replay.findings), None)
     if again is None or again.violation.property != name:
         raise AdapterFailed(
             f"the servers are not deterministic: a run violated {name}, but not on a new process"

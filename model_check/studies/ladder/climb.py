@@ -26,7 +26,7 @@ at least so many seconds."""
 
 
 @dataclass(frozen=True)
-class Fault(Generic[F]):
+class RungFault(Generic[F]):
     """A violated property, a broken rule, or a failed step."""
 
     names: tuple[str, ...]
@@ -40,7 +40,7 @@ class RungResult(Generic[F]):
     """The result of one rung."""
 
     rung: Rung
-    faults: tuple[Fault[F], ...] = ()
+    faults: tuple[RungFault[F], ...] = ()
     incomplete: str | None = None
     """Why the rung does not count as completed."""
     doubt: str | None = None
@@ -76,7 +76,7 @@ class Climb(Generic[F]):
     stopped_by: str | None = None
 
     @property
-    def faults(self) -> tuple[Fault[F], ...]:
+    def faults(self) -> tuple[RungFault[F], ...]:
         """All faults, in the order in which they were found."""
         return tuple(fault for each in self.results for fault in each.faults)
 
@@ -159,7 +159,7 @@ def _run_rung(
     started, left = time.monotonic(), whole.left
     share = Deadline(None if left is None else min(left, max(left / 3, LEAST_SHARE)))
     last: RungResult[F] = RungResult(rung=rung)
-    faults: list[Fault[F]] = []
+    faults: list[RungFault[F]] = []
     try:
         with enforced(share):
             while True:

@@ -8,7 +8,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.raft.check import CheckResult, Means, Setup, check
 from model_check.raft.own_core import mutant_named
-from model_check.studies.ladder.climb import Fault, RungResult, Subject
+from model_check.studies.ladder.climb import RungFault, RungResult, Subject
 from model_check.studies.ladder.rungs import Rung
 from raft_ref import disk
 from spec.properties import PROPERTY_NAMES
@@ -47,7 +47,7 @@ class CoreSubject(Subject[CheckResult]):
             rung=rung,
             faults=()
             if violation is None
-            else (Fault((violation.property,), found.depth, result),),
+            else (RungFault((violation.property,), found.depth, result),),
             incomplete=found.stopped_by and f"stopped by {found.stopped_by}",
             size=found.states,
             reached=found.reached,

@@ -26,7 +26,7 @@ from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.ladder.climb import Fault, RungResult, Subject
+from model_check.studies.ladder.climb import RungFault, RungResult, Subject
 from model_check.studies.ladder.rungs import Rung
 from raft_ref import ClientRequest, Leader
 
@@ -147,9 +147,9 @@ def _result(
     )
 
 
-def _fault(finding: Finding) -> Fault[Finding]:
+def _fault(finding: Finding) -> RungFault[Finding]:
     rules = () if finding.breach is None or finding.is_broken_rule else (finding.breach.rule.id,)
-    return Fault((finding.violation.property, *rules), len(finding.run.moments), finding)
+    return RungFault((finding.violation.property, *rules), len(finding.run.moments), finding)
 
 
 @contextmanager
