@@ -11,6 +11,8 @@ import sys
 from contextlib import nullcontext
 from statistics import median
 
+import psutil
+
 from tests.support.explorer import PAGES, chromium, explorer, quiet_page
 
 CLICKS = 40
@@ -25,15 +27,24 @@ _CLICK = """(number) => new Promise((resolve) => {
 })"""
 
 
+def processor_seconds() -> float:
+    """Of the server, the browser and its driver: on a busy machine, this says more than a clock."""
+    return sum(sum(each.cpu_times()[:2]) for each in psutil.Process().children(recursive=True))
+
+
 def main(site: str | None = None) -> None:
     served = nullcontext(site) if site else explorer()
     with served as url, chromium() as browser, quiet_page(browser) as page:
         page.goto(f"{url.partition('?')[0]}?{PAGES.opened('figure-8')}&at=")
         page.wait_for_selector(".server")
         loaded, times = page.evaluate("performance.now()"), []
+        page.wait_for_timeout(3000)  # until the browser has finished starting
+        before = processor_seconds()
         for number in range(CLICKS):
             page.wait_for_timeout(300)
             times.append(page.evaluate(_CLICK, number))
+        used = 1000 * (processor_seconds() - before) / CLICKS
+    print(f"processor time of all processes, with painting: {used:.0f} ms a click")
     print(f"first page: {loaded:.0f} ms")
     print(f"{CLICKS} clicks: median {median(times):.0f} ms, slowest {max(times):.0f} ms")
 

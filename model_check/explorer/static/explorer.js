@@ -44,8 +44,9 @@ export function go(query, isNew = true) {
  * @param {boolean} isNew
  */
 async function show(query, isNew) {
-  byId("explorer").ariaBusy = "true";
-  const html = await explorer.answer(query);
+  // Only a slow answer dims the page, since that paints all of it again.
+  const timer = setTimeout(() => byId("explorer").setAttribute("aria-busy", "true"), 300);
+  const html = await explorer.answer(query).finally(() => clearTimeout(timer));
   const focused = [document.activeElement, document.activeElement?.closest(".server")];
   const opened = [...document.querySelectorAll("details[id][open]")];
   byId("explorer").outerHTML = html;
