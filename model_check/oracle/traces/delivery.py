@@ -18,6 +18,7 @@ from model_check.oracle.traces.steps import (
     OpaqueMessage,
     Trace,
     TraceStep,
+    endpoints_of,
     source_of,
     term_of,
 )
@@ -92,6 +93,8 @@ class Delivery:
     term may have been sent before the trace began."""
     _sent: SpillingDict[MessageKey, frozenset[Message]] = field(default_factory=SpillingDict)
     """By key: the messages that were sent; empty if it is not known with which entries."""
+    _links: set[tuple[NodeId, NodeId]] = field(default_factory=set)
+    """The source and destination of each of them."""
 
     @classmethod
     def of(cls, trace: Trace) -> Delivery:
@@ -109,6 +112,7 @@ class Delivery:
     def add(self, sent: MessageSent, possible: Iterable[Message]) -> None:
         """Add a message that is sent; ``possible`` are all the messages that it may be."""
         key, messages = key_of(sent.message, sent.digest), frozenset(possible)
+        self._links.add(endpoints_of(sent.message))
         known = self._sent.get(key)
         is_known = len(messages) == 1 and known != frozenset()
         self._sent[key] = messages.union(known or ()) if is_known else frozenset()
@@ -120,7 +124,10 @@ class Delivery:
 
     def was_sent(self, arrival: MessageArrival) -> bool:
         """Whether the message was sent, or may have been sent without a line."""
-        if self.may_be_unlogged(arrival.message):
+        source, destination = link = endpoints_of(arrival.message)
+        # A server need not log the messages that it sends to itself; etcd does.
+        is_internal = source == destination and link not in self._links
+        if is_internal or self.may_be_unlogged(arrival.message):
             return True
         key = key_of(arrival.message, arrival.digest)
         known = self._sent.get(key)

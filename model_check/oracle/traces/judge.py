@@ -154,8 +154,7 @@ class _TraceMonitor:
             return self._inconclusive(step, HeartbeatTimeout(), feature)
         if isinstance(cause, Start) or step.server not in self.servers:
             return self._start(step)
-        is_own = isinstance(cause, MessageArrival) and source_of(cause.message) == step.server
-        if isinstance(cause, MessageArrival) and not (is_own or self.delivery.was_sent(cause)):
+        if isinstance(cause, MessageArrival) and not self.delivery.was_sent(cause):
             explanation = f"{describe_observed_message(cause.message)} {_NOT_SENT}"
             return TraceViolation(step, NEVER_SENT, explanation)
         event, server = self._event(step), self.servers[step.server]
