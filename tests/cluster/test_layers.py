@@ -16,5 +16,6 @@ def test_the_contract_covers_every_module_of_the_core() -> None:
     )
     modules = {f"raft_ref.{path.stem}" for path in (ROOT / "raft_ref").glob("*.py")}
     modules.add("raft_ref.extensions")
-    assert set(contract["source_modules"]) == modules - {"raft_ref.__init__"}
+    beside_the_core = {"raft_ref.__init__", "raft_ref.adapter"}  # an adapter reads and writes lines
+    assert set(contract["source_modules"]) == modules - beside_the_core
     assert {"asyncio", "socket", "time", "raft_ref.cluster"} <= set(contract["forbidden_modules"])
