@@ -28,7 +28,7 @@ _CLICK = """(number) => new Promise((resolve) => {
 
 
 def processor_seconds() -> float:
-    """Of the server, the browser and its driver: on a busy machine, this says more than a clock."""
+    """The processor time of the server, the browser and its driver."""
     return sum(sum(each.cpu_times()[:2]) for each in psutil.Process().children(recursive=True))
 
 

@@ -22,7 +22,7 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 ITEMS_IN_MEMORY = 4096
-"""Of each `SpillingDict`."""
+"""The number of items that a `SpillingDict` keeps in memory."""
 PAGE = 1024
 """The number of items of a `SpillingList` that are written and read together."""
 

@@ -48,7 +48,7 @@ def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCel
 
 
 def _processor_time() -> float:
-    """Of this process and its children. It depends less on the load than the time on the clock."""
+    """The processor time of this process and its children, which varies little with the load."""
     return sum(os.times()[:4])
 
 
