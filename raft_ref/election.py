@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from raft_ref import replication
+from raft_ref import commit, replication
 from raft_ref.events import Output, ResetElectionTimer, Send, Transition
+from raft_ref.extensions import noop
 from raft_ref.members import members
 from raft_ref.messages import RequestVote, RequestVoteReply
 from raft_ref.types import (
@@ -108,9 +109,13 @@ def become_leader(config: Config, state: NodeState) -> Transition:
         next_index=IndexMap.uniform(peers, state.log.last_index + 1),
         match_index=IndexMap.uniform(peers, 0),
     )
-    state = replace(state, role=leader)
-    requests = replication.requests_to_all(config, state, leader)
-    return replication.send(config, state, leader, requests)
+    elected = Transition(replace(state, role=leader))
+    if config.noop:  # which a leader that alone is a majority commits at once
+        state = noop.append(elected.state)
+        elected = commit.advance_commit(state, commit.leader_commit_index(config, state, leader))
+    requests = replication.requests_to_all(config, elected.state, leader)
+    sent = replication.send(config, elected.state, leader, requests)
+    return Transition(sent.state, elected.outputs + sent.outputs)
 
 
 # --- voters ----------------------------------------------------------------------------------

@@ -44,7 +44,37 @@ class Restart:
     """The server restarts after a crash, with only its persistent state (Figure 2, §5.5)."""
 
 
-Event: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
+@dataclass(frozen=True, slots=True)
+class ContactLost:
+    """The minimum election timeout elapsed since the last `ResetElectionTimer` (dissertation
+    §4.2.3)."""
+
+
+@dataclass(frozen=True, slots=True)
+class QuorumCheck:
+    """An election timeout elapsed at a leader, since its election or the last such event
+    (dissertation §6.2)."""
+
+
+@dataclass(frozen=True, slots=True)
+class TransferRequest:
+    """An operator asks the leader to hand over to another server (dissertation §3.10)."""
+
+    target: NodeId
+
+
+@dataclass(frozen=True, slots=True)
+class TransferTimeout:
+    """An election timeout elapsed since the leader began a transfer (dissertation §3.10)."""
+
+
+BasicEvent: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
+"""The events of Figure 2."""
+
+ExtensionEvent: TypeAlias = ContactLost | QuorumCheck | TransferRequest | TransferTimeout
+"""The events of extensions. They have no effect on a server without the extension."""
+
+Event: TypeAlias = BasicEvent | ExtensionEvent
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +106,10 @@ class Appended:
 
 @dataclass(frozen=True, slots=True)
 class NotLeader:
-    """Answers a `ClientRequest` to a non-leader, and names the leader if it is known (§8)."""
+    """Answers a `ClientRequest` to a non-leader, and names the leader if it is known (§8).
+
+    A leader that is handing over gives this answer, too, and names no leader.
+    """
 
     leader: NodeId | None
 

@@ -1,4 +1,4 @@
-"""The two RPCs of Figure 2, each as a request and a reply message.
+"""The two RPCs of Figure 2, each as a request and a reply; and the messages of extensions.
 
 An RPC is a pair of plain messages here, which a network may lose, duplicate, delay and reorder.
 Every message carries its ``source`` and ``destination``; the paper's ``candidateId`` and
@@ -23,6 +23,8 @@ class RequestVote:
     term: Term
     last_log_index: Index
     last_log_term: Term
+    by_transfer: bool = field(default=False, metadata=EXTENSION)
+    """Whether the previous leader asked for this election; see `extensions.transfer`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,4 +81,46 @@ class AppendEntriesReply:
     """Optional, on rejection only; see `extensions.conflict_hints`."""
 
 
-Message: TypeAlias = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PreVote:
+    """A pre-candidate asks whether it would get a vote (dissertation §9.6)."""
+
+    source: NodeId
+    destination: NodeId
+    term: Term
+    """The proposed term: the one after the sender's current term."""
+    last_log_index: Index
+    last_log_term: Term
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PreVoteReply:
+    """The answer to a `PreVote`."""
+
+    source: NodeId
+    destination: NodeId
+    term: Term
+    """In a grant, the proposed term. In a refusal, the sender's current term."""
+    vote_granted: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TimeoutNow:
+    """A leader tells a server to start an election at once (dissertation §3.10)."""
+
+    source: NodeId
+    destination: NodeId
+    term: Term
+
+
+BasicMessage: TypeAlias = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
+"""The messages of Figure 2."""
+
+Message: TypeAlias = BasicMessage | PreVote | PreVoteReply | TimeoutNow
+
+
+def proposes_term(message: Message) -> bool:
+    """Whether the term of a message is only proposed: perhaps no server has entered it."""
+    return isinstance(message, PreVote) or (
+        isinstance(message, PreVoteReply) and message.vote_granted
+    )

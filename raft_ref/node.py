@@ -38,10 +38,12 @@ Differences from Figure 2, and decisions that Figure 2 leaves open:
    to wait for, and after `Apply`, once the entry is committed (§5.3). The driver sends the second
    answer.
 6. A new leader does not append a no-op entry (§8), so entries of older terms stay uncommitted until
-   the next client request. A driver may issue such a request.
+   the next client request, unless `extensions.noop` is on.
 7. `NotLeader` names only a leader of the current term, never one of an earlier term (§8).
 8. A leader ignores AppendEntries of its own term, and acknowledgements of entries that it does not
    have. Neither occurs if all servers obey Raft.
+
+The modules of `raft_ref.extensions` each describe what they add. All are off by default.
 """
 
 from __future__ import annotations
@@ -51,19 +53,30 @@ from typing import assert_never
 from raft_ref import election, replication
 from raft_ref.events import (
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Event,
+    ExtensionEvent,
     HeartbeatTimeout,
+    NotLeader,
+    QuorumCheck,
     Receive,
     Restart,
+    TransferRequest,
+    TransferTimeout,
     Transition,
 )
+from raft_ref.extensions import contact, prevote, transfer
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     Message,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
+    proposes_term,
 )
 from raft_ref.types import Config, Follower, NodeState
 from raft_ref.wellformed import check_message
@@ -79,25 +92,54 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
         MalformedEvent: if the event holds a message that contradicts itself or the configuration.
     """
     match event:
+        case ElectionTimeout() if config.pre_vote:
+            return after_pre_votes(config, prevote.handle_election_timeout(config, state))
         case ElectionTimeout():
             return election.handle_election_timeout(config, state)
         case HeartbeatTimeout():
             return replication.handle_heartbeat_timeout(config, state)
+        case ClientRequest() if transfer.is_in_progress(state):
+            return Transition(state, (NotLeader(None),))
         case ClientRequest():
             return replication.handle_client_request(config, state, event)
         case Receive(message):
             check_message(message, receiver=config.id, known=config.known)
-            adopted = election.adopt_term(state, message.term)
-            received = receive(config, adopted.state, message)
-            return Transition(received.state, adopted.outputs + received.outputs)
+            return handle_message(config, state, message)
         case Restart():
             return Transition(restart(state))
+        case _:
+            return handle_extension_event(config, state, event)
+
+
+def handle_extension_event(config: Config, state: NodeState, event: ExtensionEvent) -> Transition:
+    """Handle an event that Figure 2 does not have."""
+    match event:
+        case ContactLost():
+            return contact.handle_contact_lost(state)
+        case QuorumCheck():
+            return contact.handle_quorum_check(config, state)
+        case TransferRequest():
+            return transfer.handle_transfer_request(config, state, event)
+        case TransferTimeout():
+            return transfer.handle_transfer_timeout(state)
         case _:
             assert_never(event)
 
 
+def handle_message(config: Config, state: NodeState, message: Message) -> Transition:
+    """Figure 2, All servers: adopt the sender's term if it is higher, then handle the message."""
+    if contact.ignores(config, state, message):
+        return Transition(state)
+    if proposes_term(message):
+        return receive(config, state, message)
+    adopted = election.adopt_term(state, message.term)
+    received = receive(config, adopted.state, message)
+    state = contact.record(config, received.state, message)
+    return Transition(state, adopted.outputs + received.outputs)
+
+
 def receive(config: Config, state: NodeState, message: Message) -> Transition:
-    """Handle a message. If its term was higher, the server has already adopted it (§5.1)."""
+    """Handle a message. The server has already adopted the sender's term, if it must (§5.1)."""
     match message:
         case RequestVote():
             return election.handle_request_vote(config, state, message)
@@ -106,9 +148,32 @@ def receive(config: Config, state: NodeState, message: Message) -> Transition:
         case AppendEntries():
             return replication.handle_append_entries(config, state, message)
         case AppendEntriesReply():
-            return replication.handle_append_entries_reply(config, state, message)
+            answered = replication.handle_append_entries_reply(config, state, message)
+            return transfer.hand_over(config, state, answered)
+        case PreVote(last_log_index=index, last_log_term=term):
+            is_up_to_date = election.is_up_to_date(state.log, index, term)
+            return prevote.handle_pre_vote(config, state, message, is_up_to_date)
+        case PreVoteReply():
+            return after_pre_votes(config, prevote.handle_pre_vote_reply(state, message))
+        case TimeoutNow():
+            return handle_timeout_now(config, state, message)
         case _:
             assert_never(message)
+
+
+def after_pre_votes(config: Config, counted: Transition) -> Transition:
+    """Start the election if a quorum has now granted pre-votes (dissertation §9.6)."""
+    if not prevote.has_quorum(config, counted.state):
+        return counted
+    started = election.start_election(config, counted.state)
+    return Transition(started.state, counted.outputs + started.outputs)
+
+
+def handle_timeout_now(config: Config, state: NodeState, request: TimeoutNow) -> Transition:
+    """Start the election that the leader asks for, without a pre-vote (dissertation §3.10)."""
+    if not transfer.obeys(config, state, request):
+        return Transition(state)
+    return transfer.marked(election.start_election(config, state))
 
 
 def restart(state: NodeState) -> NodeState:

@@ -149,7 +149,7 @@ def shape_of(annotation: object) -> Shape:
     """
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is Annotated:
-        return _scalar(*arguments)
+        return _scalar(*arguments) if isinstance(arguments[0], type) else shape_of(arguments[0])
     if annotation is int or annotation is bool or annotation is str:
         return _scalar(annotation)
     if origin in (types.UnionType, Union):

@@ -14,15 +14,19 @@ from raft_ref.events import (
     Appended,
     Apply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
     NotLeader,
     Output,
+    QuorumCheck,
     Receive,
     ResetElectionTimer,
     Restart,
     Send,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.messages import Message
 from raft_ref.types import Index, NodeId, NodeState, role_name
@@ -77,6 +81,14 @@ def event_line(server: NodeId, event: Event, state: TracePart) -> TracePart:
             return receive_line(server, message_part(message), state)
         case Restart():
             return start_line(server, state, is_restart=True)
+        case ContactLost():
+            return {"event": "contact_lost", "server": server, "state": state}
+        case QuorumCheck():
+            return {"event": "quorum_check", "server": server, "state": state}
+        case TransferRequest(target):
+            return {"event": "transfer", "server": server, "state": state, "target": target}
+        case TransferTimeout():
+            return {"event": "transfer_timeout", "server": server, "state": state}
         case _:
             assert_never(event)
 

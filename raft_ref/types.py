@@ -1,4 +1,4 @@
-"""The data types of Raft: terms, entries, the log, the three roles, and a server's state.
+"""The data types of Raft: terms, entries, the log, the roles, and a server's state.
 
 All values are immutable, and compare and hash by content. The names are those of Figure 2 in
 Python's spelling (``currentTerm`` is ``current_term``).
@@ -13,7 +13,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
-from typing import Annotated, Literal, TypeAlias, assert_never
+from typing import Annotated, Final, Literal, TypeAlias, assert_never
 
 from raft_ref.schema import EXTENSION, AtLeast, JsonName, Kind
 
@@ -71,6 +71,16 @@ class Config:
     pipelining: Window | None = field(default=None, metadata=EXTENSION)
     """How much a leader may send ahead of acknowledgements; None if it does not pipeline. See
     `extensions.pipelining`."""
+    noop: bool = field(default=False, metadata=EXTENSION)
+    """Whether a new leader appends an entry without a command; see `extensions.noop`."""
+    pre_vote: bool = field(default=False, metadata=EXTENSION)
+    """Whether a server asks for pre-votes before an election; see `extensions.prevote`."""
+    sticky: bool = field(default=False, metadata=EXTENSION)
+    """Whether a server that has a leader ignores candidates; see `extensions.contact`."""
+    check_quorum: bool = field(default=False, metadata=EXTENSION)
+    """Whether a leader that no quorum answers steps down; see `extensions.contact`."""
+    transfer: bool = field(default=False, metadata=EXTENSION)
+    """Whether leadership can be transferred; see `extensions.transfer`."""
 
     def __post_init__(self) -> None:
         if self.id not in self.servers:
@@ -97,19 +107,27 @@ class Config:
         return tuple(sorted(self.servers - {self.id}))
 
 
-Payload: TypeAlias = Command
-"""The content of an entry."""
+Payload: TypeAlias = Command | None
+"""The content of an entry: a command, or `NOOP`."""
+
+NOOP: Final = None
+"""The payload of an entry without a command; see `extensions.noop`."""
 
 
-@dataclass(frozen=True, slots=True, order=True)
+@dataclass(frozen=True, slots=True)
 class Entry:
     """One log entry: a command, and the term in which a leader received it (§5.3)."""
 
     term: Term
     payload: Annotated[Payload, JsonName("command")]
 
+    @property
+    def size(self) -> int:
+        """The number of characters of its command."""
+        return len(self.payload or "")
 
-@dataclass(frozen=True, slots=True, order=True)
+
+@dataclass(frozen=True, slots=True)
 class Log:
     """The entries that a server holds, after the prefix that a snapshot has replaced (§7).
 
@@ -219,6 +237,16 @@ class Follower:
 
     leader: NodeId | None = None
     """The leader of the current term, once known; clients are redirected to it (§8)."""
+    in_contact: bool = field(default=False, metadata=EXTENSION)
+    """Whether it has heard from that leader recently; see `extensions.contact`."""
+
+
+@dataclass(frozen=True, slots=True)
+class PreCandidate:
+    """A server that asks whether it could win the next term; see `extensions.prevote`."""
+
+    votes_granted: frozenset[NodeId]
+    """The servers that granted it a pre-vote since its last election timeout, including itself."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,11 +266,15 @@ class Leader:
     """For each peer, index of the next entry to send it."""
     match_index: IndexMap
     """For each peer, index of the highest entry known to be replicated on it."""
+    active: frozenset[NodeId] = field(default=frozenset(), metadata=EXTENSION)
+    """The peers that have answered since the last quorum check; see `extensions.contact`."""
+    transferee: NodeId | None = field(default=None, metadata=EXTENSION)
+    """The server to which it is handing over; see `extensions.transfer`."""
 
 
-Role: TypeAlias = Follower | Candidate | Leader
+Role: TypeAlias = Follower | Candidate | Leader | PreCandidate
 
-RoleName: TypeAlias = Literal["follower", "candidate", "leader"]
+RoleName: TypeAlias = Literal["follower", "candidate", "leader", "pre_candidate"]
 
 
 def role_name(role: Role) -> RoleName:
@@ -254,6 +286,8 @@ def role_name(role: Role) -> RoleName:
             return "candidate"
         case Leader():
             return "leader"
+        case PreCandidate():
+            return "pre_candidate"
         case _:
             assert_never(role)
 

@@ -21,8 +21,11 @@ from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     Message,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
 )
 from raft_ref.types import Index, NodeId, Term
 
@@ -73,9 +76,9 @@ def check_contents(message: Message) -> None:
     """
     _require(message.term >= 1, "term", "at least 1", message.term)
     match message:
-        case RequestVote():
+        case RequestVote() | PreVote():
             _check_position("last_log", message.last_log_index, message.last_log_term, message.term)
-        case RequestVoteReply():
+        case RequestVoteReply() | PreVoteReply() | TimeoutNow():
             pass
         case AppendEntries():
             _check_append_entries(message)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from raft_ref.types import Entry, Index, Log, NodeId, Term
+from raft_ref.types import NOOP, Entry, Index, Log, NodeId, Term
 
 NO_ENTRY = "no entry"
 
@@ -16,7 +16,9 @@ def servers_text(servers: Iterable[NodeId]) -> str:
 
 def entry_text(entry: Entry | None) -> str:
     """An entry, or that there is none. The command is quoted, so that it takes one line."""
-    return NO_ENTRY if entry is None else f"{entry.payload!r} of term {entry.term}"
+    if entry is None:
+        return NO_ENTRY
+    return f"{'a no-op' if entry.payload is NOOP else repr(entry.payload)} of term {entry.term}"
 
 
 def indexed_entry(index: Index, entry: Entry | None) -> str:

@@ -7,6 +7,9 @@ can violate it.
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterator
+from functools import partial
+from itertools import chain
 from typing import TypeAlias
 
 from raft_ref.events import (
@@ -16,12 +19,21 @@ from raft_ref.events import (
     Event,
     NotLeader,
     Output,
+    QuorumCheck,
     Receive,
     Restart,
     Send,
 )
-from raft_ref.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
-from raft_ref.types import Candidate, Follower, Leader, NodeState
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    PreVote,
+    PreVoteReply,
+    RequestVote,
+    RequestVoteReply,
+    TimeoutNow,
+)
+from raft_ref.types import NOOP, Candidate, Follower, Leader, NodeState
 from spec.observation.disk import disk_of
 from spec.observation.observed_step import becomes_leader
 from spec.observation.shared_log import differences
@@ -185,6 +197,60 @@ def _lost_write(step: RaftStep) -> bool:
     return isinstance(step.event, Restart) and disk is not None and bool(disk.writes)
 
 
+def _noop_committed(step: RaftStep) -> bool:
+    return any(isinstance(each, Apply) and each.entry.payload is NOOP for each in step.outputs)
+
+
+def _pre_vote_answers(step: RaftStep) -> Iterator[bool]:
+    """For each answer to a PreVote that the step sends, whether it is a grant."""
+    sent = (each.message for each in step.outputs if isinstance(each, Send))
+    return (each.vote_granted for each in sent if isinstance(each, PreVoteReply))
+
+
+def _pre_vote_granted(step: RaftStep) -> bool:
+    return any(_pre_vote_answers(step))
+
+
+def _pre_vote_refused(step: RaftStep) -> bool:
+    return not all(_pre_vote_answers(step))
+
+
+def _pre_vote_at_leader(step: RaftStep) -> bool:
+    match step.event:
+        case Receive(PreVote(term=term)):
+            return isinstance(step.before.role, Leader) and term > step.before.current_term
+        case _:
+            return False
+
+
+def _pre_vote_outdated(step: RaftStep) -> bool:
+    log = step.before.log
+    match step.event:
+        case Receive(PreVote() as request) if request.term > step.before.current_term:
+            return (request.last_log_term, request.last_log_index) < (log.last_term, log.last_index)
+        case _:
+            return False
+
+
+def _starts_election_on(kind: type, step: RaftStep) -> bool:
+    has_arrived = isinstance(step.event, Receive) and isinstance(step.event.message, kind)
+    is_new_term = step.after.current_term > step.before.current_term
+    return has_arrived and is_new_term and isinstance(step.after.role, Candidate)
+
+
+def _vote_ignored(step: RaftStep) -> bool:
+    match step.event:
+        case Receive(RequestVote(term=term)):
+            return term > step.after.current_term
+        case _:
+            return False
+
+
+def _quorum_lost(step: RaftStep) -> bool:
+    was_checked = isinstance(step.event, QuorumCheck) and isinstance(step.before.role, Leader)
+    return was_checked and not isinstance(step.after.role, Leader)
+
+
 MILESTONES: tuple[RaftMilestone, ...] = (
     Milestone("election", "a candidate became leader", _election),
     Milestone("contested_election", "a second candidate was refused a vote", _contested_election),
@@ -230,8 +296,48 @@ LOST_WRITE: RaftMilestone = Milestone(
 )
 """Milestones for runs with asynchronous disks (`raft_ref.disk`)."""
 
+FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
+    "conflict_hints": (SKIPPED_BY_HINT,),
+    "pipelining": (PIPELINED,),
+    "noop": (Milestone("noop_committed", "a leader's no-op was committed", _noop_committed),),
+    "pre_vote": (
+        Milestone("pre_vote_granted", "a pre-vote was granted", _pre_vote_granted),
+        Milestone("pre_vote_refused", "a pre-vote was refused", _pre_vote_refused),
+        Milestone(
+            "pre_vote_won",
+            "pre-votes led to an election",
+            partial(_starts_election_on, PreVoteReply),
+        ),
+        Milestone("pre_vote_at_leader", "a leader was asked for a pre-vote", _pre_vote_at_leader),
+        Milestone(
+            "pre_vote_outdated",
+            "a server with an outdated log asked for a pre-vote",
+            _pre_vote_outdated,
+        ),
+    ),
+    "sticky": (
+        Milestone("vote_ignored", "a server with a leader ignored a candidate", _vote_ignored),
+    ),
+    "check_quorum": (
+        Milestone("quorum_lost", "a leader without a quorum stepped down", _quorum_lost),
+    ),
+    "transfer": (
+        Milestone(
+            "transfer", "a TimeoutNow led to an election", partial(_starts_election_on, TimeoutNow)
+        ),
+    ),
+}
+"""By feature (`raft_ref.features`): the milestones of runs that use it."""
+
+
+def milestones_of(features: Container[str]) -> tuple[RaftMilestone, ...]:
+    """The milestones of Figure 2, and those of ``features``."""
+    added = (each for name, each in FEATURE_MILESTONES.items() if name in features)
+    return tuple(chain(MILESTONES, *added))
+
+
 DESCRIPTIONS = {
     each.name: each.description
-    for each in (*MILESTONES, SKIPPED_BY_HINT, PIPELINED, OUTSTANDING_WRITE, LOST_WRITE)
+    for each in (*milestones_of(FEATURE_MILESTONES), OUTSTANDING_WRITE, LOST_WRITE)
 }
 """The descriptions of all milestones, by name."""

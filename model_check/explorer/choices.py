@@ -24,9 +24,12 @@ from raft_ref import (
     NodeId,
     NodeState,
     NotLeader,
+    PreVote,
+    PreVoteReply,
     Receive,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
     role_name,
 )
 from spec.observation.disk import disk_of
@@ -202,7 +205,9 @@ def _kind(message: AnyMessage) -> str:
             return f"acknowledgement of {index}"
         case AppendEntriesReply():
             return "rejection"
-        case RequestVote() | AppendEntries():
+        case PreVoteReply(vote_granted=granted):
+            return "pre-vote granted" if granted else "pre-vote refused"
+        case RequestVote() | AppendEntries() | PreVote() | TimeoutNow():
             return type(message).__name__
         case ForeignMessage():
             known = understood(message)

@@ -23,12 +23,14 @@ from model_check.oracle.adapter.observed import ForeignSend as ForeignSent
 from model_check.raft.check import RaftReplay
 from model_check.raft.most_general import Forged, MostGeneralRun, SentMessage
 from raft_ref import (
+    NOOP,
     Appended,
     AppendEntries,
     AppendEntriesReply,
     Apply,
     Candidate,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Entry,
     Follower,
@@ -39,6 +41,10 @@ from raft_ref import (
     NodeState,
     NotLeader,
     Output,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -46,10 +52,15 @@ from raft_ref import (
     Restart,
     Role,
     Send,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
     role_name,
 )
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
+from raft_ref.events import ExtensionEvent
 from raft_ref.schema import fields_of
+from spec.describe import servers_text
 from spec.observation.disk import disk_of
 
 AnyEvent: TypeAlias = ServerEvent | ForeignEvent
@@ -93,16 +104,28 @@ MOST_ENTRIES = 20
 
 def describe_entries(entries: tuple[Entry, ...]) -> str:
     """Entries as ``[term:command ...]``, at most `MOST_ENTRIES` of them."""
-    shown = [f"{entry.term}:{entry.payload}" for entry in entries[:MOST_ENTRIES]]
+    shown = [_describe_entry(entry) for entry in entries[:MOST_ENTRIES]]
     if len(entries) > MOST_ENTRIES:
         shown.append(f"and {len(entries) - MOST_ENTRIES:,} more")
     return "[" + " ".join(shown) + "]"
 
 
+def _describe_entry(entry: Entry) -> str:
+    return f"{entry.term}:{'(no-op)' if entry.payload is NOOP else entry.payload}"
+
+
 def describe_message(message: AnyMessage) -> str:
     """A message's kind and fields, without its source and destination."""
     match message:
-        case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
+        case (
+            RequestVote()
+            | RequestVoteReply()
+            | AppendEntries()
+            | AppendEntriesReply()
+            | PreVote()
+            | PreVoteReply()
+            | TimeoutNow()
+        ):
             return f"{type(message).__name__}({_describe_declared(message)})"
         case Forged(sender, forged):
             return f"{describe_message(forged)}, which {server_name(sender)} forged,"
@@ -167,6 +190,20 @@ def describe_event(node: NodeId, event: AnyEvent) -> str:
         case Receive(message) | Arrival(message):
             return f"{name} receives {describe_message(message)} from {server_name(message.source)}"
         case _:
+            return _describe_extension_event(name, event)
+
+
+def _describe_extension_event(name: str, event: ExtensionEvent) -> str:
+    match event:
+        case ContactLost():
+            return f"{name} loses contact with its leader"
+        case QuorumCheck():
+            return f"{name} checks that a quorum has answered"
+        case TransferRequest(target):
+            return f"{name} is asked to hand over to {server_name(target)}"
+        case TransferTimeout():
+            return f"the transfer of {name} times out"
+        case _:
             assert_never(event)
 
 
@@ -204,11 +241,9 @@ def changes(before: NodeState, after: NodeState) -> list[str]:
 def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:
     if isinstance(before, Follower) and isinstance(after, Follower):
         yield "leader", server_name(before.leader), server_name(after.leader)
-    if isinstance(before, Candidate) and isinstance(after, Candidate):
-        votes = [
-            ", ".join(map(server_name, sorted(role.votes_granted))) for role in (before, after)
-        ]
-        yield "votes_granted", votes[0], votes[1]
+        yield "in_contact", str(before.in_contact), str(after.in_contact)
+    if isinstance(before, Candidate | PreCandidate) and isinstance(after, type(before)):
+        yield "votes_granted", servers_text(before.votes_granted), servers_text(after.votes_granted)
     if isinstance(before, Leader) and isinstance(after, Leader):
         for peer in after.next_index:
             name = server_name(peer)
@@ -216,6 +251,8 @@ def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:
             yield f"next_index[{name}]", str(old), str(new)
             old, new = before.match_index[peer], after.match_index[peer]
             yield f"match_index[{name}]", str(old), str(new)
+        yield "active", servers_text(before.active), servers_text(after.active)
+        yield "transferee", server_name(before.transferee), server_name(after.transferee)
 
 
 def _disk_fields(
@@ -265,7 +302,7 @@ def describe_output(output: Output | ForeignOutput) -> str:
         case Send(message) | ForeignSent(message):
             return f"to {server_name(message.destination)}: {describe_message(message)}"
         case Apply(index, entry):
-            return f"applies {entry.term}:{entry.payload} at index {index}"
+            return f"applies {_describe_entry(entry)} at index {index}"
         case NotLeader(leader):
             return f"answers: not the leader, that is {server_name(leader)}"
         case Appended() | ResetElectionTimer():

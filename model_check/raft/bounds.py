@@ -19,14 +19,14 @@ from raft_ref import (
     Window,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.features import features_of
 from spec.milestones import (
     LOST_WRITE,
-    MILESTONES,
     OUTSTANDING_WRITE,
-    PIPELINED,
-    SKIPPED_BY_HINT,
     RaftMilestone,
+    milestones_of,
 )
+from spec.monitor.checker import RuleChecker
 from spec.property_forms import AtMost, InOrder, Limit
 
 DiskKind: TypeAlias = Literal["sync", "async"]
@@ -66,6 +66,32 @@ class Bounds:
         is_of_core=True,
     )
     """See `raft_ref.extensions.pipelining`."""
+    noop: bool = option(
+        False,
+        help="A new leader appends a no-op entry (§8), even to a log of --max-log entries.",
+        is_of_core=True,
+    )
+    pre_vote: bool = option(
+        False,
+        help="A server asks for pre-votes before an election (dissertation §9.6).",
+        is_of_core=True,
+    )
+    sticky: bool = option(
+        False,
+        help="Leader stickiness: a server that has a leader ignores candidates (dissertation "
+        "§4.2.3).",
+        is_of_core=True,
+    )
+    check_quorum: bool = option(
+        False,
+        help="A leader that no quorum answers steps down (dissertation §6.2).",
+        is_of_core=True,
+    )
+    transfer: bool = option(
+        False,
+        help="Leaders are asked to transfer leadership (dissertation §3.10).",
+        is_of_core=True,
+    )
     restarts: bool = option(False, help="Any server may crash and restart at any moment.")
     """Any number of times. This multiplies the states by four to ten."""
     disk: DiskKind = option(
@@ -88,6 +114,8 @@ class Bounds:
         False, help="Clients also ask servers that are not leader, which may name the leader."
     )
     """This changes no server, so it adds transitions and no states."""
+    leader_timeouts: bool = option(False, help="The election timers of leaders fire, too.")
+    """The reference core ignores them; another core or implementation may not."""
     only_timeout: tuple[NodeId, ...] = option(
         (), help="Only the election timers of these servers fire, such as 1,3. By default, all."
     )
@@ -111,7 +139,8 @@ class Bounds:
         help="The only timeouts, requests and restarts of a run, in this order, such as 'timeout "
         "1, request 1, heartbeat 1, restart 1'. Messages still arrive in any order. Add "
         "'heartbeats' to allow heartbeat timeouts at any time. With --disk async, 'write 1' "
-        "completes a write of server 1, and 'writes' allows that at any time.",
+        "completes a write of server 1, and 'writes' allows that at any time. The events of "
+        "pre-vote, stickiness, check-quorum and transfers may always happen.",
     )
 
     def __post_init__(self) -> None:
@@ -160,7 +189,22 @@ class Bounds:
             max_entries_per_append=self.max_entries,
             conflict_hints=self.conflict_hints,
             pipelining=None if self.window is None else Window(self.window),
+            noop=self.noop,
+            pre_vote=self.pre_vote,
+            sticky=self.sticky,
+            check_quorum=self.check_quorum,
+            transfer=self.transfer,
         )
+
+    @property
+    def features(self) -> frozenset[str]:
+        """The names of the features that are on (`raft_ref.features`)."""
+        return frozenset(features_of(self.config(1)))
+
+    @property
+    def checker(self) -> RuleChecker:
+        """Checks the rules that bind a core with these features."""
+        return RuleChecker(features=self.features)
 
     @property
     def limits(self) -> tuple[Limit[Hashable], ...]:
@@ -181,13 +225,11 @@ class Bounds:
     @property
     def milestones(self) -> tuple[RaftMilestone, ...]:
         """The milestones of Figure 2, and those of the extensions that are on."""
-        of_extensions = {
-            SKIPPED_BY_HINT: self.conflict_hints,
-            PIPELINED: self.window is not None,
+        of_disks = {
             OUTSTANDING_WRITE: self.disk == "async",
             LOST_WRITE: self.disk == "async" and self.restarts,
         }
-        return (*MILESTONES, *(each for each, is_on in of_extensions.items() if is_on))
+        return (*milestones_of(self.features), *(each for each, is_on in of_disks.items() if is_on))
 
     @property
     def commands(self) -> tuple[Command, ...]:

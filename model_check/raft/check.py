@@ -114,7 +114,9 @@ class Setup:
         if not self.rules:
             return disk_system(node, self.network_object(), self.chosen_properties)
         rules = (
-            each for each in rule_properties(self.bounds.servers) if each.name not in self.ignored
+            each
+            for each in rule_properties(self.bounds.servers, self.bounds.checker)
+            if each.name not in self.ignored
         )
         properties = (*self.chosen_properties, *rules)
         return monitored_system(node, self.network_object(), properties)

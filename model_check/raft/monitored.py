@@ -30,13 +30,13 @@ from raft_ref.members import Members
 from spec.monitor.checker import STRICT, RuleChecker, atomic_steps
 from spec.monitor.run import MonitoredStep
 from spec.observation.disk import ExtendedState, disk_of
+from spec.observation.events import ObservedEvent
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
     MESSAGE_EVIDENCE,
     NO_EVIDENCE,
     Evidence,
     MonitorState,
-    ObservedEvent,
     initial_evidence,
     updated_evidence,
 )
@@ -44,7 +44,6 @@ from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import RaftStep
 from spec.property_forms import E, O, Property, Renaming, S, Step, StepProperty
 from spec.renaming import rename
-from spec.rules import RULES
 from spec.rules.rule import Mismatch, NotDecidable, Rule
 
 X = TypeVar("X", bound=Hashable)
@@ -127,7 +126,11 @@ class MonitoredNode(Node[NodeState, E, O, M]):
             return False
         node, event = self._node.arrival(message)
         known = self._known(node, state)
-        learnt = updated_evidence(known, self._observe_event(event), state).only(self._kept)
+        observed = self._observe_event(event)
+        is_stale = isinstance(observed, Receive) and observed.message.term < state.current_term
+        if known.evidence.silent_peers is not None and not is_stale:
+            return False  # after the next quorum check, the message may be news again
+        learnt = updated_evidence(known, observed, state).only(self._kept)
         is_known = learnt == known.evidence
         return is_known and self._node.is_dead_message(server_of(state), message)
 
@@ -198,10 +201,10 @@ class StepChecker:
         return self._steps
 
 
-def rule_properties(servers: int) -> tuple[RuleProperty, ...]:
-    """All rules as properties, for so many servers."""
-    of_steps = StepChecker(servers)
-    return tuple(RuleProperty(rule, of_steps) for rule in RULES)
+def rule_properties(servers: int, checker: RuleChecker = STRICT) -> tuple[RuleProperty, ...]:
+    """The rules of ``checker`` as properties, for so many servers."""
+    of_steps = StepChecker(servers, checker)
+    return tuple(RuleProperty(rule, of_steps) for rule in checker.rules)
 
 
 def monitored_system(
@@ -213,7 +216,7 @@ def monitored_system(
     judged_node = MonitoredNode(
         with_disks(node, network),
         lambda event: event,
-        (MESSAGE_EVIDENCE | APPLY_EVIDENCE) - unused,
+        (MESSAGE_EVIDENCE | APPLY_EVIDENCE | node.bounds.checker.evidence) - unused,
     )
     return System(judged_node, network, monitor_of(node.bounds, properties))
 

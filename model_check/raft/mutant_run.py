@@ -48,7 +48,9 @@ class MutantRun:
         run = self.result.counterexample
         if run is None:
             return None
-        return next(rule_violations(run.initial, core_steps(run.moments)), None)
+        return next(
+            rule_violations(run.initial, core_steps(run.moments), self.mutant.bounds.checker), None
+        )
 
 
 def run_mutant(

@@ -12,6 +12,8 @@ Terms, indexes and lengths are small, so that values are often equal, in conflic
 cases that Raft's rules are about. Server numbers include 0, which is falsy in
 Python. No strategy uses filters. All shrink to followers, short logs and early terms.
 
+Roles, messages, events and fields of an extension are drawn only for a `Config` that turns it on.
+
 A state is *consistent* if a server can reach it, as far as its own state shows:
 
 - The base of the log is ``(0, 0)``, or a positive index and term. From there, terms never decrease,
@@ -36,6 +38,7 @@ from functools import lru_cache
 from typing import TypeAlias, assert_never
 
 from raft_ref import (
+    NOOP,
     Appended,
     AppendEntries,
     AppendEntriesReply,
@@ -45,6 +48,7 @@ from raft_ref import (
     Command,
     Config,
     ConflictHint,
+    ContactLost,
     ElectionTimeout,
     Entry,
     Event,
@@ -60,6 +64,10 @@ from raft_ref import (
     NotLeader,
     Output,
     PersistentState,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -68,6 +76,9 @@ from raft_ref import (
     Role,
     Send,
     Term,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
     Transition,
 )
 
@@ -83,13 +94,16 @@ MAX_TERM: Term = 5
 MAX_LENGTH = 5
 """The most entries in a log or message, and the highest index of a log's base."""
 
-RoleType: TypeAlias = type[Follower] | type[Candidate] | type[Leader]
-ROLE_TYPES: tuple[RoleType, ...] = (Follower, Candidate, Leader)
+RoleType: TypeAlias = type[Follower] | type[Candidate] | type[Leader] | type[PreCandidate]
+ROLE_TYPES: tuple[RoleType, ...] = (Follower, Candidate, Leader, PreCandidate)
 MESSAGE_TYPES: tuple[type[Message], ...] = (
     RequestVoteReply,
     AppendEntriesReply,
     RequestVote,
     AppendEntries,
+    PreVote,
+    PreVoteReply,
+    TimeoutNow,
 )
 
 _TERMS = st.integers(1, MAX_TERM)
@@ -99,15 +113,23 @@ _INDEXES = st.integers(0, 2 * MAX_LENGTH)
 
 
 @st.composite
-def configs(draw: st.DrawFn, *, min_servers: int = 1, max_servers: int = 5) -> Config:
+def configs(
+    draw: st.DrawFn, *, min_servers: int = 1, max_servers: int = 5, extensions: bool = False
+) -> Config:
     """Configurations with ``min_servers`` to ``max_servers`` servers. Numbers start at 0 and may
-    have gaps."""
+    have gaps. With ``extensions``, any of those for elections may be on."""
     numbers = st.sampled_from(range(2 * max_servers))
     servers = draw(st.frozensets(numbers, min_size=min_servers, max_size=max_servers))
+    is_on = st.booleans() if extensions else st.just(False)
     return Config(
         id=draw(st.sampled_from(sorted(servers))),
         servers=servers,
         max_entries_per_append=draw(st.integers(1, 3)),
+        noop=draw(is_on),
+        pre_vote=draw(is_on),
+        sticky=draw(is_on),
+        check_quorum=draw(is_on),
+        transfer=draw(is_on),
     )
 
 
@@ -146,6 +168,26 @@ def _runs_of_entries(after: Term, max_term: Term) -> st.SearchStrategy[tuple[Ent
     return st.lists(entries(min_term=first, max_term=max_term), max_size=MAX_LENGTH).map(_in_order)
 
 
+def _with_noops(config: Config, some: tuple[Entry, ...]) -> st.SearchStrategy[tuple[Entry, ...]]:
+    """These entries, of which any may be a no-op if the server has that extension."""
+    if not config.noop:
+        return st.just(some)
+    return st.tuples(*(st.sampled_from([each, Entry(each.term, NOOP)]) for each in some))
+
+
+def _is_used(config: Config, kind: type) -> bool:
+    """Whether servers with this configuration have a kind of role, message or event."""
+    conditions: dict[type, object] = {
+        Candidate: config.peers,
+        PreCandidate: config.pre_vote and config.peers,
+        ContactLost: config.pre_vote or config.sticky,
+        QuorumCheck: config.check_quorum,
+        **dict.fromkeys((PreVote, PreVoteReply), config.pre_vote),
+        **dict.fromkeys((TimeoutNow, TransferRequest, TransferTimeout), config.transfer),
+    }
+    return bool(conditions.get(kind, True))
+
+
 def _in_order(unordered: Iterable[Entry]) -> tuple[Entry, ...]:
     return tuple(sorted(unordered, key=lambda entry: entry.term))
 
@@ -163,9 +205,11 @@ def persistent_states(
     draw: st.DrawFn, config: Config, role: RoleType = Follower
 ) -> PersistentState:
     """The persistent states that a server in this role can have; a follower can have any."""
-    term = draw(st.integers(0 if role is Follower else 1, MAX_TERM))
+    has_stood = role in (Candidate, Leader)
+    term = draw(st.integers(1 if has_stood else 0, MAX_TERM))
     log = draw(logs(max_term=term - 1 if role is Candidate else term))
-    if role is not Follower:
+    log = replace(log, entries=draw(_with_noops(config, log.entries)))
+    if has_stood:
         return PersistentState(term, config.id, log)
     # Only a server that has voted for itself can be candidate or leader, so this should not be
     # rare.
@@ -175,24 +219,30 @@ def persistent_states(
 
 def roles(config: Config, persistent: PersistentState) -> st.SearchStrategy[Role]:
     """The roles that a server with the state ``persistent`` can have."""
-    possible: list[RoleType] = [Follower]
+    possible: list[RoleType] = [Follower, PreCandidate]
     if persistent.voted_for == config.id:
         has_had_leader = persistent.log.last_term == persistent.current_term
-        possible += [Leader] if has_had_leader or not config.peers else [Candidate, Leader]
+        possible += [Leader] if has_had_leader else [Candidate, Leader]
+    possible = [kind for kind in possible if _is_used(config, kind)]
     return st.sampled_from(possible).flatmap(lambda kind: _roles(config, persistent, kind))
 
 
 @st.composite
 def _roles(draw: st.DrawFn, config: Config, persistent: PersistentState, kind: RoleType) -> Role:
     peers = config.peers
-    if kind is Candidate:
+    if kind in (Candidate, PreCandidate):
         most = len(config.servers) // 2 - 1
-        return Candidate(draw(st.frozensets(st.sampled_from(peers), max_size=most)) | {config.id})
+        votes = draw(st.frozensets(st.sampled_from(peers), max_size=most)) | {config.id}
+        return Candidate(votes) if kind is Candidate else PreCandidate(votes)
     if kind is Leader:
         next_index = draw(index_maps(peers, min_index=1, max_index=persistent.log.last_index + 1))
         matches = [(peer, draw(st.integers(0, index - 1))) for peer, index in next_index.items()]
-        return Leader(next_index=next_index, match_index=IndexMap(tuple(matches)))
-    return Follower(draw(st.sampled_from([None, *peers])) if persistent.current_term > 0 else None)
+        active = frozenset(peer for peer in peers if config.check_quorum and draw(st.booleans()))
+        transferee = draw(st.sampled_from([None, *peers])) if config.transfer else None
+        return Leader(next_index, IndexMap(tuple(matches)), active, transferee)
+    leader = draw(st.sampled_from([None, *peers])) if persistent.current_term > 0 else None
+    may_have_contact = leader is not None and _is_used(config, ContactLost)
+    return Follower(leader, may_have_contact and draw(st.booleans()))
 
 
 @st.composite
@@ -203,11 +253,10 @@ def node_states(
 
     Raises:
         ValueError: if the cluster can have no server in these roles. This is only so for candidates
-            in a cluster of one server, which has a majority at once.
+            in a cluster of one server, which has a majority at once, and for pre-candidates there
+            or without pre-vote.
     """
-    possible = [
-        kind for kind in ROLE_TYPES if kind in among and (config.peers or kind != Candidate)
-    ]
+    possible = [kind for kind in ROLE_TYPES if kind in among and _is_used(config, kind)]
     if not possible:
         raise ValueError(f"a cluster of {len(config.servers)} has no server in a role among these")
     kind = draw(st.sampled_from(possible))
@@ -243,23 +292,29 @@ def messages(
     """
     if not config.peers:
         return st.nothing()
-    return _messages(st.sampled_from(config.peers), st.just(config.id), _TERMS, among)
+    return _messages(config, st.sampled_from(config.peers), st.just(config.id), _TERMS, among)
 
 
 @st.composite
 def _messages(
     draw: st.DrawFn,
+    config: Config,
     sources: st.SearchStrategy[NodeId],
     destinations: st.SearchStrategy[NodeId],
     terms: st.SearchStrategy[Term],
     among: Collection[type[Message]] = MESSAGE_TYPES,
 ) -> Message:
     """Messages that are well formed if their source and destination are."""
-    kind = draw(st.sampled_from([kind for kind in MESSAGE_TYPES if kind in among]))
+    kinds = [kind for kind in MESSAGE_TYPES if kind in among and _is_used(config, kind)]
+    kind = draw(st.sampled_from(kinds))
     term = draw(terms)
     common = {"source": draw(sources), "destination": draw(destinations), "term": term}
     if kind is RequestVoteReply:
         return RequestVoteReply(**common, vote_granted=draw(st.booleans()))
+    if kind is PreVoteReply:
+        return PreVoteReply(**common, vote_granted=draw(st.booleans()))
+    if kind is TimeoutNow:
+        return TimeoutNow(**common)
     if kind is AppendEntriesReply:
         if draw(st.booleans()):
             return AppendEntriesReply(**common, success=True, match_index=draw(_INDEXES), hint=None)
@@ -267,12 +322,17 @@ def _messages(
         return AppendEntriesReply(**common, success=False, match_index=0, hint=hint)
     index, index_term = draw(_positions(term))
     if kind is RequestVote:
-        return RequestVote(**common, last_log_index=index, last_log_term=index_term)
+        marked = config.transfer and draw(st.booleans())
+        return RequestVote(
+            **common, last_log_index=index, last_log_term=index_term, by_transfer=marked
+        )
+    if kind is PreVote:
+        return PreVote(**common, last_log_index=index, last_log_term=index_term)
     return AppendEntries(
         **common,
         prev_log_index=index,
         prev_log_term=index_term,
-        entries=draw(_runs_of_entries(index_term, term)),
+        entries=draw(_with_noops(config, draw(_runs_of_entries(index_term, term)))),
         leader_commit=draw(_INDEXES),
     )
 
@@ -313,10 +373,10 @@ def _messages_to(
     current = max(state.current_term, 1)
     terms = st.just(current) | st.integers(max(current - 1, 1), current + 1)
     sources, destination = st.sampled_from(config.peers), st.just(config.id)
-    message = draw(_messages(sources, destination, terms, among))
+    message = draw(_messages(config, sources, destination, terms, among))
     last_index, last_term = state.log.last_index, state.log.last_term
     match message:
-        case RequestVote(term=term):
+        case RequestVote(term=term) | PreVote(term=term):
             positions = _positions(term, last_index + 1)
             if last_term <= term:
                 positions = st.just((last_index, last_term)) | positions
@@ -326,7 +386,13 @@ def _messages_to(
             return replace(message, match_index=draw(st.integers(0, last_index + 1)))
         case AppendEntries(term=term) if term >= state.current_term:
             return draw(_appends_from_a_log_like(state, message))
-        case RequestVoteReply() | AppendEntries() | AppendEntriesReply():
+        case (
+            RequestVoteReply()
+            | AppendEntries()
+            | AppendEntriesReply()
+            | PreVoteReply()
+            | TimeoutNow()
+        ):
             return message
         case _:
             assert_never(message)
@@ -368,17 +434,22 @@ def _appends_from_a_log_like(
 
 def events(config: Config) -> st.SearchStrategy[Event]:
     """Events with the messages of `messages`."""
-    return _events(messages(config))
+    return _events(config, messages(config))
 
 
 def events_at(config: Config, state: NodeState) -> st.SearchStrategy[Event]:
     """Events that are relevant to a consistent ``state``, and keep it consistent; see
     `messages_to`."""
-    return _events(messages_to(config, state))
+    return _events(config, messages_to(config, state))
 
 
 @st.composite
-def _events(draw: st.DrawFn, received: st.SearchStrategy[Message]) -> Event:
+def _events(draw: st.DrawFn, config: Config, received: st.SearchStrategy[Message]) -> Event:
+    added: list[Event] = [ContactLost(), QuorumCheck(), TransferTimeout()]
+    added += map(TransferRequest, sorted(config.servers))
+    used = [each for each in added if _is_used(config, type(each))]
+    if used and draw(st.integers(0, 3)) == 3:
+        return draw(st.sampled_from(used))
     # Kinds of events with more variety are drawn more often.
     bare: list[Event] = [ElectionTimeout(), HeartbeatTimeout(), Restart()]
     choice = draw(st.integers(0, 4 if received.is_empty else 14))
@@ -408,7 +479,7 @@ def outputs(config: Config) -> st.SearchStrategy[Output]:
     ]
     if config.peers:
         peers = st.sampled_from(config.peers)
-        choices.append(st.builds(Send, _messages(st.just(config.id), peers, _TERMS)))
+        choices.append(st.builds(Send, _messages(config, st.just(config.id), peers, _TERMS)))
     return st.one_of(choices)
 
 

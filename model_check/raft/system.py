@@ -18,6 +18,7 @@ from raft_ref import (
     Candidate,
     ClientRequest,
     Config,
+    ContactLost,
     ElectionTimeout,
     Event,
     Follower,
@@ -27,16 +28,24 @@ from raft_ref import (
     NodeId,
     NodeState,
     Output,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
     Restart,
     Role,
     Send,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
     Transition,
 )
 from raft_ref import node as core
 from raft_ref.disk import ServerEvent
+from raft_ref.events import ExtensionEvent
 from spec.properties import PROPERTIES
 from spec.property_forms import Property, Renaming
 from spec.renaming import rename
@@ -56,18 +65,36 @@ def environment_events(
     bounds: Bounds, node: NodeId, state: NodeState
 ) -> Iterator[ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart]:
     """The timeouts, requests and restarts that are within the bounds and may have an effect."""
+    may_time_out = state.current_term < bounds.max_term and node in (bounds.only_timeout or (node,))
     if isinstance(state.role, Leader):
+        if may_time_out and bounds.leader_timeouts:
+            yield ElectionTimeout()
         if bounds.heartbeats:
             yield HeartbeatTimeout()
         if state.log.last_index < bounds.max_log:
             yield from map(ClientRequest, bounds.commands)
     else:
-        if state.current_term < bounds.max_term and node in (bounds.only_timeout or (node,)):
+        if may_time_out:
             yield ElectionTimeout()
         if bounds.redirects:
             yield from map(ClientRequest, bounds.commands)
     if bounds.restarts:
         yield Restart()
+
+
+def extension_events(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator[ExtensionEvent]:
+    """The events of extensions that are within the bounds and may have an effect on the core."""
+    role = state.role
+    if isinstance(role, Follower) and role.in_contact:
+        yield ContactLost()
+    if not isinstance(role, Leader):
+        return
+    if bounds.check_quorum:
+        yield QuorumCheck()
+    if role.transferee is not None:
+        yield TransferTimeout()
+    elif bounds.transfer and state.current_term < bounds.max_term:
+        yield from (TransferRequest(each) for each in range(1, bounds.servers + 1) if each != node)
 
 
 class RaftNode(Node[NodeState, Event, Output, Message]):
@@ -86,7 +113,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         return NodeState()
 
     def events(self, node: NodeId, state: NodeState) -> Iterator[Event]:
-        return environment_events(self.bounds, node, state)
+        yield from environment_events(self.bounds, node, state)
+        yield from extension_events(self.bounds, node, state)
 
     def step(self, node: NodeId, state: NodeState, event: Event) -> RaftOutcome:
         # Looked up anew each time, since a mutant may replace it.
@@ -111,16 +139,22 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         """True of replies of an old term, votes for a server that is no longer a candidate, and
         acknowledgements that tell a leader nothing new.
 
-        This lasts: terms never decrease; within a term a server goes from candidate to leader or
-        follower and never back; a leader's ``match_index`` never decreases.
+        This lasts: terms never decrease; within a term a server goes from candidate to another
+        role and never back; a leader's ``match_index`` never decreases.
         """
         match message:
-            case RequestVote() | AppendEntries():
+            case RequestVote() | AppendEntries() | PreVote():
                 return False
             case _ if state.current_term != message.term:
                 return state.current_term > message.term
             case RequestVoteReply():
                 return not isinstance(state.role, Candidate)
+            case PreVoteReply():
+                return True
+            case TimeoutNow():
+                return False
+            case AppendEntriesReply() if self.bounds.check_quorum:  # it shows contact every time
+                return isinstance(state.role, Follower | PreCandidate)
             case AppendEntriesReply():
                 return _is_known(message, state.role)
             case _:
@@ -147,7 +181,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
 def _is_known(reply: AppendEntriesReply, role: Role) -> bool:
     """Whether a reply can no longer affect a server that is in its term, in this role."""
     match role:
-        case Follower():
+        case Follower() | PreCandidate():
             return True
         case Candidate():
             return False

@@ -76,6 +76,8 @@ def configuration(setup: Setup) -> str:
     bounds = setup.bounds
     if bounds.limits or bounds.only_timeout or not bounds.heartbeats:
         raise ValueError("raft.tla knows nothing of limits on what the environment does")
+    if bounds.leader_timeouts:
+        raise ValueError("raft.tla has no election timeouts of leaders")
     if bounds.window is not None and setup.network == "fifo":
         raise ValueError("raft.tla sends at most one message a step on a fifo link: no pipelining")
     is_asynchronous = bounds.disk == "async"
@@ -89,6 +91,11 @@ def configuration(setup: Setup) -> str:
         "MaxEntries": str(bounds.max_entries),
         "ConflictHints": str(bounds.conflict_hints).upper(),
         "Window": str(bounds.window or 0),
+        "Noop": str(bounds.noop).upper(),
+        "PreVote": str(bounds.pre_vote).upper(),
+        "Sticky": str(bounds.sticky).upper(),
+        "CheckQuorum": str(bounds.check_quorum).upper(),
+        "Transfer": str(bounds.transfer).upper(),
         "MaxWrites": str(bounds.max_writes if is_asynchronous else 0),
         "Restarts": str(bounds.restarts).upper(),
         "Network": f'"{setup.network}"',

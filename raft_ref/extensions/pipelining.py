@@ -45,7 +45,7 @@ def within_window(
     if window.max_size is None:
         return entries
     in_flight = log.between(match_index, prev_log_index)
-    space = window.max_size - sum(len(entry.payload) for entry in in_flight)
+    space = window.max_size - sum(entry.size for entry in in_flight)
     return of_size(entries, space) if space > 0 else ()
 
 
@@ -54,7 +54,7 @@ def of_size(entries: tuple[Entry, ...], most: int) -> tuple[Entry, ...]:
     but at least one entry."""
     size = 0
     for count, entry in enumerate(entries):
-        size += len(entry.payload)
+        size += entry.size
         if size > most:
             return entries[: max(count, 1)]
     return entries

@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 
 from raft_ref.events import ClientRequest, ElectionTimeout
 from raft_ref.node import restart
-from raft_ref.types import Follower, NodeState
+from raft_ref.types import NodeState
 from spec.monitor.profiles import PAPER, Profile
+from spec.observation.evidence import EXPIRING_EVIDENCE
 from spec.observation.observed_step import ObservedStep, observe
-from spec.rules import RULES
+from spec.rules import rules_of
 from spec.rules.rule import Mismatch, NotDecidable, Rule
 
 
@@ -27,11 +28,24 @@ class RuleChecker:
     """The variables of the evidence of which the observer may have missed a part."""
     ignored: frozenset[str] = frozenset()
     """The ids of rules that are not checked."""
+    features: frozenset[str] = frozenset()
+    """The features that the servers claim (`raft_ref.features`), whose rules are checked, too."""
+
+    @property
+    def rules(self) -> tuple[Rule, ...]:
+        """The rules that bind the servers."""
+        return rules_of(self.features)
+
+    @property
+    def evidence(self) -> frozenset[str]:
+        """The variables that a monitor must ask for; see `Evidence.recording`."""
+        read = (rule.allowed_by & EXPIRING_EVIDENCE for rule in self.rules)
+        return self.profile.evidence.union(*read)
 
     def check(self, rule: Rule, steps: Iterable[ObservedStep]) -> Mismatch | NotDecidable | None:
         """How a step, given as its `atomic_steps`, breaks ``rule``; None if it obeys the rule, or
         the profile tolerates it."""
-        if rule.id in self.ignored:
+        if rule.id in self.ignored or not rule.applies_with(self.features):
             return None
         undecided = None
         for step in steps:
@@ -47,7 +61,7 @@ class RuleChecker:
     def verdicts(self, step: ObservedStep) -> Iterator[tuple[Rule, Mismatch | NotDecidable]]:
         """The rules that a step breaks, and those that cannot be decided, in their order."""
         steps = tuple(atomic_steps(step))
-        for rule in RULES:
+        for rule in self.rules:
             verdict = self.check(rule, steps)
             if verdict is not None:
                 yield rule, verdict
@@ -66,7 +80,7 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
     """
     before, after = step.before.state, step.after.state
     in_new_term = before.current_term < after.current_term
-    if step.is_restart and in_new_term and not isinstance(after.role, Follower):
+    if step.is_restart and in_new_term and step.starts_election:
         committed = min(before.commit_index, after.commit_index)
         restarted = observe(
             step.before, step.event, replace(restart(before), commit_index=committed), ()

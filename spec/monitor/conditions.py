@@ -26,8 +26,11 @@ from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     Message,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
 )
 from raft_ref.types import NodeState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
@@ -92,6 +95,8 @@ def _in_term_1(message: Message) -> Message:
             term = max(message.prev_log_term, 1) if index > 0 else message.prev_log_term
             return replace(message, prev_log_term=term, entries=tuple(entries))
         case RequestVote() | RequestVoteReply() | AppendEntriesReply():
+            return message
+        case PreVote() | PreVoteReply() | TimeoutNow():
             return message
         case _:
             assert_never(message)

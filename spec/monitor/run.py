@@ -21,7 +21,8 @@ from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import NodeId, NodeState
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.disk import Released, disk_of
-from spec.observation.evidence import Evidence, MonitorState, ObservedEvent, initial_evidence
+from spec.observation.events import ObservedEvent
+from spec.observation.evidence import Evidence, MonitorState, initial_evidence
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
 from spec.rules.rule import Mismatch, Rule
@@ -49,7 +50,7 @@ class RunMonitor:
         self.undecided: dict[str, tuple[str, ...]] = {}
         """By the id of a rule that could not be decided: what was not observable, the first time.
         """
-        needed = checker.profile.evidence
+        needed = checker.evidence
         self._servers = {
             node: MonitorState(
                 node, members, state, initial_evidence(state).recording(needed), disk_of(state)

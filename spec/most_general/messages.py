@@ -17,8 +17,11 @@ from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     Message,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
 )
 from raft_ref.types import Leader, NodeId, Term
 from spec.most_general.scope import Scope
@@ -73,6 +76,22 @@ class AllowedMessages:
         yield from self._grants(after, source, peer)
         yield from self._acknowledgements(after, source, peer)
         yield from self._appends(after, source, peer)
+        if self._scope.election_extensions:
+            yield from self._of_extensions(source, peer)
+
+    def _of_extensions(self, source: NodeId, peer: NodeId) -> Iterator[Message]:
+        """Of any term, and with any log: no rule of safety restricts them."""
+        for term in self._scope.terms[1:]:
+            for index, last_term in self._positions:
+                yield PreVote(
+                    source=source,
+                    destination=peer,
+                    term=term,
+                    last_log_index=index,
+                    last_log_term=last_term,
+                )
+            yield PreVoteReply(source=source, destination=peer, term=term, vote_granted=True)
+            yield TimeoutNow(source=source, destination=peer, term=term)
 
     def _sources(self, after: MonitorState, peer: NodeId) -> Iterable[NodeId]:
         """The servers that it may name as the sender."""
@@ -147,14 +166,14 @@ def _is_subsumed_by(message: Message, other: Message) -> bool:
     if message == other or way != other_way or message.term != other.term:
         return False
     match message:
-        case RequestVote():
+        case RequestVote() | PreVote():
             last = message.last_log_term, message.last_log_index
-            return isinstance(other, RequestVote) and last < (
+            return isinstance(other, type(message)) and last < (
                 other.last_log_term,
                 other.last_log_index,
             )
-        case RequestVoteReply():
-            return False  # only grants are sent, and they are all alike
+        case RequestVoteReply() | PreVoteReply() | TimeoutNow():
+            return False  # all of a kind are alike, since no refusals are sent
         case AppendEntries():
             return (
                 isinstance(other, AppendEntries)

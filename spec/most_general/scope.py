@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from itertools import chain, product
 
-from raft_ref.types import Command, Entry, Log, NodeId, Term
+from raft_ref.types import NOOP, Command, Entry, Log, NodeId, Term
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,6 +28,9 @@ class Scope:
     """Whether clients also ask non-leaders, which may name a leader to them."""
     asynchronous_disks: bool = False
     """Whether servers may go on while their disks write. A crash loses what is not written."""
+    election_extensions: bool = False
+    """Whether there are also pre-candidates, no-op entries, and the messages of pre-vote and
+    leadership transfer."""
     candidates: tuple[NodeId, ...] = ()
     """The only server that may stand for election in term 1, in term 2, ...; in later terms, all
     may."""
@@ -57,8 +60,8 @@ class Scope:
     @property
     def entries(self) -> tuple[Entry, ...]:
         """All entries."""
-        pairs = product(self.terms[1:], self.commands)
-        return tuple(Entry(term, command) for term, command in pairs)
+        payloads = (*self.commands, NOOP) if self.election_extensions else self.commands
+        return tuple(Entry(term, payload) for term, payload in product(self.terms[1:], payloads))
 
     @property
     def logs(self) -> tuple[Log, ...]:

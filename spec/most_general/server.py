@@ -11,7 +11,7 @@ that it observes is chosen. Where trying everything would take too long, only ca
 pass are tried (`MostGeneralServer._logs_from`, and `spec.most_general.messages`); the rules are
 checked all the same.
 
-Six simplifications lose nothing:
+Seven simplifications lose nothing:
 
 - *Silence.* A message that may be sent in a state is sent when the state is entered. On a network
   that keeps all messages and delivers any of them at any time, a message need not arrive.
@@ -25,6 +25,8 @@ Six simplifications lose nothing:
   restart, it applies again, in the restart, what it had applied before. Applied later, it would be
   the same entry, since committed entries never change (CommitStability, Leader Completeness), and
   no rule allows anything else because of it.
+- *Timers of extensions.* No rule of safety tells `ContactLost`, `QuorumCheck` or the events of a
+  transfer from a `HeartbeatTimeout`, which therefore stands for them.
 - *One lost write.* With an asynchronous disk, a write is either completed at once, or lost in the
   next crash with all that follow it. A write that is completed later lets its messages leave later,
   and those need not arrive at once anyway.
@@ -42,23 +44,31 @@ from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
 from raft_ref.events import (
     Apply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
     NotLeader,
     Output,
+    QuorumCheck,
     Receive,
     Restart,
     Send,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     Message,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
 )
 from raft_ref.types import (
+    NOOP,
     Candidate,
     Follower,
     IndexMap,
@@ -70,15 +80,9 @@ from raft_ref.types import (
 )
 from spec.most_general.messages import AllowedMessages
 from spec.most_general.scope import Scope
-from spec.observation.evidence import (
-    APPLY_EVIDENCE,
-    MESSAGE_EVIDENCE,
-    NO_EVIDENCE,
-    MonitorState,
-    ObservedEvent,
-    UnknownMessage,
-)
-from spec.observation.observed_step import ObservedStep, observe
+from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE, MonitorState
+from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.rules import RULES
 from spec.rules.commit import commit_stable
 from spec.rules.rule import Rule
@@ -155,7 +159,7 @@ class MostGeneralServer:
         spontaneous = self._spontaneous(noted.after)
         allowed: Iterable[NodeState]
         match event.message:
-            case RequestVote() | AppendEntries():
+            case RequestVote() | AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow():
                 allowed = self._states(before, event)
             case RequestVoteReply() | AppendEntriesReply():
                 allowed = ()  # a reply allows no state that an election timeout does not
@@ -237,7 +241,7 @@ class MostGeneralServer:
                     return False  # a crash may return the server to this term, without evidence
                 noted = self._observe(before, Receive(message), state, ())
                 return noted.after.evidence == before.evidence
-            case AppendEntries():
+            case AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow():
                 return False
             case _:
                 assert_never(message)
@@ -278,6 +282,8 @@ class MostGeneralServer:
         may_stand = self.scope.may_stand(before.id, chosen.current_term)
         for role in ROLES if may_stand else ROLES[:1]:
             yield replace(chosen, role=role)
+        if self.scope.election_extensions:
+            yield replace(chosen, role=BARE_ROLES["pre_candidate"])
 
     def _logs(self, chosen: NodeState, before: MonitorState, event: Event) -> Iterator[NodeState]:
         for log in self._logs_from(chosen, before, event):
@@ -409,6 +415,8 @@ def _is_enabled_by(step: ObservedStep, asks_non_leaders: bool) -> bool:
         case ElectionTimeout():
             return has_new_term
         case HeartbeatTimeout():
-            return not (step.leads and new is not None)
+            return not (step.leads and new is not None and new.payload is not NOOP)
+        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
+            return False
         case Receive() | Restart() | WriteCompleted() | UnknownMessage():
             return True

@@ -10,11 +10,13 @@ Each field of `Evidence` is declared with the `Variable` that says how it begins
 when one value includes another, and how much a message may have changed it that the monitor could
 not read. To add a variable, add a field; everything else follows from its declaration.
 
-Two kinds of variables:
+Three kinds of variables:
 
 - A `MessageVariable` is changed by messages of one kind. It is about one term, and starts anew in
   the next: what a message of another term confirmed, it confirmed to another leader (§5.1).
 - An `ApplyVariable` is about the entries that the server applied, whatever the term.
+- An `ExpiringVariable` is about one term, too, but a timer may end it earlier. Only the rules of
+  features read it, so it is None unless a monitor asks for it (`Evidence.recording`).
 """
 
 from __future__ import annotations
@@ -23,20 +25,30 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from functools import cache
-from typing import Any, Generic, TypeAlias, TypeVar, assert_never, cast, get_args
+from typing import Any, Generic, TypeVar, assert_never, cast, get_args
 
-from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
+from raft_ref.disk import AsyncDisk, WriteCompleted
 from raft_ref.events import (
     Apply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
     Output,
+    QuorumCheck,
     Receive,
     Restart,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.members import Members
-from raft_ref.messages import AppendEntries, AppendEntriesReply, Message, RequestVoteReply
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    BasicMessage,
+    Message,
+    RequestVoteReply,
+)
 from raft_ref.types import (
     Candidate,
     Index,
@@ -46,9 +58,10 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
-    Term,
 )
+from spec.observation import elections
 from spec.observation.disk import after_crash, last_common_index
+from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.shared_log import differences
 
 V = TypeVar("V")
@@ -56,19 +69,6 @@ M = TypeVar("M", bound=Message)
 
 _HIGHEST: Index = 2**53 - 1
 """The highest index that a message can name."""
-
-
-@dataclass(frozen=True, slots=True)
-class UnknownMessage:
-    """A message has arrived that the monitor cannot read, of this kind."""
-
-    source: NodeId | None
-    """The sender; None where it stands for any messages from any server."""
-    kind: str
-
-
-ObservedEvent: TypeAlias = ServerEvent | UnknownMessage
-"""An event at a server, as a monitor sees it."""
 
 
 # --- variables -----------------------------------------------------------------------------------
@@ -88,20 +88,13 @@ class Variable(ABC, Generic[V]):
 class MessageVariable(Variable[V], Generic[V, M]):
     """A variable that messages of one kind change."""
 
-    def __init__(self, initial: V, kind: type[M], *, terms_ahead: int = 0) -> None:
-        """``terms_ahead`` is how far the term of such messages is ahead of the receiver's: 1 for
-        answers to a pre-vote, which is about the next term (dissertation §9.6)."""
+    def __init__(self, initial: V, kind: type[M]) -> None:
         super().__init__(initial)
         self.kind = kind
-        self.terms_ahead = terms_ahead
-
-    def counts(self, message: M, term: Term) -> bool:
-        """Whether ``message`` is about the term of a receiver that is in ``term``."""
-        return message.term == term + self.terms_ahead
 
     @abstractmethod
     def updated(self, value: V, message: M, log: Log) -> V:
-        """The value once a message that counts has arrived; the receiver then has this log."""
+        """The value once a message of the current term has arrived and left this log."""
 
     @abstractmethod
     def upper_bound(self, value: V, senders: frozenset[NodeId], log: Log) -> V:
@@ -173,6 +166,20 @@ class HighestConfirmed(MessageVariable[Index, AppendEntries]):
     def includes(self, value: Index, other: Index) -> bool:
         """As a number."""
         return value >= other
+
+
+class ExpiringVariable(Variable[V | None]):
+    """A variable that timers change, and that is recorded only on demand."""
+
+    def __init__(self, start: V, updated: Callable[[V, elections.ElectionStep], V]) -> None:
+        """``start`` is its value at the start of each term, if it is recorded."""
+        super().__init__(None)
+        self.start = start
+        self.updated = updated
+
+    def includes(self, value: V | None, other: V | None) -> bool:
+        """Only an equal value."""
+        return value == other
 
 
 class ApplyVariable(Variable[Index]):
@@ -257,6 +264,22 @@ class Evidence:
     entries are applied, and these stay in the log: an entry that leaves it was not applied."""
     snapshot_at_start: Index = _variable(ApplyVariable(_snapshot_at_start))
     """The snapshot index of its log when it was first observed or last restarted."""
+    pre_votes: frozenset[NodeId] | None = _variable(
+        ExpiringVariable(frozenset[NodeId](), elections.pre_votes)
+    )
+    """The servers that have granted it a pre-vote for the next term since its last timeout."""
+    in_contact: bool | None = _variable(ExpiringVariable(False, elections.in_contact))
+    """Whether it has heard from its leader within the minimum election timeout."""
+    silent_peers: frozenset[NodeId] | None = _variable(
+        ExpiringVariable(frozenset[NodeId](), elections.silent_peers)
+    )
+    """The servers from which it has not heard since its last quorum check as leader."""
+    sent_timeout_now: bool | None = _variable(ExpiringVariable(False, elections.sent_timeout_now))
+    """Whether it is a leader that waits for the target of its transfer to be elected."""
+    transfer_abandoned: bool | None = _variable(
+        ExpiringVariable(False, elections.transfer_abandoned)
+    )
+    """Whether it is a leader whose last transfer has timed out."""
     highest_commit: Index | None = None
     """The highest ``leaderCommit`` that a leader has sent it while that leader's term was current,
     whether or not the log matched. Only departures read it; None unless one does."""
@@ -271,12 +294,20 @@ class Evidence:
 
     def recording(self, names: frozenset[str]) -> Evidence:
         """This initial evidence, with those of ``names`` that are only recorded on demand."""
-        return replace(self, highest_commit=0) if "highest_commit" in names else self
+        starts = {name: each.start for name, each in _EXPIRING.items()}
+        starts["highest_commit"] = 0
+        return replace(self, **{name: starts[name] for name in names & starts.keys()})
+
+    @property
+    def expiring(self) -> tuple[str, ...]:
+        """The names of the expiring variables that are recorded."""
+        return tuple(name for name in _EXPIRING if getattr(self, name) is not None)
 
     def in_next_term(self) -> Evidence:
         """The evidence when the term changes: what messages brought is gone."""
         applied = {name: getattr(self, name) for name in APPLY_EVIDENCE}
-        return Evidence(highest_commit=self.highest_commit, **applied)
+        started = {name: _EXPIRING[name].start for name in self.expiring}
+        return Evidence(highest_commit=self.highest_commit, **applied, **started)
 
     def up_to(self, last: Index) -> Evidence:
         """The evidence once the entries after ``last`` are lost."""
@@ -310,6 +341,11 @@ _OF_MESSAGES = {
 _OF_APPLYING = {
     name: variable for name, variable in VARIABLES.items() if isinstance(variable, ApplyVariable)
 }
+_EXPIRING: Mapping[str, ExpiringVariable[Any]] = {
+    name: variable for name, variable in VARIABLES.items() if isinstance(variable, ExpiringVariable)
+}
+EXPIRING_EVIDENCE = frozenset(_EXPIRING)
+"""The names of the variables that timers change."""
 MESSAGE_EVIDENCE = frozenset(_OF_MESSAGES)
 """The names of the variables that messages change."""
 APPLY_EVIDENCE = frozenset(_OF_APPLYING)
@@ -320,7 +356,7 @@ _CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]
     )
     for kind in get_args(Message)
 }
-_KINDS = frozenset(each.__name__ for each in get_args(Message))
+_KINDS = frozenset(each.__name__ for each in get_args(BasicMessage))
 NO_EVIDENCE = Evidence()
 
 
@@ -426,6 +462,9 @@ def updated_evidence(
     evidence = _with_applied(evidence, before.state.log, event, after.log, outputs)
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
         evidence = replace(evidence, leaders=evidence.leaders | {before.id})
+    if evidence.expiring:
+        peers = frozenset(before.members.peers(before.id))
+        evidence = _with_expiring(evidence, elections.ElectionStep(peers, event, after, outputs))
     event = taken_part(event, after.log)
     match event:
         case Receive(message):
@@ -434,9 +473,11 @@ def updated_evidence(
             return replace(evidence, unknown_messages=evidence.unknown_messages | {event})
         case UnknownMessage():
             return evidence
-        case ElectionTimeout() | HeartbeatTimeout() | ClientRequest():
+        case (
+            ElectionTimeout() | HeartbeatTimeout() | ClientRequest() | Restart() | WriteCompleted()
+        ):
             return evidence
-        case Restart() | WriteCompleted():
+        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
             return evidence
         case _:
             assert_never(event)
@@ -464,7 +505,7 @@ def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evi
     changes = {
         name: variable.updated(getattr(evidence, name), message, after.log)
         for name, variable in _CHANGED_BY[type(message)]
-        if variable.counts(message, after.current_term)
+        if message.term == after.current_term
     }
     known = evidence.highest_commit
     if (
@@ -474,6 +515,13 @@ def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evi
     ):
         changes["highest_commit"] = max(known, message.leader_commit)
     return replace(evidence, **changes) if changes else evidence
+
+
+def _with_expiring(evidence: Evidence, step: elections.ElectionStep) -> Evidence:
+    updated = {
+        name: _EXPIRING[name].updated(getattr(evidence, name), step) for name in evidence.expiring
+    }
+    return replace(evidence, **updated)
 
 
 def _with_applied(

@@ -8,7 +8,10 @@ from typing import TypeVar
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import Apply, NotLeader, Output, Receive, Restart, Send
-from raft_ref.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
+from raft_ref.messages import (
+    AppendEntries,
+    Message,
+)
 from raft_ref.types import (
     Candidate,
     Entry,
@@ -20,20 +23,27 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
+    PreCandidate,
     Role,
     RoleName,
     role_name,
 )
 from spec.observation.disk import Released, last_common_index
-from spec.observation.evidence import MonitorState, ObservedEvent, updated_evidence
+from spec.observation.events import ObservedEvent
+from spec.observation.evidence import MonitorState, updated_evidence
 from spec.observation.shared_log import differences
 
-M = TypeVar("M", RequestVote, RequestVoteReply, AppendEntries, AppendEntriesReply)
+M = TypeVar("M", bound=Message)
 
 
 BARE_ROLES: Mapping[RoleName, Role] = {
     role_name(role): role
-    for role in (Follower(), Candidate(frozenset()), Leader(IndexMap(), IndexMap()))
+    for role in (
+        Follower(),
+        Candidate(frozenset()),
+        Leader(IndexMap(), IndexMap()),
+        PreCandidate(frozenset()),
+    )
 }
 """Roles by name, for servers of which only the name of the role is observed."""
 
@@ -138,6 +148,21 @@ class ObservedStep:
     def becomes_leader(self) -> bool:
         """Whether the server becomes leader; see `becomes_leader`."""
         return becomes_leader(self.before.state, self.after.state)
+
+    @property
+    def steps_down(self) -> bool:
+        """Whether a leader becomes a non-leader in the same term."""
+        return isinstance(self.before.state.role, Leader) and self.keeps_term and not self.leads
+
+    @property
+    def starts_election(self) -> bool:
+        """Whether the server enters a term as a candidate, or is at once elected in it."""
+        return not self.keeps_term and isinstance(self.after.state.role, Candidate | Leader)
+
+    @property
+    def has_leader(self) -> bool:
+        """Whether, before the step, the server was the leader or in contact with it."""
+        return isinstance(self.before.state.role, Leader) or bool(self.before.evidence.in_contact)
 
     @property
     def is_elected(self) -> bool:

@@ -21,7 +21,16 @@ from itertools import combinations
 
 from raft_ref.events import Apply, ElectionTimeout, Output, Receive, Restart, Send
 from raft_ref.messages import AppendEntries, Message
-from raft_ref.types import Candidate, Entry, Follower, Index, Leader, NodeId, NodeState
+from raft_ref.types import (
+    Candidate,
+    Entry,
+    Follower,
+    Index,
+    Leader,
+    NodeId,
+    NodeState,
+    PreCandidate,
+)
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
 from spec.proof.guards import Guard
@@ -148,7 +157,7 @@ def _server_symbols(moment: str, state: NodeState, undefined: Undefined) -> dict
 
 def _role(state: NodeState) -> int:
     match state.role:
-        case Follower():
+        case Follower() | PreCandidate():
             return 0
         case Candidate():
             return 1

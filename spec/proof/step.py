@@ -65,7 +65,7 @@ class SymbolicEvidence:
 
 @dataclass(frozen=True, slots=True)
 class SymbolicEvent:
-    """The event of a step: one of these; if none, a heartbeat timeout or a client's request."""
+    """The event of a step: one of these; if none, any other timeout or request."""
 
     is_timeout: Expr
     """Whether the election timer has fired."""

@@ -23,12 +23,19 @@ from spec.proof.logic.formulas import (
 )
 
 FOLLOWER, CANDIDATE, LEADER = expr_of(0), expr_of(1), expr_of(2)
+"""A pre-candidate is a follower here: no rule of safety tells them apart."""
 
 KINDS = members_of(Message)
 """The kinds of messages. In formulas, a kind is its position here."""
-REQUEST_VOTE, REQUEST_VOTE_REPLY, APPEND_ENTRIES, APPEND_ENTRIES_REPLY = (
-    expr_of(number) for number in range(len(KINDS))
-)
+(
+    REQUEST_VOTE,
+    REQUEST_VOTE_REPLY,
+    APPEND_ENTRIES,
+    APPEND_ENTRIES_REPLY,
+    PRE_VOTE,
+    PRE_VOTE_REPLY,
+    TIMEOUT_NOW,
+) = (expr_of(number) for number in range(len(KINDS)))
 
 # --- servers and majorities ----------------------------------------------------------------------
 

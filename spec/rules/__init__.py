@@ -4,6 +4,9 @@ A rule forbids steps; it never requires one. A server that obeys all rules may b
 delay or stay silent, and may send heartbeats at any time. A cluster of such servers has the
 properties of Figure 3 (`spec.properties`).
 
+The rules of features, such as pre-vote, bind only servers that claim the feature. They serve
+liveness, so that one of them may also require an answer.
+
 A rule is a predicate over an `ObservedStep`, a step as an outside monitor observes it. It returns a
 `Mismatch` if the step breaks the rule, and None if not. The predicate's docstring is the statement
 of the rule: one sentence, shown to users. Each rule cites the paper ("Fig. 2" is the box on page
@@ -14,29 +17,50 @@ To add a rule, see ``docs/how-to/change-the-code.md``.
 
 from __future__ import annotations
 
+from functools import cache
+from types import ModuleType
+
 from spec.rules import (
     append,
     apply,
     client,
     commit,
+    contact,
     disk,
     election,
     log,
     message,
+    prevote,
     restart,
     term,
+    transfer,
     vote,
 )
 from spec.rules.rule import Rule
 
-_GROUPS = (term, vote, election, log, append, commit, apply, restart, message, client, disk)
 
-RULES: tuple[Rule, ...] = tuple(
-    value for group in _GROUPS for value in vars(group).values() if isinstance(value, Rule)
+def _defined_in(*groups: ModuleType) -> tuple[Rule, ...]:
+    values = (value for group in groups for value in vars(group).values())
+    return tuple(value for value in values if isinstance(value, Rule))
+
+
+RULES = _defined_in(
+    term, vote, election, log, append, commit, apply, restart, message, client, disk
 )
-"""All rules, in the order of the modules above, and within a module in the order of definition."""
+"""The rules of every server, in the order of these modules and of their definitions."""
+
+FEATURE_RULES = _defined_in(prevote, contact, transfer)
+"""The rules that bind only servers with certain features."""
+
+ALL_RULES = RULES + FEATURE_RULES
 
 SYNCHRONOUS_RULES = tuple(each for each in RULES if each.group != "disk")
 """The rules that a server can break if each of its steps is durable at once."""
 
-RULES_BY_ID = {each.id: each for each in RULES}
+RULES_BY_ID = {each.id: each for each in ALL_RULES}
+
+
+@cache
+def rules_of(features: frozenset[str]) -> tuple[Rule, ...]:
+    """The rules that bind a server with these features (`raft_ref.features`), in their order."""
+    return tuple(each for each in ALL_RULES if each.applies_with(features))

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from raft_ref import disk, election, role_name
 from raft_ref.messages import AppendEntriesReply, RequestVote, RequestVoteReply
-from raft_ref.types import Follower, NodeId, PersistentState, Term
+from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
 from spec.describe import entry_at, entry_text
 from spec.observation.disk import last_common_index
 from spec.observation.observed_step import ObservedStep
@@ -117,10 +117,10 @@ def candidate_new_term(step: ObservedStep) -> Mismatch | None:
     """A server with an asynchronous disk becomes a candidate only in a new term: in the old one, it
     may have sent entries as leader that a crash has lost."""
     before, after = step.before.state, step.after.state
-    was_follower = isinstance(before.role, Follower)
+    was_follower = isinstance(before.role, Follower | PreCandidate)
     if step.after.disk is None or not step.keeps_term or not was_follower:
         return None
-    if isinstance(after.role, Follower):
+    if isinstance(after.role, Follower | PreCandidate):
         return None
     term = f"the term of the new {role_name(after.role)}"
     return Mismatch(term, f"above {before.current_term}", str(after.current_term))

@@ -7,7 +7,8 @@ from dataclasses import dataclass, replace
 from inspect import getdoc
 from typing import Literal, TypeAlias
 
-from spec.observation.evidence import MESSAGE_EVIDENCE, UnknownMessage
+from spec.observation.events import UnknownMessage
+from spec.observation.evidence import MESSAGE_EVIDENCE
 from spec.observation.observed_step import ObservedStep
 
 RuleGroup: TypeAlias = Literal[
@@ -23,6 +24,9 @@ RuleGroup: TypeAlias = Literal[
     "message",
     "client",
     "disk",
+    "prevote",
+    "contact",
+    "transfer",
 ]
 CoreFunction: TypeAlias = Callable[..., object]
 
@@ -62,13 +66,20 @@ class Rule:
     client."""
     allowed_by: frozenset[str]
     """Evidence that may allow a step which is otherwise forbidden: ``arrival``, the message that
-    has just arrived, or variables of the evidence."""
+    has just arrived; ``later_outputs``, an answer that the observer may see only later; or
+    variables of the evidence."""
     exercised_by: frozenset[str]
     """Milestones. Until a run has reached one of them, no step can break the rule: it holds
     vacuously."""
     implemented_by: CoreFunction
     """The function of the reference core that obeys it."""
     predicate: Callable[[ObservedStep], Mismatch | None]
+    features: tuple[frozenset[str], ...] = ()
+    """It binds only servers that have a feature (`raft_ref.features`) from each of these sets."""
+
+    def applies_with(self, features: frozenset[str]) -> bool:
+        """Whether it binds a server that has these features."""
+        return all(each & features for each in self.features)
 
     def __reduce__(self) -> tuple[Callable[[str], Rule], tuple[str]]:
         """Pickle the id alone: in the module, the predicate's name refers to the rule."""
@@ -127,6 +138,7 @@ def rule(
     group: RuleGroup,
     *,
     cites: str,
+    features: str = "",
     observes: str,
     allowed_by: str = "",
     exercised_by: str = "",
@@ -134,7 +146,8 @@ def rule(
 ) -> Callable[[Callable[[ObservedStep], Mismatch | None]], Rule]:
     """A decorator that turns a predicate into a rule.
 
-    The name of `vote_once` makes it the rule VOTE-ONCE; its docstring is the statement.
+    The name of `vote_once` makes it the rule VOTE-ONCE; its docstring is the statement. Lists are
+    words; ``features="a b|c"`` means a, and one of b and c.
     """
 
     def make(predicate: Callable[[ObservedStep], Mismatch | None]) -> Rule:
@@ -149,6 +162,7 @@ def rule(
             exercised_by=frozenset(exercised_by.split()),
             implemented_by=implemented_by,
             predicate=predicate,
+            features=tuple(frozenset(each.split("|")) for each in features.split()),
         )
 
     return make

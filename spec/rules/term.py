@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from raft_ref import election
 from raft_ref.events import ElectionTimeout, Receive
+from raft_ref.messages import PreVote, TimeoutNow
 from raft_ref.types import Leader
 from spec.observation.observed_step import ObservedStep
 from spec.rules.rule import Mismatch, rule
@@ -25,20 +26,24 @@ def term_monotonic(step: ObservedStep) -> Mismatch | None:
 
 @rule(
     "term",
-    cites="§5.1, §5.2; Fig. 2, All servers, and Candidates: increment currentTerm",
+    cites="§5.1, §5.2; Fig. 2, All servers, and Candidates: increment currentTerm; "
+    "dissertation §3.10, §9.6",
     observes="current_term",
     allowed_by="arrival",
     implemented_by=election.adopt_term,
 )
 def term_adopt(step: ObservedStep) -> Mismatch | None:
-    """A server increases its current term only to start an election, or to the term of a message
-    that it has just received."""
+    """A server increases its current term only to start an election, on a timeout or a TimeoutNow,
+    or to a term that it learns from a message that it has just received."""
+    # A granted pre-vote carries the term of the election that it starts.
     before, after = step.before.state.current_term, step.after.state.current_term
     if after <= before or isinstance(step.event, ElectionTimeout):
         return None
     if isinstance(step.event, Receive):
         term = step.event.message.term
-        if term == after:
+        is_transfer = step.received(TimeoutNow) and after == term + 1
+        is_senders_term = step.received(PreVote) and after == term - 1
+        if after == term or is_transfer or is_senders_term:
             return None
         allowed = f"at most {before}, or {term}, as in the message received"
         return Mismatch("the term", allowed, str(after))

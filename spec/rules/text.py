@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raft_ref.types import Index, Log, NodeId, NodeState
+from raft_ref.types import Index, Leader, Log, NodeId, NodeState
 from spec.describe import base_text, entry_at, servers_text
 from spec.observation.evidence import MonitorState
 from spec.observation.shared_log import differences
@@ -55,3 +55,9 @@ def not_a_voter(role: str, server: MonitorState) -> Mismatch:
     """A server without a vote has taken a role for which it needs one."""
     voters = f"one of the voters {servers_text(server.members.voters)}"
     return Mismatch(f"the {role}", voters, f"S{server.id}, which has no vote")
+
+
+def contact_text(server: MonitorState) -> str:
+    """A server that has a leader."""
+    is_leader = isinstance(server.state.role, Leader)
+    return "the leader" if is_leader else "a follower in contact with its leader"

@@ -26,6 +26,11 @@ CONSTANTS
     MaxEntries,  \* the most entries in one AppendEntries
     ConflictHints, \* whether rejections say where the logs conflict (end of §5.3)
     Window,      \* the most entries sent without an acknowledgement; 0 without pipelining
+    Noop,        \* whether a new leader appends a no-op entry (§8)
+    PreVote,     \* whether elections begin with a pre-vote (dissertation §9.6)
+    Sticky,      \* whether a server that has a leader ignores candidates (dissertation §4.2.3)
+    CheckQuorum, \* whether a leader that no quorum answers steps down (dissertation §6.2)
+    Transfer,    \* whether leaders are asked to hand over (dissertation §3.10)
     MaxWrites,   \* the most outstanding writes of a server; 0 if each step is durable at once
     Restarts,    \* whether any server may crash and restart at any time
     Network,     \* "replayable", "once" or "fifo"
@@ -45,7 +50,7 @@ vars == <<server, disk, network>>
 Server == 1..Servers
 Peers(i) == Server \ {i}
 Value == 1..Values
-Nil == 0    \* no server
+Nil == 0    \* no server; as the value of an entry, no command
 
 Min(a, b) == IF a < b THEN a ELSE b
 Max(a, b) == IF a > b THEN a ELSE b
@@ -54,9 +59,11 @@ Greatest(S) == CHOOSE x \in S : \A y \in S : x >= y
 IsMajority(S) == 2 * Cardinality(S) > Servers
 
 \* Roles are a sum type: only a candidate has votes, and only a leader has indexes.
-Follower(leader) == [kind |-> "follower", leader |-> leader]
+Follower(leader) == [kind |-> "follower", leader |-> leader, inContact |-> FALSE]
+PreCandidate(votes) == [kind |-> "pre_candidate", votesGranted |-> votes]
 Candidate(votes) == [kind |-> "candidate", votesGranted |-> votes]
-Leader(next, match) == [kind |-> "leader", nextIndex |-> next, matchIndex |-> match]
+Leader(next, match) == [kind |-> "leader", nextIndex |-> next, matchIndex |-> match,
+                        active |-> {}, transferee |-> Nil]
 
 Is(s, kind) == s.role.kind = kind
 
@@ -124,7 +131,8 @@ MissingEntries(i, s, j) ==
 ClientRequest(i, s, value) ==
     LET appended == [s EXCEPT !.log = Append(@, [term |-> s.currentTerm, value |-> value])]
         after == Committed(i, appended)
-    IN Send(after, {m \in ToAll(i, after) : m.entries # <<>>})
+    IN IF s.role.transferee # Nil THEN To(s, {})
+       ELSE Send(after, {m \in ToAll(i, after) : m.entries # <<>>})
 
 HeartbeatTimeout(i, s) == Send(s, ToAll(i, s))
 
@@ -199,18 +207,20 @@ AppendEntries(i, s, m) ==
 
 \* Fig. 2, Leaders: reinitialize nextIndex and matchIndex, and send heartbeats to all.
 BecomeLeader(i, s) ==
-    LET after == [s EXCEPT !.role = Leader([j \in Peers(i) |-> Len(s.log) + 1],
-                                           [j \in Peers(i) |-> 0])]
+    LET elected == [s EXCEPT !.role = Leader([j \in Peers(i) |-> Len(s.log) + 1],
+                                             [j \in Peers(i) |-> 0])]
+        noop == [term |-> s.currentTerm, value |-> Nil]
+        after == IF Noop THEN Committed(i, [elected EXCEPT !.log = Append(@, noop)]) ELSE elected
     IN Send(after, ToAll(i, after))
 
 CountVotes(i, s, votes) ==
     IF IsMajority(votes) THEN BecomeLeader(i, s)
     ELSE To([s EXCEPT !.role = Candidate(votes)], {})
 
-ElectionTimeout(i, s) ==
+StartElection(i, s, byTransfer) ==
     LET candidate == [s EXCEPT !.currentTerm = @ + 1, !.votedFor = i]
         requests == {[kind |-> "RequestVote", source |-> i, destination |-> j,
-                      term |-> candidate.currentTerm,
+                      term |-> candidate.currentTerm, byTransfer |-> byTransfer,
                       lastLogIndex |-> Len(s.log), lastLogTerm |-> LastTerm(s.log)] : j \in Peers(i)}
         counted == CountVotes(i, candidate, {i})
     IN To(counted.state, requests \cup counted.sends)
@@ -232,19 +242,96 @@ RequestVoteReply(i, s, m) ==
     ELSE CountVotes(i, s, s.role.votesGranted \cup {m.source})
 
 -----------------------------------------------------------------------------
+(* Leader stickiness and check-quorum (dissertation §4.2.3, §6.2) *)
+
+HasLeader(s) == Is(s, "leader") \/ (Is(s, "follower") /\ s.role.inContact)
+
+Ignores(s, m) == /\ Sticky /\ HasLeader(s)
+                 /\ m.kind = "RequestVote" /\ m.term > s.currentTerm /\ ~m.byTransfer
+
+\* The state once the server has noted that it heard from its leader, or from a follower.
+WithContact(s, m) ==
+    IF m.term # s.currentTerm THEN s
+    ELSE IF (Sticky \/ PreVote) /\ Is(s, "follower") /\ m.kind = "AppendEntries"
+        THEN [s EXCEPT !.role.inContact = TRUE]
+    ELSE IF CheckQuorum /\ Is(s, "leader") /\ m.kind = "AppendEntriesReply"
+        THEN [s EXCEPT !.role.active = @ \cup {m.source}]
+    ELSE s
+
+ContactLost(s) == To([s EXCEPT !.role.inContact = FALSE], {})
+
+QuorumCheck(i, s) ==
+    IF IsMajority(s.role.active \cup {i}) THEN To([s EXCEPT !.role.active = {}], {})
+    ELSE To([s EXCEPT !.role = Follower(Nil)], {})
+
+-----------------------------------------------------------------------------
+(* Pre-vote (dissertation §9.6) *)
+
+ProposesTerm(m) == m.kind = "PreVote" \/ (m.kind = "PreVoteReply" /\ m.voteGranted)
+
+CountPreVotes(i, s, votes) ==
+    IF IsMajority(votes) THEN StartElection(i, s, FALSE)
+    ELSE To([s EXCEPT !.role = PreCandidate(votes)], {})
+
+StartPreVote(i, s) ==
+    LET requests == {[kind |-> "PreVote", source |-> i, destination |-> j,
+                      term |-> s.currentTerm + 1,
+                      lastLogIndex |-> Len(s.log), lastLogTerm |-> LastTerm(s.log)] : j \in Peers(i)}
+    IN [CountPreVotes(i, s, {i}) EXCEPT !.sends = @ \cup requests]
+
+AnswerPreVote(i, s, m) ==
+    LET granted == /\ m.term > s.currentTerm
+                   /\ IsUpToDate(s.log, m.lastLogIndex, m.lastLogTerm)
+                   /\ ~HasLeader(s)
+    IN To(s, {[kind |-> "PreVoteReply", source |-> i, destination |-> m.source,
+               term |-> IF granted THEN m.term ELSE s.currentTerm, voteGranted |-> granted]})
+
+PreVoteReply(i, s, m) ==
+    IF ~Is(s, "pre_candidate") \/ m.term # s.currentTerm + 1 \/ ~m.voteGranted THEN To(s, {})
+    ELSE CountPreVotes(i, s, s.role.votesGranted \cup {m.source})
+
+-----------------------------------------------------------------------------
+(* Leadership transfer (dissertation §3.10) *)
+
+IsTargetReady(s) == /\ Is(s, "leader") /\ s.role.transferee # Nil
+                    /\ s.role.matchIndex[s.role.transferee] = Len(s.log)
+
+\* A step from s, followed by TimeoutNow if the target has become ready in it.
+HandOver(i, s, step) ==
+    IF IsTargetReady(s) \/ ~IsTargetReady(step.state) THEN step
+    ELSE [step EXCEPT !.sends = @ \cup {[kind |-> "TimeoutNow", source |-> i, term |-> s.currentTerm,
+                                         destination |-> step.state.role.transferee]}]
+
+TransferRequest(i, s, target) == HandOver(i, s, To([s EXCEPT !.role.transferee = target], {}))
+
+TransferTimeout(s) == To([s EXCEPT !.role.transferee = Nil], {})
+
+TimeoutNow(i, s, m) ==
+    IF m.term # s.currentTerm \/ Is(s, "leader") THEN To(s, {}) ELSE StartElection(i, s, TRUE)
+
+-----------------------------------------------------------------------------
 (* All servers *)
+
+ElectionTimeout(i, s) == IF PreVote THEN StartPreVote(i, s) ELSE StartElection(i, s, FALSE)
 
 \* If a term T > currentTerm: set currentTerm = T, convert to follower (§5.1).
 AdoptTerm(s, term) ==
     IF term <= s.currentTerm THEN s
     ELSE [s EXCEPT !.currentTerm = term, !.votedFor = Nil, !.role = Follower(Nil)]
 
+Handle(i, s, m) ==
+    CASE m.kind = "RequestVote" -> RequestVote(i, s, m)
+      [] m.kind = "RequestVoteReply" -> RequestVoteReply(i, s, m)
+      [] m.kind = "AppendEntries" -> AppendEntries(i, s, m)
+      [] m.kind = "AppendEntriesReply" -> HandOver(i, s, AppendEntriesReply(i, s, m))
+      [] m.kind = "PreVote" -> AnswerPreVote(i, s, m)
+      [] m.kind = "PreVoteReply" -> PreVoteReply(i, s, m)
+      [] m.kind = "TimeoutNow" -> TimeoutNow(i, s, m)
+
 Receive(i, m) ==
-    LET s == AdoptTerm(server[i], m.term)
-    IN CASE m.kind = "RequestVote" -> RequestVote(i, s, m)
-         [] m.kind = "RequestVoteReply" -> RequestVoteReply(i, s, m)
-         [] m.kind = "AppendEntries" -> AppendEntries(i, s, m)
-         [] m.kind = "AppendEntriesReply" -> AppendEntriesReply(i, s, m)
+    IF Ignores(server[i], m) THEN To(server[i], {})
+    ELSE IF ProposesTerm(m) THEN Handle(i, server[i], m)
+    ELSE [Handle(i, AdoptTerm(server[i], m.term), m) EXCEPT !.state = WithContact(@, m)]
 
 \* Term, vote and log are durable; everything else is lost (Fig. 2).
 Restarted(s) == [s EXCEPT !.role = Follower(Nil), !.commitIndex = 0]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import fields
+from dataclasses import fields, replace
 from typing import Any
 
 import msgspec
@@ -17,6 +17,7 @@ from raft_ref import (
     Config,
     Entry,
     Event,
+    Follower,
     HeartbeatTimeout,
     IndexMap,
     Log,
@@ -39,11 +40,12 @@ from raft_ref.codec import (
     encode,
 )
 from raft_ref.schema import fields_of
-from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, Evidence, UnknownMessage
+from spec.observation.events import UnknownMessage
+from spec.observation.evidence import APPLY_EVIDENCE, EXPIRING_EVIDENCE, MESSAGE_EVIDENCE, Evidence
 from spec.proof.step import SymbolicServer
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename
-from tests.support.consumers import CONFIG, STATE, TLA, camel_case, drawn, names
+from tests.support.consumers import CONFIG, EXTENDED, STATE, TLA, camel_case, drawn, names
 from tests.support.every_kind import (
     COMMANDS,
     EVENTS,
@@ -152,6 +154,11 @@ EVIDENCE_OF_ALL = Evidence(
     highest_applied=2,
     applied_unseen=3,
     snapshot_at_start=4,
+    pre_votes=frozenset({1}),
+    in_contact=True,
+    silent_peers=frozenset({1}),
+    sent_timeout_now=True,
+    transfer_abandoned=True,
     highest_commit=3,
     unknown_messages=frozenset({UnknownMessage(1, "PreVote")}),
 )
@@ -171,7 +178,9 @@ def test_evidence_is_kept_by_name() -> None:
         if field.name != "unknown_messages":  # it goes with the evidence that it may have brought
             assert getattr(kept, field.name) == getattr(EVIDENCE_OF_ALL, field.name)
     assert (
-        EVIDENCE_OF_ALL.only(MESSAGE_EVIDENCE | APPLY_EVIDENCE | {"highest_commit"})
+        EVIDENCE_OF_ALL.only(
+            MESSAGE_EVIDENCE | APPLY_EVIDENCE | EXPIRING_EVIDENCE | {"highest_commit"}
+        )
         == EVIDENCE_OF_ALL
     )
     assert EVIDENCE_OF_ALL.only(frozenset()) == Evidence()
@@ -192,9 +201,12 @@ def test_a_change_of_any_part_of_a_state_is_shown() -> None:
             "NodeState.last_applied": APPLIED,
             "Log.snapshot_index": "a snapshot changes nothing that Raft knows",
             "Log.snapshot_term": "a snapshot changes nothing that Raft knows",
-            "Candidate.votes_granted": "shown of a candidate alone that stays one",
-            "Leader.next_index": "shown of a leader alone that stays one",
-            "Leader.match_index": "shown of a leader alone that stays one",
+            **{
+                name: "shown only if the role stays"
+                for kind in ROLES
+                if kind is not Follower
+                for name in named(kind)
+            },
         },
     )
     for kind, samples in ROLES.items():
@@ -286,6 +298,11 @@ SWITCHES = {
     "Config.max_entries_per_append": "MaxEntries",
     "Config.conflict_hints": "ConflictHints",
     "Config.pipelining": "Window",
+    "Config.noop": "Noop",
+    "Config.pre_vote": "PreVote",
+    "Config.sticky": "Sticky",
+    "Config.check_quorum": "CheckQuorum",
+    "Config.transfer": "Transfer",
 }
 """The constants of the specification in TLA+ that are fields of a configuration."""
 
@@ -324,12 +341,12 @@ def test_a_judged_state_shows_every_field_of_the_server() -> None:
 
 
 def test_strategies_vary_every_field() -> None:
-    states = drawn(strategies.node_states(Config(id=1, servers=frozenset(range(1, 6)))))
+    states = drawn(strategies.node_states(replace(EXTENDED, servers=frozenset(range(1, 6)))))
     found: dict[type, list[object]] = {}
     for state in states:
         for part in (state, state.persistent, state.log, state.role, *state.log.entries):
             found.setdefault(type(part), []).append(part)
-    for part in (*drawn(strategies.events(CONFIG)), *drawn(strategies.outputs(CONFIG))):
+    for part in (*drawn(strategies.events(EXTENDED)), *drawn(strategies.outputs(CONFIG))):
         found.setdefault(type(part), []).append(part)
     for kind in (*AS_STATE, *EVENTS, *OUTPUTS):
         assert found.get(kind), f"strategies never draw a {kind.__name__}"

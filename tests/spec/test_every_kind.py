@@ -37,6 +37,7 @@ from spec.most_general.scope import Scope
 from spec.most_general.server import MostGeneralServer
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
+    EXPIRING_EVIDENCE,
     MESSAGE_EVIDENCE,
     VARIABLES,
     Evidence,
@@ -55,27 +56,35 @@ from tests.support.trace_writer import recorded
 ARROW = "an arrow is drawn from the one to the other"
 ONE_SERVER = "they are messages to one server"
 EITHER = "either value may stand in any message"
+LIVENESS = "no rule of safety reads it"
 REFUSED = "what refuses lets its receiver do nothing that it may not do anyway"
 
 LEFT_OUT: Mapping[str, Reasons] = {
     "drawing": {"*.source": ARROW, "*.destination": ARROW},
     "generated": {"*.destination": ONE_SERVER},
     "malformed": {
-        "RequestVoteReply.vote_granted": EITHER,
+        "RequestVote.by_transfer": EITHER,
+        "*.vote_granted": EITHER,
         "AppendEntriesReply.success": EITHER,
     },
     "monitor": {
         "RequestVote": "that a server asks for votes says nothing of who has given one",
+        "PreVote": "rules read it only in the step in which it arrives",
+        "TimeoutNow": "rules read it only in the step in which it arrives",
         "*.destination": "whoever it was sent to, it has arrived here",
         "AppendEntriesReply.hint": "a rejection is no evidence",
     },
     "most_general": {
-        "RequestVoteReply.vote_granted": REFUSED,
+        "*.vote_granted": REFUSED,
+        "RequestVote.by_transfer": LIVENESS,
         "AppendEntriesReply.success": REFUSED,
         "AppendEntriesReply.hint": REFUSED,
     },
-    "proof": {"AppendEntriesReply.hint": "no rule says anything of hints"},
-    "wellformed": {"RequestVoteReply.vote_granted": EITHER},
+    "proof": {
+        "AppendEntriesReply.hint": "no rule says anything of hints",
+        "RequestVote.by_transfer": LIVENESS,
+    },
+    "wellformed": {"*.vote_granted": EITHER, "RequestVote.by_transfer": EITHER},
 }
 """By consumer: the kinds, or fields of any (``*``) or one kind, that it leaves out, and why."""
 
@@ -104,12 +113,16 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
     silent = [
         kind for kind, samples in MESSAGES.items() if monitor(kind, samples) == [kind.__name__]
     ]
-    assert {kind.__name__ for kind in MESSAGES if kind not in silent} == {
+    assert {kind.__name__ for kind in MESSAGES if kind not in silent} == {"PreVoteReply"} | {
         each.kind.__name__ for each in VARIABLES.values() if isinstance(each, MessageVariable)
     }
-    assert {*MESSAGE_EVIDENCE, *APPLY_EVIDENCE, "highest_commit", "unknown_messages"} == {
-        field.name for field in fields(Evidence)
-    }
+    assert {
+        *MESSAGE_EVIDENCE,
+        *APPLY_EVIDENCE,
+        *EXPIRING_EVIDENCE,
+        "highest_commit",
+        "unknown_messages",
+    } == {field.name for field in fields(Evidence)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

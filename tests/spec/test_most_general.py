@@ -85,8 +85,8 @@ def events() -> Iterator[Event]:
 def messages() -> Iterator[Message]:
     way = {"source": 2, "destination": 1}
     (first, second) = WORLD.entries
-    yield RequestVote(**way, term=1, last_log_index=0, last_log_term=0)
-    yield RequestVote(**way, term=2, last_log_index=1, last_log_term=1)
+    yield RequestVote(source=2, destination=1, term=1, last_log_index=0, last_log_term=0)
+    yield RequestVote(source=2, destination=1, term=2, last_log_index=1, last_log_term=1)
     yield AppendEntries(
         **way, term=2, prev_log_index=0, prev_log_term=0, entries=(second,), leader_commit=1
     )

@@ -39,13 +39,8 @@ from raft_ref import (
     Send,
 )
 from spec import formats
-from spec.observation.evidence import (
-    MESSAGE_EVIDENCE,
-    NO_EVIDENCE,
-    Evidence,
-    UnknownMessage,
-    initial_evidence,
-)
+from spec.observation.events import UnknownMessage
+from spec.observation.evidence import MESSAGE_EVIDENCE, NO_EVIDENCE, Evidence, initial_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.guards import WITHOUT_GUARD
 from spec.rules import RULES, RULES_BY_ID

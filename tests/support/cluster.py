@@ -108,7 +108,9 @@ class Cluster:
 
     def commands_applied(self, server: NodeId) -> list[Command]:
         """The commands that a server has applied since it (re)started."""
-        return [apply.entry.payload for apply in self.applied[server]]
+        return [
+            each.entry.payload for each in self.applied[server] if each.entry.payload is not None
+        ]
 
     # --- events ----------------------------------------------------------------------------
 

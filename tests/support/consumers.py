@@ -70,6 +70,7 @@ _SPECIFICATION = (ROOT / "spec" / "tla" / "raft.tla").read_text()
 TLA = re.sub(r"\\\*.*|\(\*[\s\S]*?\*\)", "", _SPECIFICATION)
 """The specification in TLA+, without its comments."""
 CONFIG = Config(id=1, servers=frozenset({1, 2, 3}))
+EXTENDED = replace(CONFIG, noop=True, pre_vote=True, sticky=True, check_quorum=True, transfer=True)
 STATE = NodeState(PERSISTENT)
 
 
@@ -125,14 +126,18 @@ def _bad(shape: Shape) -> object:
             raise AssertionError(f"tests.support.consumers lacks a bad value of {shape}")
 
 
+_MALFORMED = malformed_messages(EXTENDED)
+_MESSAGES = strategies.messages(EXTENDED)
+
+
 def generated(kind: type, samples: Samples) -> list[str]:
-    return _constant(kind, drawn(strategies.messages(CONFIG)))
+    return _constant(kind, drawn(_MESSAGES))
 
 
 def malformed(kind: type, samples: Samples) -> list[str]:
     """Each field is spoilt in some malformed message of the kind."""
     spoilt = set()
-    own: list[Any] = [each for each in drawn(malformed_messages(CONFIG)) if type(each) is kind]
+    own: list[Any] = [each for each in drawn(_MALFORMED) if type(each) is kind]
     for message in own:
         with pytest.raises(MalformedEvent) as refused:
             check_message(message, receiver=1, known=CONFIG.servers)
@@ -151,7 +156,7 @@ def drawn(strategy: st.SearchStrategy[Any]) -> tuple[Any, ...]:
     """Some hundreds of examples, always the same."""
     found: list[object] = []
 
-    @settings(max_examples=400, database=None, derandomize=True, deadline=None)
+    @settings(max_examples=800, database=None, derandomize=True, deadline=None)
     @given(strategy)
     def draw(value: object) -> None:
         found.append(value)
@@ -241,12 +246,16 @@ def monitor(kind: type, samples: Samples) -> list[str]:
     """
     state = NodeState(replace(PERSISTENT, log=PERSISTENT.log.append(*PERSISTENT.log.entries)))
 
+    known = NO_EVIDENCE.recording(frozenset({"pre_votes"}))
+
     def learnt(message: Message) -> Evidence:
         return updated_evidence(
-            MonitorState(1, Members.all_voting(CONFIG.servers), state), Receive(message), state
+            MonitorState(1, Members.all_voting(CONFIG.servers), state, known),
+            Receive(message),
+            state,
         )
 
-    if all(learnt(sample) == NO_EVIDENCE for sample in samples):
+    if all(learnt(sample) == known for sample in samples):
         return [kind.__name__]
     return untold(learnt, kind, samples)
 
@@ -258,7 +267,7 @@ def most_general(kind: type, samples: Samples) -> list[str]:
 @cache
 def _said() -> frozenset[Message]:
     """All that the most general server says, in the states of a small scope."""
-    scope = Scope(servers=3, max_term=2, max_log=2)
+    scope = Scope(servers=3, max_term=2, max_log=2, election_extensions=True)
     allowed, servers = AllowedMessages(scope, GUARDS), frozenset({1, 2, 3})
     roles: tuple[Role, ...] = (Follower(), Candidate(frozenset()), Leader(IndexMap(), IndexMap()))
     logs = Log(), Log((Entry(1, "v1"), Entry(1, "v1")))

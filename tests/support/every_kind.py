@@ -19,6 +19,7 @@ from raft_ref import (
     ClientRequest,
     Config,
     ConflictHint,
+    ContactLost,
     ElectionTimeout,
     Entry,
     Event,
@@ -32,6 +33,10 @@ from raft_ref import (
     NotLeader,
     Output,
     PersistentState,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -39,6 +44,9 @@ from raft_ref import (
     Restart,
     Role,
     Send,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
     Window,
 )
 from raft_ref.schema import (
@@ -69,11 +77,17 @@ MESSAGES: Mapping[type, tuple[Any, ...]] = {
         AppendEntriesReply(**WAY, success=True, match_index=2),
         AppendEntriesReply(**WAY, success=False, match_index=0, hint=ConflictHint(2, 2)),
     ),
+    PreVote: (PreVote(**WAY, last_log_index=2, last_log_term=2),),
+    PreVoteReply: tuple(
+        PreVoteReply(source=2, destination=1, term=term, vote_granted=True) for term in (3, 4)
+    ),
+    TimeoutNow: (TimeoutNow(**WAY),),
 }
 ROLES: Mapping[type, tuple[Any, ...]] = {
     Follower: (Follower(2),),
     Candidate: (Candidate(frozenset({1, 3})),),
-    Leader: (Leader(IndexMap(((2, 2), (3, 3))), IndexMap(((2, 0), (3, 1)))),),
+    Leader: (Leader(IndexMap(((2, 2), (3, 3))), IndexMap(((2, 0), (3, 1))), frozenset({2}), 2),),
+    PreCandidate: (PreCandidate(frozenset({1, 3})),),
 }
 EVENTS: Mapping[type, tuple[Any, ...]] = {
     ElectionTimeout: (ElectionTimeout(),),
@@ -81,6 +95,10 @@ EVENTS: Mapping[type, tuple[Any, ...]] = {
     ClientRequest: (ClientRequest("a"),),
     Receive: tuple(Receive(each) for kind in MESSAGES.values() for each in kind),
     Restart: (Restart(),),
+    ContactLost: (ContactLost(),),
+    QuorumCheck: (QuorumCheck(),),
+    TransferRequest: (TransferRequest(2),),
+    TransferTimeout: (TransferTimeout(),),
 }
 OUTPUTS: Mapping[type, tuple[Any, ...]] = {
     Send: tuple(Send(each) for kind in MESSAGES.values() for each in kind),
@@ -159,8 +177,8 @@ def _other(shape: Shape, value: Any) -> object:
 
 def _some(shape: Shape) -> object:
     match shape:
-        case Scalar():
-            return 3
+        case Scalar(scalar_type):
+            return scalar_type(3)
         case Record(kind):
             return KINDS[kind][0]
         case _:

@@ -15,9 +15,12 @@ from raft_ref import (
     ConflictHint,
     Entry,
     Message,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
     Term,
+    TimeoutNow,
 )
 
 _Fault: TypeAlias = dict[str, st.SearchStrategy[Any]]
@@ -52,7 +55,7 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
         {"term": st.integers(max_value=0)},
     ]
     match message:
-        case RequestVote(term=term):
+        case RequestVote(term=term) | PreVote(term=term):
             faults += _bad_positions("last_log", term)
         case AppendEntries(term=term, prev_log_term=prev_log_term, entries=good):
             too_early = st.integers(max_value=max(prev_log_term, 1) - 1)
@@ -70,8 +73,8 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
             faults.append({"match_index": st.integers(min_value=1) | _NEGATIVE})
             faults.append({"hint": st.builds(ConflictHint, too_low, st.none())})
             faults.append({"hint": st.builds(ConflictHint, st.integers(1, MAX_LENGTH), bad_term)})
-        case RequestVoteReply():
-            pass  # its only other field is a Boolean
+        case RequestVoteReply() | PreVoteReply() | TimeoutNow():
+            pass  # any other field is a Boolean
         case _:
             assert_never(message)
     return faults

@@ -97,9 +97,8 @@ def step(
     evidence: Evidence = NO_EVIDENCE,
 ) -> ObservedStep:
     """A step of server 1."""
-    messages = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
-    outputs = tuple(Send(each) if isinstance(each, messages) else each for each in sent)
-    happened = Receive(event) if isinstance(event, messages) else event
+    outputs = tuple(Send(each) if isinstance(each, Message) else each for each in sent)
+    happened = Receive(event) if isinstance(event, Message) else event
     monitored = MonitorState(1, Members.all_voting({1, 2, 3}), before, evidence)
     return observe(monitored, happened, after, outputs)
 

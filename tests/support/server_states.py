@@ -27,6 +27,7 @@ from raft_ref import (
     Leader,
     Message,
     NodeState,
+    PreCandidate,
     Receive,
     Send,
     Transition,
@@ -131,6 +132,9 @@ def clauses(config: Config, state: NodeState) -> Iterator[tuple[str, bool]]:
         case Follower(leader):
             yield "a known leader is another server", leader is None or leader in peers
             yield "no leader in term 0", term > 0 or leader is None
+        case PreCandidate(votes):
+            yield "a pre-candidate has its own pre-vote", {config.id} <= votes <= config.servers
+            yield "its pre-votes are no majority", 2 * len(votes) <= len(config.servers)
         case Candidate(votes):
             yield "a candidate has its own vote", vote == config.id and config.id in votes
             yield "nobody has led a candidate's term", log.last_term < term

@@ -51,7 +51,7 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk, Write, WriteCompleted
 from spec.describe import servers_text
 from spec.observation.disk import ReportedState
-from spec.observation.evidence import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES
 
 

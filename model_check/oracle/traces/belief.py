@@ -17,7 +17,8 @@ from raft_ref import (
     RoleName,
     Term,
 )
-from spec.observation.evidence import NO_EVIDENCE, Evidence, UnknownMessage
+from spec.observation.events import UnknownMessage
+from spec.observation.evidence import NO_EVIDENCE, Evidence
 from spec.observation.observed_step import BARE_ROLES
 from spec.observation.shared_log import Chain, Chains, SharedLog
 

@@ -40,7 +40,7 @@ from raft_ref import (
     Term,
 )
 from raft_ref.disk import WriteCompleted
-from spec.observation.evidence import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.shared_log import Chain, Chains
 
 X = TypeVar("X")

@@ -38,7 +38,8 @@ from raft_ref.disk import AsyncDisk
 from raft_ref.members import Members
 from spec.describe import describe_undecidable
 from spec.monitor.checker import RuleChecker
-from spec.observation.evidence import MonitorState, ObservedEvent, updated_evidence
+from spec.observation.events import ObservedEvent
+from spec.observation.evidence import MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.observation.shared_log import Chains
 from spec.rules.rule import Mismatch, NotDecidable, Rule

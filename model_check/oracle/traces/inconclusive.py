@@ -15,7 +15,7 @@ from model_check.oracle.traces.steps import ElidedEntries, MessageArrival, Trace
 from model_check.oracle.traces.verdict import InconclusiveStep
 from raft_ref import AppendEntries, NodeId, Receive
 from spec.monitor.checker import RuleChecker
-from spec.observation.evidence import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, UnknownMessage
 
 
 def unknown_entries(step: TraceStep, event: ObservedEvent, beliefs: Iterable[Belief]) -> str | None:

@@ -59,7 +59,8 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.members import Members
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
-from spec.observation.evidence import MonitorState, ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.evidence import MonitorState
 from spec.observation.observed_step import observe
 from spec.observation.shared_log import Chains
 from spec.properties import PROPERTIES, StateMachineOrder

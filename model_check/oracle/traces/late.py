@@ -42,7 +42,7 @@ from raft_ref import (
 )
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Departure
-from spec.observation.evidence import ObservedEvent
+from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chain, SharedLog, differences
 from spec.rules.append import append_truthful

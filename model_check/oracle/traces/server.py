@@ -33,7 +33,7 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
-from spec.observation.evidence import ObservedEvent
+from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chains, SharedLog
 from spec.rules import RULES

@@ -30,6 +30,7 @@ from model_check.oracle.describe import (
     AnyReplay,
     changes,
     describe_entries,
+    describe_event,
     describe_message,
     describe_outputs,
     describe_way,
@@ -42,13 +43,21 @@ from raft_ref import (
     AppendEntriesReply,
     ClientRequest,
     ConflictHint,
+    ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    Message,
     NodeId,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
     Restart,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
     role_name,
 )
 from raft_ref.disk import WriteCompleted
@@ -201,11 +210,28 @@ def diagram(
 def brief(message: AnyMessage) -> str:
     """A message in a few words."""
     match message:
-        case RequestVote(term=term, last_log_index=index, last_log_term=last_term):
-            log = f"last entry {index} of term {last_term}" if index else "log empty"
-            return f"RequestVote of term {term}, {log}"
+        case Forged(sender, forged):
+            return f"{brief(forged)}, forged by S{sender}"
+        case ForeignMessage():
+            known = understood(message)
+            return describe_message(message) if known is None else brief(known)
+        case _:
+            return _brief(message)
+
+
+def _brief(message: Message) -> str:
+    match message:
+        case RequestVote(term=term, by_transfer=by_transfer):
+            cause = ", by transfer" if by_transfer else ""
+            return f"RequestVote of term {term}, {_last_entry(message)}{cause}"
         case RequestVoteReply(term=term, vote_granted=granted):
             return f"vote {'granted' if granted else 'refused'} in term {term}"
+        case PreVote(term=term):
+            return f"PreVote for term {term}, {_last_entry(message)}"
+        case PreVoteReply(term=term, vote_granted=granted):
+            return f"pre-vote {'granted for' if granted else 'refused in'} term {term}"
+        case TimeoutNow(term=term):
+            return f"TimeoutNow of term {term}"
         case AppendEntries(term=term, entries=entries):
             what = describe_entries(entries) if entries else "nothing"
             after = f"{message.prev_log_index} of term {message.prev_log_term}"
@@ -216,13 +242,13 @@ def brief(message: AnyMessage) -> str:
             return f"success in term {term}: match {index}"
         case AppendEntriesReply(term=term, hint=hint):
             return f"rejection in term {term}{_conflict(hint)}"
-        case Forged(sender, forged):
-            return f"{brief(forged)}, forged by S{sender}"
-        case ForeignMessage():
-            known = understood(message)
-            return describe_message(message) if known is None else brief(known)
         case _:
             assert_never(message)
+
+
+def _last_entry(request: RequestVote | PreVote) -> str:
+    index, term = request.last_log_index, request.last_log_term
+    return f"last entry {index} of term {term}" if index else "log empty"
 
 
 def _conflict(hint: ConflictHint | None) -> str:
@@ -242,10 +268,10 @@ def _heading(moment: AnyMoment) -> str:
         case Lose(message):
             return f"lost, from S{message.source}: {brief(message)}"
         case Occur(event=event):
-            return _event(event)
+            return _event(moment.action.node, event)
 
 
-def _event(event: AnyEvent) -> str:
+def _event(node: NodeId, event: AnyEvent) -> str:
     match event:
         case ElectionTimeout():
             return "election timeout"
@@ -257,6 +283,8 @@ def _event(event: AnyEvent) -> str:
             return "crash and restart"
         case WriteCompleted():
             return "write completed"
+        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
+            return describe_event(node, event)
         case Receive() | Arrival():
             raise AssertionError(f"{event} is no event of the environment")
         case _:

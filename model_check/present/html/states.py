@@ -7,7 +7,17 @@ from dataclasses import dataclass
 from typing import assert_never
 
 from model_check.oracle.describe import describe_entries, server_name
-from raft_ref import Candidate, Entry, Follower, Leader, Log, NodeState, Role, role_name
+from raft_ref import (
+    Candidate,
+    Entry,
+    Follower,
+    Leader,
+    Log,
+    NodeState,
+    PreCandidate,
+    Role,
+    role_name,
+)
 from spec.observation.disk import disk_of
 
 MOST_CELLS = 16
@@ -89,15 +99,20 @@ def _describe_log(log: Log) -> str:
 def _of_role(role: Role) -> Iterator[str]:
     """Nothing for an empty role: that of another implementation is empty whatever it knows."""
     match role:
-        case Follower(leader):
+        case Follower(leader, in_contact):
             if leader is not None:
-                yield f"follows {server_name(leader)}"
-        case Candidate(votes):
+                yield f"follows {server_name(leader)}" + (" (in contact)" if in_contact else "")
+        case Candidate(votes) | PreCandidate(votes):
             if votes:
-                yield f"has the votes of {', '.join(map(server_name, sorted(votes)))}"
-        case Leader(next_index, match_index):
+                kind = "votes" if isinstance(role, Candidate) else "pre-votes"
+                yield f"has the {kind} of {', '.join(map(server_name, sorted(votes)))}"
+        case Leader(next_index, match_index, active, transferee):
             for peer, following in next_index.items():
                 yield f"{server_name(peer)}: match {match_index[peer]}, next {following}"
+            if active:
+                yield f"has heard from {', '.join(map(server_name, sorted(active)))}"
+            if transferee is not None:
+                yield f"hands over to {server_name(transferee)}"
         case _:
             assert_never(role)
 

@@ -15,7 +15,7 @@ from spec.milestones import DESCRIPTIONS, MILESTONES, RaftMilestone
 from spec.proof.guards import WITHOUT_GUARD
 from spec.properties import PROPERTIES
 from spec.property_forms import AtMost, E
-from spec.rules import RULES, RULES_BY_ID
+from spec.rules import RULES_BY_ID
 from spec.rules.rule import Rule
 
 
@@ -29,7 +29,7 @@ def summary(result: CheckResult) -> str:
         ("explored", describe_figures(found)),
         ("by", describe_means(result)),
         ("properties", ", ".join(result.setup.properties)),
-        ("rules", f"all {len(RULES)}" if result.setup.rules else ""),
+        ("rules", f"all {len(result.setup.bounds.checker.rules)}" if result.setup.rules else ""),
         *reached_rows(found.reached, result.setup.bounds.milestones),
     ]
     return "\n".join([_headline(result), *as_rows(rows), *warnings(found, result.vacuous)])

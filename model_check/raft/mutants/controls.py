@@ -23,6 +23,7 @@ from raft_ref import (
     Leader,
     NodeId,
     NodeState,
+    PreCandidate,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -124,8 +125,8 @@ class _WithVotes(Follower):
 def _follow_with_votes(state: NodeState, leader: NodeId) -> NodeState:
     match state.role:
         case Candidate(votes_granted) | _WithVotes(votes_granted=votes_granted):
-            return replace(state, role=_WithVotes(leader, votes_granted))
-        case Follower() | Leader():
+            return replace(state, role=_WithVotes(leader, votes_granted=votes_granted))
+        case Follower() | Leader() | PreCandidate():
             return _FOLLOW(state, leader)
 
 

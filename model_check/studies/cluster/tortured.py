@@ -74,4 +74,5 @@ def _is_acknowledged_write(operation: RecordedOperation) -> bool:
 
 def _commands(log: Log) -> Iterator[Words]:
     for entry in log.between(0, log.last_index):
-        yield from as_commands(entry.payload)
+        if entry.payload is not None:
+            yield from as_commands(entry.payload)

@@ -241,6 +241,7 @@ def _rows(
 ) -> Iterator[tuple[int, int, str, int]]:
     """The rows of entries; ``checksum`` is that of the entry before them."""
     for index, entry in enumerate(entries, start):
+        assert entry.payload is not None, "the no-op of the cluster is a command"
         checksum = crc32(f"{index} {entry.term} {entry.payload}".encode(), checksum)
         yield index, entry.term, entry.payload, checksum
 

@@ -284,7 +284,10 @@ def _check(message: Message, config: Config, source: NodeId) -> None:
     if message.source != source:
         raise Malformed(f"server {source} has sent a message of server {message.source}")
     if isinstance(message, AppendEntries):
-        longest = max((len(entry.payload.encode()) for entry in message.entries), default=0)
+        commands = [entry.payload for entry in message.entries if entry.payload is not None]
+        if len(commands) < len(message.entries):
+            raise Malformed("an entry without a command, which no server of this cluster appends")
+        longest = max((len(command.encode()) for command in commands), default=0)
         if longest > MAX_ENTRY:
             raise Malformed(f"an entry of {longest:,} bytes; the limit is {MAX_ENTRY:,}")
 

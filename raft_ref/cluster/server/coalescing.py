@@ -141,7 +141,7 @@ def _fits(config: Config, entries: tuple[Entry, ...]) -> bool:
     if len(entries) > config.max_entries_per_append:
         return False
     size = config.max_size_per_append
-    return size is None or sum(len(entry.payload) for entry in entries) <= size
+    return size is None or sum(entry.size for entry in entries) <= size
 
 
 def _with_append_entries(step: ServerStep, messages: Sequence[AppendEntries]) -> ServerStep:

@@ -67,7 +67,7 @@ def size_of(frame: Frame) -> int:
     """The approximate size of a frame in memory, in characters or bytes."""
     match frame:
         case RaftFrame(AppendEntries(entries=entries)):
-            return OVERHEAD * (1 + len(entries)) + sum(len(entry.payload) for entry in entries)
+            return OVERHEAD * (1 + len(entries)) + sum(entry.size for entry in entries)
         case RaftFrame():
             return OVERHEAD
         case Forward(_, _, command):

@@ -43,6 +43,7 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
+    PreCandidate,
     Term,
 )
 
@@ -126,7 +127,7 @@ class Server:
                 return self.config.id
             case Follower(leader):
                 return leader
-            case Candidate():
+            case Candidate() | PreCandidate():
                 return None
 
     @property
@@ -212,6 +213,7 @@ class Server:
                     if on_appended is not None:
                         on_appended(output)
                 case Apply(index, entry):
+                    assert entry.payload is not None, "the no-op of the cluster is a command"
                     replies = self.state_machine.apply(entry.payload)
                     self._requests.applied(index, entry.term, replies)
                 case ResetElectionTimer():

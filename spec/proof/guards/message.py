@@ -7,6 +7,7 @@ from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import (
     APPEND_ENTRIES,
     APPEND_ENTRIES_REPLY,
+    PRE_VOTE,
     REQUEST_VOTE,
     destination,
     entry_term,
@@ -35,6 +36,7 @@ def message_well_formed(step: SymbolicStep) -> Expr:
     )
     contents = (
         _is_position(REQUEST_VOTE, message, last_log_index(message), last_log_term(message)),
+        _is_position(PRE_VOTE, message, last_log_index(message), last_log_term(message)),
         _is_position(APPEND_ENTRIES, message, prev_log_index(message), prev_log_term(message)),
         Implies(Equal(kind(message), APPEND_ENTRIES), _is_ordered(message)),
         Implies(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, Implies, Or
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import LEADER, is_majority_alone, message_term
+from spec.proof.vocabulary import LEADER, PRE_VOTE, TIMEOUT_NOW, is_majority_alone, message_term
 
 
 def term_monotonic(step: SymbolicStep) -> Expr:
@@ -12,12 +12,14 @@ def term_monotonic(step: SymbolicStep) -> Expr:
 
 
 def term_adopt(step: SymbolicStep) -> Expr:
-    is_received = And(
-        step.event.is_receipt, Equal(message_term(step.event.message), step.after.current_term)
+    term, new = message_term(step.event.message), step.after.current_term
+    is_allowed = Or(
+        step.event.is_timeout,
+        And(step.event.is_receipt, Equal(term, new)),
+        And(step.received(TIMEOUT_NOW), Equal(term + 1, new)),
+        And(step.received(PRE_VOTE), Equal(term - 1, new)),
     )
-    return Implies(
-        step.before.current_term < step.after.current_term, Or(step.event.is_timeout, is_received)
-    )
+    return Implies(step.before.current_term < new, is_allowed)
 
 
 def term_step_down(step: SymbolicStep) -> Expr:

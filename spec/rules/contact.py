@@ -1,0 +1,85 @@
+"""Rules on leader stickiness and check-quorum (dissertation §4.2.3, §6.2). Safety needs none of
+them."""
+
+from __future__ import annotations
+
+from raft_ref import replication
+from raft_ref.events import QuorumCheck
+from raft_ref.extensions import contact
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    Message,
+    PreVote,
+    PreVoteReply,
+    RequestVote,
+)
+from spec.observation.observed_step import ObservedStep
+from spec.rules.rule import Mismatch, rule
+from spec.rules.text import contact_text, majority_text, voters_text
+
+
+@rule(
+    "contact",
+    cites="dissertation §4.2.3",
+    features="sticky",
+    observes="current_term role",
+    allowed_by="in_contact",
+    exercised_by="vote_ignored",
+    implemented_by=contact.ignores,
+)
+def contact_vote(step: ObservedStep) -> Mismatch | None:
+    """A leader, and a follower in contact with its leader, do not adopt the term of a RequestVote,
+    unless it belongs to a leadership transfer."""
+    request = step.received(RequestVote)
+    if request is None or request.by_transfer or step.keeps_term or not step.has_leader:
+        return None
+    before, after = step.before.state.current_term, step.after.state.current_term
+    return Mismatch(f"the term of {contact_text(step.before)}", str(before), str(after))
+
+
+@rule(
+    "contact",
+    cites="dissertation §6.2",
+    features="check_quorum",
+    observes="current_term role",
+    allowed_by="silent_peers",
+    exercised_by="quorum_lost",
+    implemented_by=contact.handle_quorum_check,
+)
+def quorum_check(step: ObservedStep) -> Mismatch | None:
+    """A leader steps down at a quorum check unless it has heard from a majority since the previous
+    check."""
+    if not isinstance(step.event, QuorumCheck) or not step.leads:
+        return None
+    leader = step.before
+    everyone = frozenset({leader.id, *leader.members.peers(leader.id)})
+    heard = everyone - (leader.evidence.silent_peers or frozenset())
+    if leader.members.is_quorum(heard):
+        return None
+    where = "the servers from which the leader has heard"
+    return Mismatch(where, majority_text(leader), voters_text(leader, heard))
+
+
+@rule(
+    "contact",
+    cites="§5.1; Fig. 2, AppendEntries receiver rule 1; dissertation §9.6",
+    features="pre_vote|sticky",
+    observes="current_term outputs",
+    allowed_by="later_outputs",
+    exercised_by="stale_message",
+    implemented_by=replication.handle_append_entries,
+)
+def rejoin(step: ObservedStep) -> Mismatch | None:
+    """A server answers an AppendEntries or a PreVote of an earlier term with its current term."""
+    # In Figure 2 it may stay silent, since its next election spreads its term. Pre-vote and
+    # stickiness stop that election, so that the server would be left out for ever.
+    request = step.received(AppendEntries) or step.received(PreVote)
+    term = step.before.state.current_term
+    if request is None or request.term >= term:
+        return None
+    replies: list[Message] = [*step.sent(AppendEntriesReply), *step.sent(PreVoteReply)]
+    if any(each.destination == request.source and each.term >= term for each in replies):
+        return None
+    where = f"the answer to the {type(request).__name__} of term {request.term}"
+    return Mismatch(where, f"a reply of term {term}", "no such reply")

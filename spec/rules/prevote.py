@@ -1,0 +1,149 @@
+"""Rules on pre-votes (dissertation §9.6). Safety needs none of them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from raft_ref import node
+from raft_ref.extensions import prevote
+from raft_ref.messages import PreVote, PreVoteReply, TimeoutNow
+from raft_ref.types import Candidate, PreCandidate
+from spec.describe import position_text
+from spec.observation.observed_step import ObservedStep
+from spec.rules.rule import Mismatch, rule
+from spec.rules.text import (
+    candidate_text,
+    contact_text,
+    current_term_text,
+    majority_text,
+    vote_text,
+    voters_text,
+)
+
+
+@rule(
+    "prevote",
+    cites="dissertation §9.6",
+    features="pre_vote",
+    observes="current_term voted_for",
+    exercised_by="pre_vote_granted",
+    implemented_by=prevote.handle_pre_vote,
+)
+def prevote_no_effect(step: ObservedStep) -> Mismatch | None:
+    """A server that receives a PreVote neither enters the proposed term nor records a vote."""
+    # It may enter the term before the proposed one: that is the sender's current term.
+    request, before, after = step.received(PreVote), step.before.state, step.after.state
+    if request is None:
+        return None
+    if not step.keeps_term and after.current_term >= request.term:
+        allowed = f"below {request.term}, which is only proposed"
+        return Mismatch("the new term", allowed, str(after.current_term))
+    kept = before.voted_for if step.keeps_term else None
+    if after.voted_for == kept:
+        return None
+    return Mismatch("the vote after a PreVote", candidate_text(kept), vote_text(after))
+
+
+@rule(
+    "prevote",
+    cites="dissertation §9.6",
+    features="pre_vote",
+    observes="current_term log outputs",
+    exercised_by="pre_vote_granted pre_vote_refused",
+    implemented_by=prevote.handle_election_timeout,
+)
+def prevote_truthful(step: ObservedStep) -> Mismatch | None:
+    """A PreVote proposes the sender's next term and does not overstate its log; a grant carries the
+    proposed term, and a refusal the sender's current term."""
+    after = step.after.state
+    own = after.log.last_term, after.log.last_index
+    for request in step.sent(PreVote):
+        if request.term != after.current_term + 1:
+            expected = f"{after.current_term + 1}, the server's next term"
+            return Mismatch("the term of the PreVote", expected, str(request.term))
+        claimed = request.last_log_term, request.last_log_index
+        if claimed > own:
+            expected = f"at most {position_text(*own)}"
+            return Mismatch("the last entry in the PreVote", expected, position_text(*claimed))
+    for request, reply in _answers(step):
+        if reply.vote_granted and reply.term != request.term:
+            expected = f"{request.term}, as in the PreVote"
+            return Mismatch("the term of the pre-vote granted", expected, str(reply.term))
+        if not reply.vote_granted and reply.term != after.current_term:
+            return Mismatch("the term of the refusal", current_term_text(after), str(reply.term))
+    return None
+
+
+@rule(
+    "prevote",
+    cites="dissertation §9.6",
+    features="pre_vote",
+    observes="current_term role",
+    allowed_by="arrival pre_votes",
+    exercised_by="pre_vote_won",
+    implemented_by=node.after_pre_votes,
+)
+def prevote_quorum(step: ObservedStep) -> Mismatch | None:
+    """A server starts an election only on a TimeoutNow, or once a majority has granted it pre-votes
+    since its last election timeout."""
+    if not step.starts_election or step.received(TimeoutNow):
+        return None
+    granted = (step.before.evidence.pre_votes or frozenset()) | {step.after.id}
+    reply = step.received(PreVoteReply)
+    if reply and reply.vote_granted and reply.term == step.before.state.current_term + 1:
+        granted |= {reply.source}
+    if step.after.members.is_quorum(granted):
+        return None
+    return Mismatch("the pre-votes", majority_text(step.after), voters_text(step.after, granted))
+
+
+@rule(
+    "prevote",
+    cites="dissertation §9.6, §4.2.3",
+    features="pre_vote sticky",
+    observes="current_term role outputs",
+    allowed_by="in_contact",
+    exercised_by="pre_vote_at_leader",
+    implemented_by=prevote.may_grant,
+)
+def prevote_contact(step: ObservedStep) -> Mismatch | None:
+    """A leader, and a follower in contact with its leader, grant no pre-vote for a later term."""
+    for request, reply in _answers(step):
+        if reply.vote_granted and step.has_leader and request.term > step.before.state.current_term:
+            return Mismatch(f"the pre-vote of {contact_text(step.before)}", "refused", "granted")
+    return None
+
+
+@rule(
+    "prevote",
+    cites="dissertation §9.6; §5.4.1",
+    features="pre_vote",
+    observes="current_term role log outputs",
+    exercised_by="pre_vote_outdated",
+    implemented_by=prevote.may_grant,
+)
+def prevote_up_to_date(step: ObservedStep) -> Mismatch | None:
+    """A server grants a pre-vote only to a log that is at least as up-to-date as its own; while it
+    campaigns itself, it does not refuse a later term to a log that is more up-to-date."""
+    # A follower may have other reasons to refuse, such as a recent restart; so may a rival with an
+    # equal log, such as a priority.
+    before = step.before.state
+    own = before.log.last_term, before.log.last_index
+    campaigns = isinstance(before.role, Candidate | PreCandidate)
+    for request, reply in _answers(step):
+        theirs = request.last_log_term, request.last_log_index
+        if reply.vote_granted and theirs < own:
+            expected = f"at least {position_text(*own)}"
+            return Mismatch("the pre-candidate's last entry", expected, position_text(*theirs))
+        is_owed = campaigns and theirs > own and request.term > before.current_term
+        if is_owed and not reply.vote_granted:
+            return Mismatch("the pre-vote for a more up-to-date log", "granted", "refused")
+    return None
+
+
+def _answers(step: ObservedStep) -> Iterator[tuple[PreVote, PreVoteReply]]:
+    """The PreVote that has arrived, with each reply that the step sends to it."""
+    request = step.received(PreVote)
+    for reply in step.sent(PreVoteReply):
+        if request is not None and reply.destination == request.source:
+            yield request, reply
