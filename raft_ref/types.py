@@ -126,8 +126,13 @@ class Entry:
         """The number of characters of its command."""
         return len(self.payload or "")
 
+    def __lt__(self, other: Entry) -> bool:
+        """An arbitrary order, so that reports are deterministic: a no-op before any command."""
+        own = self.term, self.payload is not NOOP, self.payload
+        return own < (other.term, other.payload is not NOOP, other.payload)
 
-@dataclass(frozen=True, slots=True)
+
+@dataclass(frozen=True, slots=True, order=True)
 class Log:
     """The entries that a server holds, after the prefix that a snapshot has replaced (§7).
 
