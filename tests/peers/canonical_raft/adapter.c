@@ -26,20 +26,24 @@ static json_t *error_reply(json_int_t msg_id, int code, const char *text)
 
 /* --- init ----------------------------------------------------------------------------------- */
 
-/* Read the options, of which pre_vote is the only one. Returns NULL, or what is wrong with them. */
+/* Read the options. Returns NULL, or what is wrong with them. */
 static const char *read_options(struct cluster *cluster, json_t *options)
 {
     const char *name;
     json_t *value;
     json_object_foreach(options, name, value) {
-        if (strcmp(name, "pre_vote") != 0) {
-            return "there is no such option; there is pre_vote";
+        bool *option = strcmp(name, "pre_vote") == 0       ? &cluster->options.pre_vote
+                       : strcmp(name, "check_quorum") == 0 ? &cluster->options.check_quorum
+                       : strcmp(name, "transfer") == 0     ? &cluster->options.transfer
+                                                           : NULL;
+        if (option == NULL) {
+            return "there is no such option; there are pre_vote, check_quorum, transfer";
         }
         const char *text = json_string_value(value);
         if (text == NULL || (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)) {
-            return "pre_vote is true or false";
+            return "an option is true or false";
         }
-        cluster->options.pre_vote = strcmp(text, "true") == 0;
+        *option = strcmp(text, "true") == 0;
     }
     return NULL;
 }
@@ -59,6 +63,28 @@ static void create_servers(struct cluster *cluster, json_t *nodes)
         cluster->servers[i].options = &cluster->options;
         cluster->servers[i].sent = json_array();
     }
+}
+
+/* Add the features and their events to init_ok. */
+static void declare(const struct cluster_options *options, json_t *reply)
+{
+    json_t *features = json_array(), *reports = json_array();
+    if (options->pre_vote) {
+        json_array_append_new(features, json_string("pre_vote"));
+    }
+    if (options->check_quorum) {
+        json_array_append_new(features, json_string("sticky"));
+        json_array_append_new(reports, json_string("contact_lost"));
+        json_array_append_new(features, json_string("check_quorum"));
+        json_array_append_new(reports, json_string("quorum_check"));
+    }
+    if (options->transfer) {
+        json_array_append_new(features, json_string("transfer"));
+        json_array_append_new(reports, json_string("transfer"));
+        json_array_append_new(reports, json_string("transfer_timeout"));
+    }
+    json_object_set_new(reply, "features", features);
+    json_object_set_new(reply, "reports", reports);
 }
 
 static json_t *init(struct cluster *cluster, json_t *request, json_int_t msg_id)
@@ -89,9 +115,11 @@ static json_t *init(struct cluster *cluster, json_t *request, json_int_t msg_id)
                                                 "state", observe(server), "fingerprint",
                                                 fingerprint(server)));
     }
-    return json_pack("{s:s, s:I, s:s, s:[], s:[], s:o}", "type", "init_ok", "in_reply_to", msg_id,
-                     "name", "canonical raft 0.15", "unobservable", "unsupported", "states",
-                     states);
+    json_t *reply =
+        json_pack("{s:s, s:I, s:s, s:[], s:[], s:o}", "type", "init_ok", "in_reply_to", msg_id,
+                  "name", "canonical raft 0.15", "unobservable", "unsupported", "states", states);
+    declare(&cluster->options, reply);
+    return reply;
 }
 
 /* --- events --------------------------------------------------------------------------------- */
@@ -142,6 +170,37 @@ static struct result heartbeat_timeout(struct server *server, json_t *request)
     return done;
 }
 
+/* The library has no such timer: a follower stays in contact until its election timeout. */
+static struct result contact_lost(struct server *server, json_t *request)
+{
+    (void)server, (void)request;
+    return done;
+}
+
+static struct result quorum_check(struct server *server, json_t *request)
+{
+    (void)request;
+    server_quorum_check(server);
+    return done;
+}
+
+static struct result transfer(struct server *server, json_t *request)
+{
+    json_int_t target;
+    if (json_unpack(request, "{s:I}", "target", &target) != 0) {
+        return (struct result){MALFORMED_REQUEST, "transfer must have a target"};
+    }
+    server_transfer(server, (raft_id)target);
+    return done;
+}
+
+static struct result transfer_timeout(struct server *server, json_t *request)
+{
+    (void)request;
+    server_transfer_timeout(server);
+    return done;
+}
+
 static struct result propose(struct server *server, json_t *request)
 {
     const char *command;
@@ -178,6 +237,10 @@ static const struct event {
     {"election_timeout", election_timeout, true, false},
     {"heartbeat_timeout", heartbeat_timeout, true, false},
     {"propose", propose, true, false},
+    {"contact_lost", contact_lost, true, false},
+    {"quorum_check", quorum_check, true, false},
+    {"transfer", transfer, true, false},
+    {"transfer_timeout", transfer_timeout, true, false},
     {"crash", crash, true, false},
     {"restart", restart, false, true},
 };

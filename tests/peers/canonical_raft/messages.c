@@ -114,8 +114,11 @@ static json_t *encode_request_vote(raft_id from, const struct raft_message *mess
                   NUMBER(args->term), "candidate_id", NUMBER(args->candidate_id), "last_log_index",
                   NUMBER(args->last_log_index), "last_log_term", NUMBER(args->last_log_term),
                   "disrupt_leader", args->disrupt_leader, "pre_vote", args->pre_vote);
+    if (args->disrupt_leader && !args->pre_vote) {
+        json_object_set_new(fields, "by_transfer", json_true());
+    }
     /* A pre-vote names a term that no server has entered yet, so it is not a RequestVote. */
-    return encode(from, message->server_id, args->pre_vote ? "RequestPreVote" : "RequestVote",
+    return encode(from, message->server_id, args->pre_vote ? "raft.PreVote" : "RequestVote",
                   fields, payload);
 }
 
@@ -148,7 +151,7 @@ static json_t *encode_request_vote_result(raft_id from, const struct raft_messag
         json_pack("{s:i, s:I, s:b, s:i}", "type", message->type, "term", NUMBER(args->term),
                   "vote_granted", args->vote_granted, "pre_vote", args->pre_vote);
     bool pre_vote = args->pre_vote == raft_tribool_true;
-    return encode(from, message->server_id, pre_vote ? "RequestPreVoteReply" : "RequestVoteReply",
+    return encode(from, message->server_id, pre_vote ? "raft.PreVoteReply" : "RequestVoteReply",
                   fields, payload);
 }
 
@@ -232,9 +235,33 @@ static bool decode_append_entries_result(json_t *payload, struct raft_message *m
     return true;
 }
 
+static json_t *encode_timeout_now(raft_id from, const struct raft_message *message)
+{
+    const struct raft_timeout_now *args = &message->timeout_now;
+    json_t *fields = json_pack("{s:I}", "term", NUMBER(args->term));
+    json_t *payload = json_pack("{s:i, s:I, s:I, s:I}", "type", message->type, "term",
+                                NUMBER(args->term), "last_log_index", NUMBER(args->last_log_index),
+                                "last_log_term", NUMBER(args->last_log_term));
+    return encode(from, message->server_id, "raft.TimeoutNow", fields, payload);
+}
+
+static bool decode_timeout_now(json_t *payload, struct raft_message *message)
+{
+    struct raft_timeout_now *args = &message->timeout_now;
+    json_int_t term, last_log_index, last_log_term;
+    if (json_unpack(payload, "{s:I, s:I, s:I}", "term", &term, "last_log_index", &last_log_index,
+                    "last_log_term", &last_log_term) != 0) {
+        return false;
+    }
+    args->term = (raft_term)term;
+    args->last_log_index = (raft_index)last_log_index;
+    args->last_log_term = (raft_index)last_log_term;
+    return true;
+}
+
 /* --- all kinds ------------------------------------------------------------------------------ */
 
-/* Snapshots and leadership transfers are missing, because no event causes them. */
+/* Snapshots are missing, because no event causes them. */
 static const struct {
     json_t *(*encode)(raft_id from, const struct raft_message *message);
     bool (*decode)(json_t *payload, struct raft_message *message);
@@ -243,11 +270,12 @@ static const struct {
     [RAFT_IO_APPEND_ENTRIES_RESULT] = {encode_append_entries_result, decode_append_entries_result},
     [RAFT_IO_REQUEST_VOTE] = {encode_request_vote, decode_request_vote},
     [RAFT_IO_REQUEST_VOTE_RESULT] = {encode_request_vote_result, decode_request_vote_result},
+    [RAFT_IO_TIMEOUT_NOW] = {encode_timeout_now, decode_timeout_now},
 };
 
 static bool is_known(unsigned type)
 {
-    return RAFT_IO_APPEND_ENTRIES <= type && type <= RAFT_IO_REQUEST_VOTE_RESULT;
+    return type < sizeof kinds / sizeof *kinds && kinds[type].encode != NULL;
 }
 
 json_t *encode_message(raft_id from, const struct raft_message *message)

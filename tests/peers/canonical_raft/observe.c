@@ -22,7 +22,7 @@ static const char *role_of(const struct raft *raft)
         case RAFT_LEADER:
             return "leader";
         case RAFT_CANDIDATE:
-            return raft->candidate_state.in_pre_vote ? "follower" : "candidate";
+            return raft->candidate_state.in_pre_vote ? "pre_candidate" : "candidate";
         default:
             return "follower";
     }
@@ -94,7 +94,7 @@ static void write_leader(FILE *out, const struct server *server)
 /* These are omitted: what does not change after the start (the server's number, the timeouts, the
  * options); the start of the election timer, which is always now (see server.c); the clients'
  * requests that a leader has not answered, which influence only the answers; and the state of
- * configuration changes, leadership transfers and snapshots, which never happen. */
+ * configuration changes and snapshots, which never happen. */
 json_t *fingerprint(const struct server *server)
 {
     const struct raft *raft = &server->raft;
@@ -113,6 +113,9 @@ json_t *fingerprint(const struct server *server)
         write_candidate(out, raft);
     } else if (raft->state == RAFT_LEADER) {
         write_leader(out, server);
+    }
+    if (raft->transfer != NULL) { /* it outlasts the leadership */
+        fprintf(out, "transfer=%llu,%d ", raft->transfer->id, raft->transfer->send.data != NULL);
     }
     write_disk(out, &server->disk);
     fclose(out);

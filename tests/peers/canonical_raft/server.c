@@ -190,7 +190,15 @@ static int io_send(struct raft_io *io,
                    raft_io_send_cb cb)
 {
     struct server *server = server_of(io);
-    json_array_append_new(server->sent, encode_message(server->id, message));
+    json_t *encoded = encode_message(server->id, message);
+    /* A refused pre-vote echoes the proposed term, which its receiver does not enter. */
+    const struct raft_request_vote_result *result = &message->request_vote_result;
+    if (message->type == RAFT_IO_REQUEST_VOTE_RESULT && !result->vote_granted &&
+        result->term > server->raft.current_term) {
+        json_object_set_new(json_object_get(encoded, "fields"), "term",
+                            json_integer((json_int_t)server->raft.current_term));
+    }
+    json_array_append_new(server->sent, encoded);
     req->cb = cb;
     wait_for(server, (struct request){.send = req});
     return 0;
@@ -288,7 +296,7 @@ static void run_to_end(struct server *server)
         struct request done = server->requests[i];
         if (done.append != NULL) {
             done.append->cb(done.append, 0);
-        } else {
+        } else if (done.send->cb != NULL) {
             done.send->cb(done.send, 0);
         }
     }
@@ -386,6 +394,30 @@ void server_heartbeat_timeout(struct server *server)
         for (unsigned i = 0; i < raft->configuration.n; i++) {
             raft->leader_state.progress[i].last_send = NOW - raft->heartbeat_timeout;
         }
+        server->tick(&server->io);
+        run_to_end(server);
+    }
+}
+
+void server_quorum_check(struct server *server)
+{
+    if (server->raft.state == RAFT_LEADER) {
+        server_election_timeout(server);
+    }
+}
+
+/* An error only means that the request does not apply. */
+void server_transfer(struct server *server, raft_id target)
+{
+    if (raft_transfer(&server->raft, &server->transfer, target, NULL) == 0) {
+        run_to_end(server);
+    }
+}
+
+void server_transfer_timeout(struct server *server)
+{
+    if (server->raft.transfer != NULL) {
+        server->transfer.start = NOW - server->raft.election_timeout;
         server->tick(&server->io);
         run_to_end(server);
     }

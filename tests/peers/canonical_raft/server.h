@@ -13,6 +13,9 @@ struct cluster_options {
     const raft_id *ids;
     size_t n_ids;
     bool pre_vote;
+    /* The library always has these two. They say whether the adapter declares them. */
+    bool check_quorum; /* with stickiness */
+    bool transfer;
 };
 
 /* The state that survives a crash. The first entry has index 1. */
@@ -39,6 +42,7 @@ struct server {
     struct raft raft;
     struct raft_fsm fsm;
     struct raft_io io;
+    struct raft_transfer transfer;
     raft_io_tick_cb tick;
     raft_io_recv_cb receive;
 
@@ -66,6 +70,9 @@ int server_restart(struct server *server);
 
 void server_election_timeout(struct server *server);
 void server_heartbeat_timeout(struct server *server);
+void server_quorum_check(struct server *server);
+void server_transfer(struct server *server, raft_id target);
+void server_transfer_timeout(struct server *server);
 int server_propose(struct server *server, const char *command);
 
 /* Takes ownership of the entries of `message`, whose `server_id` is the sender. */

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io/ioutil"
 	"log"
-	"math"
 	"os"
 	"strconv"
 
@@ -53,6 +52,8 @@ type cluster struct {
 	servers map[uint64]*server
 	lags    bool
 	early   string
+	// transfers is whether the environment may ask for leadership transfers.
+	transfers bool
 }
 
 // reset puts a server back into its initial state, including its disk.
@@ -77,8 +78,18 @@ func (c *cluster) do(s *server, r request, out *outputs) error {
 	case "election_timeout":
 		return s.node.Campaign()
 	case "heartbeat_timeout":
-		// One tick is a heartbeat timeout. An election timeout takes more ticks than any run has.
-		s.node.Tick()
+		s.heartbeatTimeout()
+		return nil
+	case "contact_lost":
+		s.loseContact()
+		return nil
+	case "quorum_check", "transfer_timeout":
+		s.leaderTimeout()
+		return nil
+	case "transfer":
+		if s.leads() { // a follower would forward the request in its own name
+			s.node.TransferLeader(r.Target)
+		}
 		return nil
 	case "propose":
 		return s.node.Propose([]byte(r.Command))
@@ -132,7 +143,7 @@ func (c *cluster) event(r request) (reply interface{}, err error) {
 	}
 	handed := []applied{}
 	for _, e := range out.applied {
-		handed = append(handed, applied{e.Index, entry{e.Term, string(e.Data)}})
+		handed = append(handed, applied{e.Index, encodeEntry(e)})
 	}
 	state := c.observe(s)
 	return eventOk{r.Type + "_ok", r.MsgID, encodeMessages(out.sent), handed, state, s.fingerprint(state)}, nil
@@ -155,7 +166,19 @@ func (c *cluster) init(r request) (interface{}, error) {
 	if c.lags {
 		reports = append(reports, "disk")
 	}
-	return initOk{"init_ok", r.MsgID, "etcd raft 3.4", []string{}, []string{}, reports, states}, nil
+	features := []string{"noop"}
+	if c.config.PreVote {
+		features = append(features, "pre_vote")
+	}
+	if c.config.CheckQuorum { // one switch turns on both
+		features = append(features, "sticky", "check_quorum")
+		reports = append(reports, "contact_lost", "quorum_check", "in_contact")
+	}
+	if c.transfers {
+		features = append(features, "transfer")
+		reports = append(reports, "transfer", "transfer_timeout", "transferee")
+	}
+	return initOk{"init_ok", r.MsgID, "etcd raft 3.4", []string{}, []string{}, reports, features, states}, nil
 }
 
 // configure reads the options, which README.md lists.
@@ -164,7 +187,7 @@ func (c *cluster) init(r request) (interface{}, error) {
 // hides some bugs.
 func (c *cluster) configure(options map[string]string) error {
 	c.config = raft.Config{
-		ElectionTick: math.MaxInt32, HeartbeatTick: 1,
+		ElectionTick: electionTicks, HeartbeatTick: 1,
 		MaxSizePerMsg: 0, MaxInflightMsgs: 256,
 		DisableProposalForwarding: true,
 		Logger:                    &raft.DefaultLogger{Logger: log.New(ioutil.Discard, "", 0)},
@@ -176,6 +199,12 @@ func (c *cluster) configure(options map[string]string) error {
 			c.config.PreVote, err = strconv.ParseBool(value)
 		case "check_quorum":
 			c.config.CheckQuorum, err = strconv.ParseBool(value)
+		case "transfer":
+			c.transfers, err = strconv.ParseBool(value)
+		case "forwarding":
+			var forwards bool
+			forwards, err = strconv.ParseBool(value)
+			c.config.DisableProposalForwarding = !forwards
 		case "max_size_per_msg":
 			c.config.MaxSizePerMsg, err = strconv.ParseUint(value, 10, 64)
 		case "async_disk":
@@ -186,7 +215,7 @@ func (c *cluster) configure(options map[string]string) error {
 				err = fmt.Errorf("early: no type of message %s; try MsgAppResp", value)
 			}
 		default:
-			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, max_size_per_msg, async_disk, early", name)
+			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, forwarding, max_size_per_msg, async_disk, early", name)
 		}
 		if err != nil {
 			return unsupported{err.Error()}

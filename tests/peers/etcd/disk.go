@@ -115,9 +115,14 @@ func (s *server) logWith(entries []raftpb.Entry) []raftpb.Entry {
 
 // private reads a field of etcd's raft struct that the library does not export.
 func (s *server) private(path ...string) interface{} {
+	return s.field(path...).Interface()
+}
+
+// field returns such a field, so that it can also be set.
+func (s *server) field(path ...string) reflect.Value {
 	value := reflect.ValueOf(s.node).Elem().FieldByName("raft")
 	for _, name := range path {
 		value = reflect.Indirect(value).FieldByName(name)
 	}
-	return reflect.NewAt(value.Type(), unsafe.Pointer(value.UnsafeAddr())).Elem().Interface()
+	return reflect.NewAt(value.Type(), unsafe.Pointer(value.UnsafeAddr())).Elem()
 }

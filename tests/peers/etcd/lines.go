@@ -3,6 +3,7 @@ package main
 
 import (
 	"encoding/hex"
+	"encoding/json"
 
 	"go.etcd.io/etcd/raft/raftpb"
 )
@@ -14,12 +15,13 @@ type request struct {
 	Nodes   []uint64          `json:"nodes"`
 	Options map[string]string `json:"options"`
 	Command string            `json:"command"`
+	Target  uint64            `json:"target"`
 	Payload string            `json:"payload"`
 }
 
 type entry struct {
-	Term    uint64 `json:"term"`
-	Command string `json:"command"`
+	Term    uint64  `json:"term"`
+	Command *string `json:"command"`
 }
 
 type applied struct {
@@ -45,9 +47,11 @@ type diskState struct {
 
 type state struct {
 	stored
-	Role        string     `json:"role"`
-	CommitIndex uint64     `json:"commit_index"`
-	Disk        *diskState `json:"disk,omitempty"`
+	Role        string          `json:"role"`
+	CommitIndex uint64          `json:"commit_index"`
+	InContact   *bool           `json:"in_contact,omitempty"`
+	Transferee  json.RawMessage `json:"transferee,omitempty"`
+	Disk        *diskState      `json:"disk,omitempty"`
 }
 
 type message struct {
@@ -71,6 +75,7 @@ type initOk struct {
 	Unobservable []string       `json:"unobservable"`
 	Unsupported  []string       `json:"unsupported"`
 	Reports      []string       `json:"reports"`
+	Features     []string       `json:"features"`
 	States       []initialState `json:"states"`
 }
 
@@ -134,9 +139,19 @@ func describe(m raftpb.Message) (string, map[string]interface{}) {
 	type fields = map[string]interface{}
 	switch m.Type {
 	case raftpb.MsgVote:
-		return "RequestVote", fields{
+		request := fields{"term": m.Term, "last_log_index": m.Index, "last_log_term": m.LogTerm}
+		if string(m.Context) == "CampaignTransfer" {
+			request["by_transfer"] = true
+		}
+		return "RequestVote", request
+	case raftpb.MsgPreVote:
+		return "raft.PreVote", fields{
 			"term": m.Term, "last_log_index": m.Index, "last_log_term": m.LogTerm,
 		}
+	case raftpb.MsgPreVoteResp:
+		return "raft.PreVoteReply", fields{"term": m.Term, "vote_granted": !m.Reject}
+	case raftpb.MsgTimeoutNow:
+		return "raft.TimeoutNow", fields{"term": m.Term}
 	case raftpb.MsgVoteResp:
 		return "RequestVoteReply", fields{"term": m.Term, "vote_granted": !m.Reject}
 	case raftpb.MsgApp:
@@ -167,10 +182,18 @@ func describe(m raftpb.Message) (string, map[string]interface{}) {
 	}
 }
 
+// encodeEntry gives a new leader's no-op no command.
+func encodeEntry(e raftpb.Entry) entry {
+	if command := string(e.Data); command != "" {
+		return entry{e.Term, &command}
+	}
+	return entry{e.Term, nil}
+}
+
 func encodeEntries(entries []raftpb.Entry) []entry {
 	encoded := []entry{}
 	for _, e := range entries {
-		encoded = append(encoded, entry{e.Term, string(e.Data)})
+		encoded = append(encoded, encodeEntry(e))
 	}
 	return encoded
 }

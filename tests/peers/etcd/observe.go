@@ -14,7 +14,7 @@ import (
 )
 
 var roles = map[raft.StateType]string{
-	raft.StateFollower: "follower", raft.StatePreCandidate: "follower",
+	raft.StateFollower: "follower", raft.StatePreCandidate: "pre_candidate",
 	raft.StateCandidate: "candidate", raft.StateLeader: "leader",
 }
 
@@ -24,6 +24,15 @@ func (c *cluster) observe(s *server) state {
 	unstable := s.private("raftLog", "unstable", "entries").([]raftpb.Entry)
 	inMemory := encodeStored(status.HardState, s.logWith(unstable))
 	observed := state{stored: inMemory, Role: roles[status.RaftState], CommitIndex: status.Commit}
+	if inContact := s.inContact(); c.config.CheckQuorum {
+		observed.InContact = &inContact
+	}
+	if c.transfers {
+		observed.Transferee = json.RawMessage("null")
+		if status.LeadTransferee != raft.None {
+			observed.Transferee = json.RawMessage(fmt.Sprint(status.LeadTransferee))
+		}
+	}
 	if c.lags {
 		observed.Disk = s.observeDisk(inMemory)
 	}
@@ -32,7 +41,8 @@ func (c *cluster) observe(s *server) state {
 
 // ignored are the fields of etcd's raft struct without influence on its behaviour here. These are
 // the timers, because the adapter starts elections directly and each tick completes a heartbeat
-// interval, and the fields that do not change after the start.
+// interval, and the fields that do not change after the start. Of the election timer, only
+// inContact matters.
 var ignored = map[string]bool{
 	"electionElapsed": true, "heartbeatElapsed": true, "randomizedElectionTimeout": true,
 	"logger": true, "tick": true, "step": true, "id": true, "maxMsgSize": true,
@@ -60,6 +70,7 @@ func (s *server) fingerprint(observed state) string {
 	}
 	hard, _, _ := s.disk.InitialState()
 	fmt.Fprintf(&out, "disk={%d %d %d %v}", hard.Term, hard.Vote, hard.Commit, s.logWith(nil))
+	fmt.Fprintf(&out, " contact=%t", s.inContact())
 	if s.writing != nil {
 		writes, _ := json.Marshal(observed.Disk.Writes)
 		fmt.Fprintf(&out, " writing={%s %d %d %d}", writes, s.writing.Commit,

@@ -25,6 +25,7 @@ answer(init, #{<<"protocol_version">> := 1, <<"nodes">> := Nodes, <<"options">> 
     Start = fun(Node) -> server:new(Node, Nodes, Batch) end,
     Servers = [{Node, Start(Node)} || Node <- Nodes],
     {#{name => <<"ra 2.2.0">>, unobservable => [], unsupported => [], reports => [applied],
+       features => [noop, pre_vote],
        states => [with_view(S, #{node => Node}) || {Node, S} <- Servers]},
      maps:from_list([{start, Start} | Servers])};
 answer(init, _, _) -> throw({unsupported, "unknown version of the protocol"});

@@ -18,10 +18,12 @@ describe({append_entries_rpc, Term, _, Commit, Prev, PrevTerm, Entries}) ->
 describe({_, {append_entries_reply, Term, Success, _, Last, _}}) ->
     {'AppendEntriesReply', #{term => Term, success => Success,
                              match_index => if Success -> Last; true -> 0 end}};
-describe({pre_vote_rpc, _, _, Term, Token, _, Index, LastTerm}) ->
-    {'PreVote', #{term => Term, token => Token, last_log_index => Index, last_log_term => LastTerm}};
-describe({pre_vote_result, Term, Token, Granted}) ->
-    {'PreVoteReply', #{term => Term, token => Token, vote_granted => Granted}}.
+%% ra's pre-votes and grants carry the current term of the pre-candidate, not the proposed one.
+describe({pre_vote_rpc, _, _, Term, _, _, Index, LastTerm}) ->
+    {'raft.PreVote', #{term => Term + 1, last_log_index => Index, last_log_term => LastTerm}};
+describe({pre_vote_result, Term, _, Granted}) ->
+    {'raft.PreVoteReply', #{term => if Granted -> Term + 1; true -> Term end,
+                            vote_granted => Granted}}.
 
 entry({_, Term, {'$usr', _, Command, _}}) -> #{term => Term, command => Command};
-entry({_, Term, {noop, _, _}}) -> #{term => Term, command => <<>>}.
+entry({_, Term, {noop, _, _}}) -> #{term => Term, command => null}.

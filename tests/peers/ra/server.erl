@@ -88,7 +88,10 @@ replaced(_, _, Other) -> Other.
 state(#s{name = Name, ra = #{current_term := Term, log := Log, last_applied := Applied}} = S) ->
     #{current_term => Term,
       voted_for => case S#s.vote of {Term, Vote} -> Vote; _ -> null end,
-      role => if Name =:= leader; Name =:= candidate -> Name; true -> follower end,
+      role => if Name =:= leader; Name =:= candidate -> Name;
+                 Name =:= pre_vote -> pre_candidate;
+                 true -> follower
+              end,
       log => lists:map(fun messages:entry/1, ra_log:entries(Log)),
       commit_index => Applied}.
 

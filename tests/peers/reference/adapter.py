@@ -9,30 +9,45 @@ from raft_ref import (
     Apply,
     ClientRequest,
     Config,
+    ContactLost,
     ElectionTimeout,
     Event,
+    Follower,
     HeartbeatTimeout,
+    Leader,
     NodeState,
     NotLeader,
+    QuorumCheck,
     Receive,
     Restart,
     Send,
+    TransferRequest,
+    TransferTimeout,
+    role_name,
     step,
 )
 from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 from raft_ref.codec import decode_message, dumps, encode, parse
+from raft_ref.features import events_of, features_of
+from raft_ref.tracing import message_part
+
+SWITCHES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
 
 
 class ReferenceServer(AdapterServer):
     """A server of the core."""
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
-        for name in options.keys() - {"max_entries"}:
-            raise Unsupported(f"no option {name}; there is max_entries")
+        for name in options.keys() - {"max_entries", *SWITCHES}:
+            raise Unsupported(f"no option {name}; there are max_entries, {', '.join(SWITCHES)}")
+        if not {options.get(name, "false") for name in SWITCHES} <= {"true", "false"}:
+            raise Unsupported(f"{', '.join(SWITCHES)} are true or false")
+        switches: dict[str, Any] = {name: options.get(name) == "true" for name in SWITCHES}
         self._config = Config(
             id=node,
             servers=frozenset(nodes),
             max_entries_per_append=int(options.get("max_entries", "1")),
+            **switches,
         )
         self._state = NodeState()
         self._applied: list[Json] = []
@@ -53,14 +68,37 @@ class ReferenceServer(AdapterServer):
     def restart(self) -> list[Json]:
         return self._step(Restart())
 
+    def contact_lost(self) -> list[Json]:
+        return self._step(ContactLost())
+
+    def quorum_check(self) -> list[Json]:
+        return self._step(QuorumCheck())
+
+    def transfer(self, target: int) -> list[Json]:
+        return self._step(TransferRequest(target))
+
+    def transfer_timeout(self) -> list[Json]:
+        return self._step(TransferTimeout())
+
+    def features(self) -> list[str]:
+        return features_of(self._config)
+
+    def provides(self, method: str) -> bool:
+        if method not in events_of(SWITCHES):
+            return super().provides(method)
+        is_for_pre_votes = method == "contact_lost" and self._config.pre_vote
+        return is_for_pre_votes or method in events_of(self.features())
+
     def state(self) -> Json:
         state = self._state
         return {
             "current_term": state.current_term,
             "voted_for": state.voted_for,
-            "role": type(state.role).__name__.lower(),
+            "role": role_name(state.role),
             "log": [encode(entry) for entry in state.log.entries],
             "commit_index": state.commit_index,
+            "in_contact": isinstance(state.role, Follower) and state.role.in_contact,
+            "transferee": state.role.transferee if isinstance(state.role, Leader) else None,
         }
 
     def fingerprint(self) -> str:
@@ -85,12 +123,7 @@ class ReferenceServer(AdapterServer):
             if isinstance(output, NotLeader):
                 self._redirect = output.leader
             if isinstance(output, Send):
-                data: Any = encode(output.message)
-                text = dumps(output.message)
-                kind, source, to = data.pop("type"), data.pop("source"), data.pop("destination")
-                messages.append(
-                    {"from": source, "to": to, "kind": kind, "fields": data, "payload": text}
-                )
+                messages.append({**message_part(output.message), "payload": dumps(output.message)})
         return messages
 
 
