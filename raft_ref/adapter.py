@@ -1,8 +1,8 @@
 """An adapter for a Raft in Python: subclass `AdapterServer`, implement five methods, call `serve`.
 
-This module speaks the protocol of ``spec/formats/adapter_protocol.md``. An adapter declares
-nothing: an optional event or report is provided if its method is overridden, and a field of the
-state is observable if `AdapterServer.state` has it.
+This module speaks the protocol of ``spec/formats/adapter_protocol.md``. An adapter declares only
+its features: an optional event or report is provided if its method is overridden, and a field of
+the state is observable if `AdapterServer.state` has it.
 
 ``raft-ref adapter new --lang python DIR`` writes an example. This file imports only the standard
 library, so a copy of it works where raft-ref is not installed.
@@ -23,7 +23,9 @@ Json: TypeAlias = dict[str, Any]
 _NOT_SUPPORTED, _MALFORMED_REQUEST, _CRASH = 10, 12, 13
 _STATE_FIELDS = ("current_term", "voted_for", "role", "log", "commit_index")
 _EVENTS = ("election_timeout", "heartbeat_timeout", "propose", "restart")
-_REPORTS = ("applied", "redirect")
+_TIMERS = ("contact_lost", "quorum_check", "transfer_timeout")
+_REPORTS = ("applied", "redirect", "transfer", *_TIMERS)
+_OPTIONAL_FIELDS = ("disk", "in_contact", "transferee")
 
 
 class Unsupported(Exception):
@@ -52,7 +54,8 @@ class AdapterServer(ABC):
     @abstractmethod
     def state(self) -> Json:
         """Those of ``current_term``, ``voted_for``, ``role``, ``log`` and ``commit_index`` that can
-        be observed; and ``disk``, if the server goes on while it writes."""
+        be observed; ``disk``, if the server goes on while it writes; and, optionally,
+        ``in_contact`` and ``transferee``."""
 
     @abstractmethod
     def fingerprint(self) -> str:
@@ -71,6 +74,26 @@ class AdapterServer(ABC):
     def persist(self) -> list[Json]:
         """Complete the oldest outstanding write. Needed if `state` has ``disk``."""
         raise Unsupported("the state has a disk, but the adapter has no method persist")
+
+    def features(self) -> list[str]:
+        """The features whose rules the server claims to obey, such as ``pre_vote``."""
+        return []
+
+    def contact_lost(self) -> list[Json]:
+        """Let the minimum election timeout pass at a follower, without starting an election."""
+        raise Unsupported("the adapter has no method contact_lost")
+
+    def quorum_check(self) -> list[Json]:
+        """Let a leader check whether a quorum has answered it."""
+        raise Unsupported("the adapter has no method quorum_check")
+
+    def transfer(self, target: int) -> list[Json]:
+        """Ask a leader to hand over to another server."""
+        raise Unsupported("the adapter has no method transfer")
+
+    def transfer_timeout(self) -> list[Json]:
+        """Let the timer of a leader's transfer fire."""
+        raise Unsupported("the adapter has no method transfer_timeout")
 
     def applied(self) -> list[Json]:
         """The entries applied since the last call, each with ``index``, ``term``, ``command``."""
@@ -151,7 +174,11 @@ class _AdapterHost:
             "name": self._name,
             "unobservable": [field for field in _STATE_FIELDS if field not in state],
             "unsupported": [event for event in _EVENTS if not server.provides(event)],
-            "reports": [*filter(server.provides, _REPORTS), *(["disk"] if "disk" in state else [])],
+            "reports": [
+                *filter(server.provides, _REPORTS),
+                *(field for field in _OPTIONAL_FIELDS if field in state),
+            ],
+            **({"features": server.features()} if server.features() else {}),
             "states": states,
         }
 
@@ -169,7 +196,9 @@ class _AdapterHost:
                 messages = server.propose(request["command"])
             case "deliver":
                 messages = server.deliver(request["from"], request["payload"])
-            case "election_timeout" | "heartbeat_timeout" | "restart" | "persist":
+            case "transfer":
+                messages = server.transfer(request["target"])
+            case _ if kind in (*_EVENTS, *_TIMERS, "persist"):
                 messages = getattr(server, kind)()
             case _:
                 raise Unsupported(f"no request {kind!r}")

@@ -7,6 +7,7 @@ know one can tell.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Final
 
 from raft_ref.schema import fields_of
@@ -19,3 +20,15 @@ FEATURES: Final = {each.json_name: each for each in fields_of(Config) if each.is
 def features_of(config: Config) -> list[str]:
     """The names of the features that ``config`` turns on."""
     return [name for name, each in FEATURES.items() if getattr(config, each.name) != each.default]
+
+
+_EVENTS_OF: Final = {
+    "sticky": ("contact_lost",),
+    "check_quorum": ("quorum_check",),
+    "transfer": ("transfer", "transfer_timeout"),
+}
+
+
+def events_of(features: Container[str]) -> list[str]:
+    """The events on which the rules of ``features`` depend, as adapters and traces name them."""
+    return [event for name, events in _EVENTS_OF.items() if name in features for event in events]

@@ -28,7 +28,7 @@ from raft_ref.events import (
     TransferRequest,
     TransferTimeout,
 )
-from raft_ref.messages import Message
+from raft_ref.messages import BasicMessage, Message
 from raft_ref.types import Index, NodeId, NodeState, role_name
 
 TracePart: TypeAlias = Mapping[str, object]
@@ -140,6 +140,16 @@ def state_part(state: NodeState, *, start: Index, has_base: bool = False) -> Tra
     }
 
 
+def kind_name(message_type: type) -> str:
+    """The ``kind`` that traces and adapters give to messages of this type.
+
+    A message of an extension has a prefix, as in ``raft.PreVote``, so that it is never confused
+    with a kind that an implementation has named itself.
+    """
+    name = message_type.__name__
+    return name if issubclass(message_type, BasicMessage) else f"raft.{name}"
+
+
 def message_part(message: Message) -> TracePart:
     """A message, with its fields by name."""
     fields = encode(message)
@@ -147,6 +157,6 @@ def message_part(message: Message) -> TracePart:
     return {
         "from": message.source,
         "to": message.destination,
-        "kind": type(message).__name__,
+        "kind": kind_name(type(message)),
         "fields": {name: value for name, value in fields.items() if name not in _ENVELOPE},
     }

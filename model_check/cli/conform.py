@@ -40,7 +40,7 @@ from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.finding import Finding
 from model_check.oracle.learn.table import TableError
 from model_check.oracle.play.campaign import Campaign, run_campaign
-from model_check.oracle.play.plan import SCHEDULE_KINDS, Plan, ScheduleKind
+from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, schedule_of
 from model_check.present.json.conform import (
@@ -125,10 +125,13 @@ def _finding_options(command: _F) -> _F:
     "--schedules",
     type=click.Choice(SCHEDULE_KINDS),
     multiple=True,
-    help="Which runs to play; may be repeated. By default, all. mutants: runs that expose the bugs "
+    help="Which runs to play; may be repeated. By default, the first four. "
+    "mutants: runs that expose the bugs "
     "of raft-ref mutants. cover: runs that together take every step of the core within two "
     "terms. random: random walks that prefer steps rarely taken before. partitions: random "
-    "runs with many changes of leader, so that logs diverge.",
+    "runs with many changes of leader, so that logs diverge. elections: random runs in which "
+    "leaders time out, followers get commands, and the declared features are used; added to "
+    "other random runs if the adapter declares a feature.",
 )
 @options_from(Plan)
 @options_from(Bounds, "servers")
@@ -159,7 +162,7 @@ def conform_play_command(
     """
 
     def play(setup: ForeignSetup) -> Campaign:
-        plan = Plan(kinds=schedules or SCHEDULE_KINDS, **chosen_options(context, Plan))
+        plan = Plan(kinds=schedules or DEFAULT_KINDS, **chosen_options(context, Plan))
         deadline = deadline_of(max_seconds)
         with live_status("starting the adapter") as update, enforced(deadline):
             return run_campaign(

@@ -14,6 +14,7 @@ import shlex
 import traceback
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, BinaryIO, Literal, TypeAlias, get_origin
 
@@ -25,10 +26,10 @@ from model_check.cli.conform import conform_play_command, foreign_setup
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.play.campaign import confirmed_finding
-from model_check.oracle.play.plan import SCHEDULE_KINDS, Plan, named_runs
+from model_check.oracle.play.plan import DEFAULT_KINDS, Plan, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import foreign_milestones, judged_vacuously
+from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_features
 from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.campaign import coverage_rows
 from model_check.present.text.runs import as_mermaid
@@ -82,6 +83,7 @@ class SummaryRequest(PluginRequest, frozen=True, kw_only=True, tag="sum"):
 
     covered: list[Coverage]
     hidden: list[str]
+    features: list[str] = []
 
 
 class Summary(Struct, frozen=True, kw_only=True):
@@ -111,6 +113,8 @@ class RunResult(Struct, frozen=True, kw_only=True):
     covered: Coverage | None = None
     hidden: list[str] = []
     """The fields of the state that the adapter does not show."""
+    features: list[str] = []
+    """The features that it declares."""
 
 
 # --- the work --------------------------------------------------------------------------------
@@ -167,8 +171,20 @@ class _PlayedRuns:
     def __init__(self, options: PluginOptions) -> None:
         context = _parsed(options)
         self._setup = foreign_setup(context)
-        self.runs = list(_named_runs(context.params, options.vectors))
         self._player: Player | None = None
+        with suppress(AdapterFailed):  # each run reports it
+            self._setup = self._setup.declaring(self._started().table.init.features)
+        try:
+            self.runs = list(_named_runs(context.params, options.vectors, self._setup.features))
+        except BaseException:
+            self.close()
+            raise
+
+    def _started(self) -> Player:
+        setup = self._setup
+        if self._player is None:
+            self._player = Player(setup.adapter, setup.space, setup.profile, asks_for_leader=True)
+        return self._player
 
     def close(self) -> None:
         """End the process of the adapter."""
@@ -186,17 +202,16 @@ class _PlayedRuns:
             return RunResult(verdict="internal-error", text=traceback.format_exc())
 
     def _played(self, run: Sequence[RaftAction]) -> RunResult:
-        setup = self._setup
-        if self._player is None:
-            self._player = Player(setup.adapter, setup.space, setup.profile, asks_for_leader=True)
-        played = self._player.play(run)
+        setup, player = self._setup, self._started()
+        played = player.play(run)
         if played.finding is None:
             return RunResult(
                 verdict="conforms",
                 covered=played.coverage,
-                hidden=sorted(self._player.table.hidden),
+                hidden=sorted(player.table.hidden),
+                features=sorted(setup.features),
             )
-        finding = confirmed_finding(self._player, run)
+        finding = confirmed_finding(player, run)
         profile = setup.profile.name
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
@@ -216,8 +231,11 @@ def summary_of(asked: SummaryRequest) -> Summary:
     for each in asked.covered:
         coverage.add(each)
     lacking = shortfalls(coverage, hidden)
-    vacuous = judged_vacuously(Setup(bounds=Bounds(), rules=True), hidden, coverage.reached)
-    reached = reached_rows(coverage.reached, foreign_milestones(has_disk="disk" not in hidden))
+    space = Setup(bounds=with_features(Bounds(), asked.features), rules=True)
+    vacuous = judged_vacuously(space, hidden, coverage.reached)
+    reached = reached_rows(
+        coverage.reached, foreign_milestones(asked.features, has_disk="disk" not in hidden)
+    )
     return Summary(
         text="\n".join(
             [
@@ -245,14 +263,14 @@ def _parsed(options: PluginOptions) -> click.Context:
 
 
 def _named_runs(
-    params: Mapping[str, Any], vectors: str | None
+    params: Mapping[str, Any], vectors: str | None, features: frozenset[str]
 ) -> Iterator[tuple[str, Sequence[RaftAction]]]:
     if vectors is not None:
         yield from _traces(Path(vectors), params["servers"])
     if params["schedules"] or vectors is None:
-        kinds = params["schedules"] or SCHEDULE_KINDS
+        kinds = params["schedules"] or DEFAULT_KINDS
         plan = Plan(kinds=kinds, walks=params["walks"], seed=params["seed"])
-        yield from named_runs(plan, params["servers"])
+        yield from named_runs(plan.for_features(features), params["servers"])
 
 
 def _traces(directory: Path, servers: int) -> Iterator[tuple[str, Sequence[RaftAction]]]:

@@ -129,6 +129,8 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
         ("allowed", f"{verdict.matched:,} of {len(trace.steps):,} steps{last}"),
         ("profile", verdict.profile.name + describe_departures(verdict.profile)),
     ]
+    if trace.features:
+        rows.append(("features", ", ".join(sorted(trace.features))))
     if trace.unlisted:
         others = _describe_servers(trace, trace.unlisted)
         rows.insert(1, ("unlisted", f"{others} (no vote: not among the servers)"))
@@ -139,6 +141,9 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
     if verdict.potential_violations:
         rows.append(("may violate", _describe_potential(verdict.potential_violations)))
     yield from as_rows(rows)
+    for rule, lacking in trace.unjudged.items():
+        needed = (each if each == "synchronous" else f"complete {each}" for each in lacking)
+        yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
     for place in trace.torn:
         yield f"note: {place} is cut off in the middle, and was left out"
     if verdict.potential_violations:

@@ -59,7 +59,7 @@ class FindingStep(Struct, omit_defaults=True):
     failure: str | None = None
 
 
-class FindingRecord(Struct):
+class FindingRecord(Struct, omit_defaults=True):
     """A run of an implementation with a synchronous disk."""
 
     name: str
@@ -69,6 +69,7 @@ class FindingRecord(Struct):
     initial: list[FindingStep]
     steps: list[FindingStep]
     """One for each action that is no loss."""
+    features: list[str] = []
 
 
 @cache
@@ -92,6 +93,7 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
         msgspec.Raw(write_schedule(schedule_of(setup, run)).strip()),
         [recorded(LearntStep(state)) for state in run.initial],
         [recorded(learnt_from(each.outcome)) for each in run.moments if each.outcome is not None],
+        sorted(setup.features),
     )
     return msgspec.json.format(msgspec.json.encode(recording), indent=0) + b"\n"
 
@@ -117,7 +119,9 @@ def read_recording(path: Path) -> tuple[ExploredSubject, Schedule]:
     """Servers that take the steps of a recording, and its actions."""
     recording = msgspec.json.decode(path.read_bytes(), type=FindingRecord)
     schedule = parse_schedule(bytes(recording.schedule))
-    setup = setup_for(schedule, ("./adapter",), PROFILES[recording.profile])
+    setup = setup_for(schedule, ("./adapter",), PROFILES[recording.profile]).declaring(
+        recording.features
+    )
     node, hidden = _RecordedNode(recording, schedule), frozenset(recording.hidden)
     return foreign_subject("recording", recording.name, setup, hidden, lambda _: node), schedule
 

@@ -103,13 +103,14 @@ def foreign_subject(
         setup.space,
         lambda bounds, properties: foreign_system(node(bounds), setup.space, properties),
         judged,
-        RuleChecker(setup.profile, hidden),
+        setup.checker(hidden),
         setup,
     )
 
 
 def adapter_subject(setup: ForeignSetup, learner: Learner) -> ExploredSubject:
     """The servers behind an adapter. ``learner`` asks them for each step once."""
+    setup = setup.declaring(learner.table.init.features)
     name, hidden = learner.table.init.name, learner.table.hidden
     return foreign_subject("adapter", name, setup, hidden, lambda at: _AskedNode(learner, at))
 

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, get_args
 
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.oracle.adapter.protocol import FeatureName
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
+from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, unexercised
-from spec.milestones import LOST_WRITE, MILESTONES, OUTSTANDING_WRITE, RaftMilestone
+from spec.milestones import LOST_WRITE, OUTSTANDING_WRITE, RaftMilestone, milestones_of
+from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
 from spec.property_forms import Property
-from spec.rules import RULES, SYNCHRONOUS_RULES
+from spec.rules import rules_of
 
 ConformanceVerdict: TypeAlias = Literal[
     "conforms", "violates", "failed-step", "malformed", "adapter-failed", "inconclusive"
@@ -32,7 +35,7 @@ class ForeignSetup:
     adapter: Adapter
     space: Setup
     """``max_entries`` of its bounds has no effect: the implementation decides how many entries a
-    message has."""
+    message has. Their features are those of the adapter; see `declaring`."""
     profile: Profile = PAPER
     escalates: bool = True
     """Whether to look for a run in which a broken rule also violates a property."""
@@ -45,6 +48,26 @@ class ForeignSetup:
         )
         names = tuple(name for name in self.space.properties if name not in as_rules)
         object.__setattr__(self, "space", replace(self.space, properties=names))
+
+    def declaring(self, features: Collection[str]) -> ForeignSetup:
+        """The setup once the adapter has started, and has declared these features."""
+        bounds = with_features(self.space.bounds, features)
+        return replace(self, space=replace(self.space, bounds=bounds))
+
+    @property
+    def features(self) -> frozenset[str]:
+        """The declared features."""
+        return self.space.bounds.features
+
+    def checker(self, hidden: frozenset[str]) -> RuleChecker:
+        """Checks the rules that bind the implementation, as far as nothing is ``hidden``."""
+        return RuleChecker(self.profile, hidden, ignored=self.space.ignored, features=self.features)
+
+
+def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
+    """``bounds`` with exactly these of the features that an adapter can declare."""
+    switches: dict[str, Any] = {name: name in features for name in get_args(FeatureName)}
+    return replace(bounds, **switches)
 
 
 def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
@@ -59,9 +82,9 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     )
 
 
-def foreign_milestones(*, has_disk: bool) -> tuple[RaftMilestone, ...]:
+def foreign_milestones(features: Collection[str], *, has_disk: bool) -> tuple[RaftMilestone, ...]:
     """The milestones of an implementation, whose adapter may report an asynchronous disk."""
-    return (*MILESTONES, OUTSTANDING_WRITE, LOST_WRITE) if has_disk else MILESTONES
+    return milestones_of(features) + ((OUTSTANDING_WRITE, LOST_WRITE) if has_disk else ())
 
 
 def judgeable(
@@ -83,7 +106,7 @@ def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
 def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
     """The properties and rules that cannot be checked because of ``hidden`` fields, and which."""
     _, properties = judgeable(space.chosen_properties, hidden)
-    rules = RULES if space.rules else ()
+    rules = rules_of(space.bounds.features) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
     return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}
 
@@ -99,7 +122,8 @@ def judged_vacuously(
     if space.rules:
         # Without a disk, the state that an adapter reports counts as durable. Losing any of it
         # breaks a rule on restarts.
-        rules = SYNCHRONOUS_RULES if "disk" in hidden else RULES
+        binding = rules_of(space.bounds.features)
+        rules = (each for each in binding if each.group != "disk" or "disk" not in hidden)
         items |= {rule.id: (rule.exercised_by,) for rule in rules if rule.exercised_by}
     lacking = unexercised(items, reached)
     skipped = unjudged(space, hidden)

@@ -98,14 +98,17 @@ class MonitoredNode(Node[NodeState, E, O, M]):
         known, observed = self._known(node, state), self._observe_event(event)
 
         def kept(outcome: Outcome[NodeState, O, M]) -> Evidence:
-            # Only `Apply` matters here: messages of foreign servers are no `Send`.
-            outputs = cast("tuple[Output, ...]", outcome.outputs)
+            outputs = self._observed_outputs(outcome.outputs)
             return updated_evidence(known, observed, outcome.state, outputs).only(self._kept)
 
         return tuple(
             replace(outcome, state=monitored(outcome.state, kept(outcome)))
             for outcome in self._node.outcomes(node, server_of(state), event)
         )
+
+    def _observed_outputs(self, outputs: tuple[O, ...]) -> tuple[Output, ...]:
+        """The outputs as the monitor sees them; servers with other outputs override this."""
+        return cast("tuple[Output, ...]", outputs)
 
     def prefetch(self, steps: Iterable[tuple[NodeId, NodeState, E]]) -> None:
         self._node.prefetch((node, server_of(state), event) for node, state, event in steps)

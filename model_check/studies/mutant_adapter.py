@@ -12,11 +12,12 @@ import json
 import sys
 from collections.abc import Mapping
 from functools import lru_cache
-from typing import Any, get_type_hints
+from typing import Any, get_args, get_type_hints
 
 import msgspec
 
 from model_check.kernel.network import Replayable
+from model_check.oracle.adapter.protocol import FeatureName
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant
@@ -26,18 +27,25 @@ from model_check.raft.system import RaftNode
 from raft_ref import (
     Apply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
+    Follower,
     HeartbeatTimeout,
+    Leader,
     Message,
     NodeState,
     NotLeader,
     PersistentState,
+    QuorumCheck,
     Receive,
     Restart,
+    TransferRequest,
+    TransferTimeout,
     role_name,
 )
 from raft_ref.codec import decode_message, dumps, encode, parse
 from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.features import events_of
 from raft_ref.tracing import message_part
 from spec.observation.disk import disk_of
 
@@ -73,11 +81,15 @@ class _Servers:
         core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
         self._states = {node: self._node.initial(node) for node in range(1, count + 1)}
+        reports = {"applied", "redirect", "in_contact", "transferee", *events_of(bounds.features)}
+        reports |= {"contact_lost"} if bounds.pre_vote else set()
+        reports |= {"disk"} if bounds.disk == "async" else set()
         self.init = {
             "name": mutant.id if mutant else "raft-ref's reference core",
             "unobservable": [],
             "unsupported": [],
-            "reports": ["applied", "redirect", *(["disk"] if bounds.disk == "async" else [])],
+            "reports": sorted(reports),
+            "features": sorted(bounds.features.intersection(get_args(FeatureName))),
             "states": [{"node": node, **_view(state)} for node, state in self._states.items()],
         }
 
@@ -108,6 +120,9 @@ _EVENTS: Mapping[str, ServerEvent] = {
     "heartbeat_timeout": HeartbeatTimeout(),
     "restart": Restart(),
     "persist": WriteCompleted(),
+    "contact_lost": ContactLost(),
+    "quorum_check": QuorumCheck(),
+    "transfer_timeout": TransferTimeout(),
 }
 
 
@@ -117,6 +132,8 @@ def _event(request: _Part) -> ServerEvent:
             return _arrival(request["payload"])
         case "propose":
             return ClientRequest(request["command"])
+        case "transfer":
+            return TransferRequest(request["target"])
         case kind:
             return _EVENTS[kind]
 
@@ -135,6 +152,8 @@ def _message(message: Message) -> _Part:
 def _view(state: NodeState) -> _Part:
     shown = _stored(state.persistent)
     shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
+    shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact
+    shown["transferee"] = state.role.transferee if isinstance(state.role, Leader) else None
     if (disk := disk_of(state)) is not None:
         writes = [
             {"durable": _stored(each.persistent), "messages": list(map(_message, each.messages))}

@@ -174,7 +174,7 @@ class RaftRun(pytest.Item):
             self._judge.ended_by = f"raft-ref had an internal error in {self.name}"
         if answer.get("covered") is not None:
             is_selection = self.config.stash.get(_IS_SELECTION, False)
-            covered = {name: answer[name] for name in ("covered", "hidden")}
+            covered = {name: answer[name] for name in ("covered", "hidden", "features")}
             self.covered = {**covered, "is_selection": is_selection}
         if verdict != "conforms":
             raise NotConforming(self._described(answer))
@@ -327,6 +327,7 @@ class _PluginSession:
                     "ask": "sum",
                     "covered": [each["covered"] for each in self._covered],
                     "hidden": self._covered[0]["hidden"],
+                    "features": self._covered[0]["features"],
                 }
             )
         finally:

@@ -101,7 +101,7 @@ def prevote_quorum(step: ObservedStep) -> Mismatch | None:
     "prevote",
     cites="dissertation §9.6, §4.2.3",
     features="pre_vote sticky",
-    observes="current_term role outputs",
+    observes="current_term role outputs contact_lost quorum_check",
     allowed_by="in_contact",
     exercised_by="pre_vote_at_leader",
     implemented_by=prevote.may_grant,

@@ -62,8 +62,8 @@ class Rule:
     citation: str
     observes: frozenset[str]
     """The observations that the rule needs: fields of the server's state; ``outputs``, the messages
-    it sends; ``applied``, the entries it applies; and ``redirect``, the leader it names to a
-    client."""
+    it sends; ``applied``, the entries it applies; ``redirect``, the leader it names to a client;
+    and events of features (`raft_ref.features.events_of`), if the server has those features."""
     allowed_by: frozenset[str]
     """Evidence that may allow a step which is otherwise forbidden: ``arrival``, the message that
     has just arrived; ``later_outputs``, an answer that the observer may see only later; or

@@ -18,7 +18,7 @@ from spec.rules.rule import Mismatch, rule
     "transfer",
     cites="dissertation §3.10",
     features="transfer",
-    observes="current_term role log outputs",
+    observes="current_term role log outputs transfer transfer_timeout quorum_check",
     allowed_by="match_index sent_timeout_now transfer_abandoned",
     exercised_by="transfer",
     implemented_by=transfer.hand_over,

@@ -11,7 +11,6 @@ import pytest
 from msgspec import UNSET, UnsetType
 
 from model_check.cli.main import run
-from model_check.oracle.adapter import protocol
 from model_check.oracle.adapter.observed import ForeignEvent, ObservedState, observed_state
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import (
@@ -19,12 +18,11 @@ from model_check.oracle.adapter.protocol import (
     InitialState,
     InitOk,
     StatePart,
-    kind_name,
 )
-from model_check.oracle.learn import foreign_node
 from model_check.oracle.learn.foreign_node import ForeignServers
 from model_check.oracle.learn.table import Table
-from raft_ref import ElectionTimeout, RequestVote
+from raft_ref import ElectionTimeout, PreVote, RequestVote, TransferRequest
+from raft_ref.tracing import kind_name
 from tests.oracle.test_conform import explore
 from tests.oracle.test_conform_rules import ONE_TERM
 from tests.support.paths import TESTS
@@ -132,28 +130,16 @@ def test_a_new_field_is_required_only_of_adapters_that_list_it() -> None:
         observed_state(with_members, "", old)
 
 
-class Transfer:
-    """An event of an extension."""
-
-
 class Servers(ForeignServers):
     def events(self, node: int, state: ObservedState) -> tuple[ForeignEvent, ...]:
         return ()
 
 
-def test_a_new_event_is_caused_only_by_adapters_that_list_it(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setitem(protocol._KNOWN_NAMES, "reports", ("transfer",))
-    monkeypatch.setitem(foreign_node._EVENTS, "transfer", Transfer)
-    events: Any = (ElectionTimeout(), Transfer())
+def test_a_new_event_is_caused_only_by_adapters_that_list_it() -> None:
+    events = (ElectionTimeout(), TransferRequest(2))
     old, new = Servers(Table(init_ok(), {})), Servers(Table(init_ok("transfer"), {}))
     assert tuple(old.supported(events)) == events[:1]
     assert tuple(new.supported(events)) == events
-
-
-class PreVote:
-    """A message of an extension."""
 
 
 def test_a_new_kind_of_message_is_not_confused_with_one_of_an_older_adapter() -> None:

@@ -49,6 +49,7 @@ from raft_ref.cluster.server.tracing import lines_of
 from raft_ref.codec import decode_message, encode
 from raft_ref.members import Members
 from raft_ref.schema import Array, Field, Kind, Nullable, Record, Scalar, Shape, fields_of
+from raft_ref.tracing import kind_name
 from raft_ref.wellformed import MalformedEvent, check_message
 from spec.most_general.messages import AllowedMessages
 from spec.most_general.scope import Scope
@@ -224,10 +225,10 @@ def adapters(kind: type, samples: Samples) -> list[str]:
     def again(message: Message) -> object:
         text = encode(message)
         assert isinstance(text, dict)
-        name, source, destination = (text.pop(key) for key in ("type", "source", "destination"))
+        _, source, destination = (text.pop(key) for key in ("type", "source", "destination"))
         assert isinstance(source, int)
         assert isinstance(destination, int)
-        foreign = ForeignMessage(source, destination, str(name), json.dumps(text), "")
+        foreign = ForeignMessage(source, destination, kind_name(kind), json.dumps(text), "")
         return understood(foreign)
 
     return unread(again, samples)

@@ -146,6 +146,8 @@ def _particulars(message: Message) -> Json:
             }
         case AppendEntriesReply(success=success, match_index=index):
             return {"type": "MsgAppResp", "reject": not success, "index": index}
+        case _:
+            raise TypeError(f"etcd writes no line for {message}")
 
 
 def written_by_etcd(name: str) -> list[bytes]:

@@ -24,6 +24,7 @@ from raft_ref import (
     Output,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.features import events_of
 from raft_ref.tracing import (
     EVENTS,
     TracePart,
@@ -47,6 +48,7 @@ def recorded(
     initial: Sequence[NodeState],
     steps: Iterable[AnyStep],
     unobservable: frozenset[str] = frozenset(),
+    features: Sequence[str] = (),
 ) -> Iterator[bytes]:
     """The lines of the trace of a run that began in the ``initial`` states.
 
@@ -54,15 +56,18 @@ def recorded(
     have a line for every applied entry.
     """
     encoder = msgspec.json.Encoder()
-    for line in _lines(initial, steps, unobservable):
+    for line in _lines(initial, steps, unobservable, features):
         yield encoder.encode(line) + b"\n"
 
 
 def _lines(
-    initial: Sequence[NodeState], steps: Iterable[AnyStep], unobservable: frozenset[str]
+    initial: Sequence[NodeState],
+    steps: Iterable[AnyStep],
+    unobservable: frozenset[str],
+    features: Sequence[str],
 ) -> Iterator[TracePart]:
     claims = (name for name in EVENTS if name != "apply" or "applied" not in unobservable)
-    yield header(range(1, len(initial) + 1), claims)
+    yield header(range(1, len(initial) + 1), (*claims, *events_of(features)), features)
     for server, state in enumerate(initial, start=1):
         start = _first_change(Log(), state.log)
         shown = state_part(state, start=start, has_base=state.log.snapshot_index > 0)

@@ -44,6 +44,7 @@ def recording_of(
     profile = re.search(r"--profile (\w+)", page_of(name))
     setup = setup_for(schedule, command, PROFILES[profile[1]] if profile else PAPER)
     with Learner(setup.adapter, workers=1) as learner:
+        setup = setup.declaring(learner.table.init.features)
         subject = adapter_subject(setup, learner)
         run = replay_of(take(subject, moves_for(beginning(subject), on_adapter(schedule, setup))))
         return record(subject.name, setup, learner.table.hidden, run)

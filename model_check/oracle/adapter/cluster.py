@@ -16,6 +16,8 @@ from model_check.oracle.adapter.protocol import (
     PROTOCOL_VERSION,
     AnyReply,
     AnyRequest,
+    BeginTransferRequest,
+    ContactLostRequest,
     CrashRequest,
     DeliverRequest,
     ElectionTimeoutRequest,
@@ -26,11 +28,24 @@ from model_check.oracle.adapter.protocol import (
     InitRequest,
     PersistRequest,
     ProposeRequest,
+    QuorumCheckRequest,
     ResetRequest,
     RestartRequest,
+    TransferTimeoutRequest,
 )
-from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout, NodeId, Restart
+from raft_ref import (
+    ClientRequest,
+    ContactLost,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    NodeId,
+    QuorumCheck,
+    Restart,
+    TransferRequest,
+    TransferTimeout,
+)
 from raft_ref.disk import WriteCompleted
+from raft_ref.events import ExtensionEvent
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -217,4 +232,18 @@ class Cluster(AdapterProcess):
                 crash = CrashRequest(msg_id=msg_id, node=node)
                 return [crash, RestartRequest(msg_id=next(self._msg_ids), node=node)]
             case _:
-                assert_never(event)
+                return [_feature_request(msg_id, node, event)]
+
+
+def _feature_request(msg_id: int, node: NodeId, event: ExtensionEvent) -> AnyRequest:
+    match event:
+        case TransferRequest(target):
+            return BeginTransferRequest(msg_id=msg_id, node=node, target=target)
+        case ContactLost():
+            return ContactLostRequest(msg_id=msg_id, node=node)
+        case QuorumCheck():
+            return QuorumCheckRequest(msg_id=msg_id, node=node)
+        case TransferTimeout():
+            return TransferTimeoutRequest(msg_id=msg_id, node=node)
+        case _:
+            assert_never(event)

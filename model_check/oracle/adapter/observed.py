@@ -35,20 +35,28 @@ from model_check.raft.json_parts import value_of
 from raft_ref import (
     Apply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Entry,
+    Follower,
     HeartbeatTimeout,
+    Leader,
     Log,
     Message,
     NodeId,
     NotLeader,
     Output,
     PersistentState,
+    QuorumCheck,
     Receive,
     Restart,
+    Role,
     Send,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.disk import AsyncDisk, Write, WriteCompleted
+from raft_ref.events import ExtensionEvent
 from spec.describe import servers_text
 from spec.observation.disk import ReportedState
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -107,8 +115,19 @@ class ForeignSend:
 
 
 EnvironmentEvent: TypeAlias = (
-    ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart | WriteCompleted
+    ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart | WriteCompleted | ExtensionEvent
 )
+EVENT_TYPES: dict[str, type[EnvironmentEvent]] = {
+    "election_timeout": ElectionTimeout,
+    "heartbeat_timeout": HeartbeatTimeout,
+    "propose": ClientRequest,
+    "restart": Restart,
+    "contact_lost": ContactLost,
+    "quorum_check": QuorumCheck,
+    "transfer": TransferRequest,
+    "transfer_timeout": TransferTimeout,
+}
+"""The events that an adapter may provide, by name."""
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
 ForeignOutput: TypeAlias = ForeignSend | Apply | NotLeader
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
@@ -127,7 +146,7 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
     """
     state = ObservedState(
         persistent=_persistent("state", part, provided),
-        role=BARE_ROLES[_value_or(part.role, "follower")],
+        role=_role(part),
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
     )
@@ -141,6 +160,15 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
         waiting += messages
     durable = _persistent("state.disk.durable", part.disk.durable, provided)
     return replace(state, disk=AsyncDisk(durable, tuple(writes)), waiting=tuple(waiting))
+
+
+def _role(part: StatePart) -> Role:
+    role = BARE_ROLES[_value_or(part.role, "follower")]
+    if isinstance(role, Follower) and part.in_contact is True:
+        return replace(role, in_contact=True)
+    if isinstance(role, Leader) and isinstance(part.transferee, int):
+        return replace(role, transferee=part.transferee)
+    return role
 
 
 def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:

@@ -14,7 +14,9 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.raft.json_parts import Format
 from raft_ref import Entry, Message, RoleName
+from raft_ref.messages import BasicMessage
 from raft_ref.schema import members_of
+from raft_ref.tracing import kind_name
 
 PROTOCOL_VERSION: Literal[1] = 1
 
@@ -41,16 +43,24 @@ OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
 An extension of the protocol adds its names here, never to the two lists above: adapters that were
 written before it do not list them, and keep working.
 """
+FeatureName: TypeAlias = Literal["noop", "pre_vote", "sticky", "check_quorum", "transfer"]
+"""The features (`raft_ref.features`) that an adapter may declare, so that their rules bind it."""
+FeatureReport: TypeAlias = Literal[
+    "contact_lost", "quorum_check", "transfer", "transfer_timeout", "in_contact", "transferee"
+]
+"""As `OptionalName`: the events and fields of features. Nothing is missing without the feature."""
 
 BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *get_args(EventName)})
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": get_args(EventName),
-    "reports": get_args(OptionalName),
+    "reports": (*get_args(OptionalName), *get_args(FeatureReport)),
+    "features": get_args(FeatureName),
 }
 _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(StateField)})]
 _UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": get_args(EventName)})]
-_ReportedName = Annotated[str, Meta(extra_json_schema={"enum": get_args(OptionalName)})]
+_ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
+_DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": get_args(FeatureName)})]
 
 
 # --- requests --------------------------------------------------------------------------------
@@ -117,6 +127,24 @@ class RestartRequest(NodeRequest, frozen=True, kw_only=True, tag="restart"):
     """Start the server again with its durable state."""
 
 
+class ContactLostRequest(NodeRequest, frozen=True, kw_only=True, tag="contact_lost"):
+    """Let the minimum election timeout pass at a follower, without starting an election."""
+
+
+class QuorumCheckRequest(NodeRequest, frozen=True, kw_only=True, tag="quorum_check"):
+    """Let a leader check whether a quorum has answered it."""
+
+
+class BeginTransferRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer"):
+    """Ask a leader to hand over to another server."""
+
+    target: NodeNumber
+
+
+class TransferTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer_timeout"):
+    """Let the timer of a leader's transfer fire."""
+
+
 AnyRequest: TypeAlias = (
     InitRequest
     | ResetRequest
@@ -127,6 +155,10 @@ AnyRequest: TypeAlias = (
     | PersistRequest
     | CrashRequest
     | RestartRequest
+    | ContactLostRequest
+    | QuorumCheckRequest
+    | BeginTransferRequest
+    | TransferTimeoutRequest
 )
 
 # --- parts of replies ------------------------------------------------------------------------
@@ -137,10 +169,10 @@ class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
 
 
 class EntryPart(ProtocolPart, frozen=True, kw_only=True):
-    """An entry of a log."""
+    """An entry of a log. The command of a no-op may be null."""
 
     term: Natural
-    command: str
+    command: str | None
 
 
 class AppliedPart(ProtocolPart, frozen=True, kw_only=True):
@@ -148,7 +180,7 @@ class AppliedPart(ProtocolPart, frozen=True, kw_only=True):
 
     index: Natural
     term: Natural
-    command: str
+    command: str | None
 
 
 class MessagePart(
@@ -197,6 +229,8 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     role: RoleName | UnsetType = UNSET
     commit_index: Natural | UnsetType = UNSET
     disk: DiskPart | UnsetType = UNSET
+    in_contact: bool | UnsetType = UNSET
+    transferee: NodeNumber | UnsetType | None = UNSET
 
 
 FORMAT = Format(
@@ -204,21 +238,7 @@ FORMAT = Format(
 )
 
 
-FIGURE_2_KINDS = frozenset(
-    {"RequestVote", "RequestVoteReply", "AppendEntries", "AppendEntriesReply"}
-)
-
-
-def kind_name(message_type: type) -> str:
-    """The ``kind`` that adapters give to messages of this type of the core.
-
-    A message of an extension has a prefix, as in ``raft.PreVote``, so that it is never confused
-    with a kind that an older adapter has named itself.
-    """
-    name = message_type.__name__
-    return name if name in FIGURE_2_KINDS else f"raft.{name}"
-
-
+FIGURE_2_KINDS = frozenset(map(kind_name, members_of(BasicMessage)))
 MESSAGE_TYPES: Mapping[str, type[Message]] = {kind_name(each): each for each in members_of(Message)}
 """The messages that the rules can read, by kind."""
 MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
@@ -246,12 +266,13 @@ class InitialState(ProtocolPart, frozen=True, kw_only=True):
 
 
 class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
-    """The cluster has started. The three lists of names say what the adapter provides."""
+    """The cluster has started. The lists of names say what the adapter provides."""
 
     name: str
     unobservable: list[_UnobservableName]
     unsupported: list[_UnsupportedName]
     reports: list[_ReportedName] = []
+    features: list[_DeclaredName] = []
     states: list[InitialState]
 
     def __post_init__(self) -> None:
@@ -320,6 +341,22 @@ class RestartOk(EventReply, frozen=True, kw_only=True, tag="restart_ok"):
     """The server is up again."""
 
 
+class ContactLostOk(EventReply, frozen=True, kw_only=True, tag="contact_lost_ok"):
+    """The minimum election timeout has passed."""
+
+
+class QuorumCheckOk(EventReply, frozen=True, kw_only=True, tag="quorum_check_ok"):
+    """The quorum was checked."""
+
+
+class BeginTransferOk(EventReply, frozen=True, kw_only=True, tag="transfer_ok"):
+    """The server has received the request for a transfer."""
+
+
+class TransferTimeoutOk(EventReply, frozen=True, kw_only=True, tag="transfer_timeout_ok"):
+    """The timer of the transfer has fired."""
+
+
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     """The request failed."""
 
@@ -331,7 +368,17 @@ class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
 
 
 AnyEventReply: TypeAlias = (
-    ResetOk | ElectionTimeoutOk | HeartbeatTimeoutOk | ProposeOk | DeliverOk | PersistOk | RestartOk
+    ResetOk
+    | ElectionTimeoutOk
+    | HeartbeatTimeoutOk
+    | ProposeOk
+    | DeliverOk
+    | PersistOk
+    | RestartOk
+    | ContactLostOk
+    | QuorumCheckOk
+    | BeginTransferOk
+    | TransferTimeoutOk
 )
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 

@@ -25,8 +25,19 @@ from model_check.oracle.adapter.protocol import (
     NodeNumber,
     decode_strictly,
 )
-from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout, NodeId, Restart
+from raft_ref import (
+    ClientRequest,
+    ContactLost,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    NodeId,
+    QuorumCheck,
+    Restart,
+    TransferRequest,
+    TransferTimeout,
+)
 from raft_ref.disk import WriteCompleted
+from raft_ref.events import ExtensionEvent
 
 ForeignAction: TypeAlias = Action[ForeignEvent, ForeignMessage]
 
@@ -74,6 +85,24 @@ class PersistPart(EventPart, frozen=True, kw_only=True, tag="persist"):
     """The server's disk completes its oldest outstanding write."""
 
 
+class ContactLostPart(EventPart, frozen=True, kw_only=True, tag="contact_lost"):
+    """The minimum election timeout passes at a follower."""
+
+
+class QuorumCheckPart(EventPart, frozen=True, kw_only=True, tag="quorum_check"):
+    """A leader checks its quorum."""
+
+
+class BeginTransferPart(EventPart, frozen=True, kw_only=True, tag="transfer"):
+    """A leader is asked to hand over."""
+
+    target: NodeNumber
+
+
+class TransferTimeoutPart(EventPart, frozen=True, kw_only=True, tag="transfer_timeout"):
+    """A transfer times out."""
+
+
 class ScheduledDelivery(
     ScheduleValue, frozen=True, kw_only=True, tag_field="action", tag="deliver"
 ):
@@ -88,15 +117,18 @@ class ScheduledLoss(ScheduleValue, frozen=True, kw_only=True, tag_field="action"
     message: MessagePart
 
 
-ScheduledAction: TypeAlias = (
+ScheduledEvent: TypeAlias = (
     ElectionTimeoutPart
     | HeartbeatTimeoutPart
     | ProposePart
     | RestartPart
     | PersistPart
-    | ScheduledDelivery
-    | ScheduledLoss
+    | ContactLostPart
+    | QuorumCheckPart
+    | BeginTransferPart
+    | TransferTimeoutPart
 )
+ScheduledAction: TypeAlias = ScheduledEvent | ScheduledDelivery | ScheduledLoss
 
 
 class NetworkPart(ScheduleValue, frozen=True, kw_only=True):
@@ -149,6 +181,20 @@ def _event_part(node: int, event: ForeignEvent) -> ScheduledAction:
         case Arrival(message):
             return ScheduledDelivery(message=_message_part(message))
         case _:
+            return _feature_part(node, event)
+
+
+def _feature_part(node: int, event: ExtensionEvent) -> ScheduledEvent:
+    match event:
+        case ContactLost():
+            return ContactLostPart(node=node)
+        case QuorumCheck():
+            return QuorumCheckPart(node=node)
+        case TransferTimeout():
+            return TransferTimeoutPart(node=node)
+        case TransferRequest(target):
+            return BeginTransferPart(node=node, target=target)
+        case _:
             assert_never(event)
 
 
@@ -168,23 +214,37 @@ def decode_action(part: ScheduledAction, servers: int) -> ForeignAction:
     Raises:
         AdapterProtocolError: if it names a server that does not exist.
     """
-    if isinstance(part, EventPart):
-        _require_server(part.node, servers)
     match part:
-        case ElectionTimeoutPart(node=node):
-            return Occur(node, ElectionTimeout())
-        case HeartbeatTimeoutPart(node=node):
-            return Occur(node, HeartbeatTimeout())
-        case ProposePart(node=node, command=command):
-            return Occur(node, ClientRequest(command))
-        case RestartPart(node=node):
-            return Occur(node, Restart())
-        case PersistPart(node=node):
-            return Occur(node, WriteCompleted())
         case ScheduledDelivery(message=message):
             return Deliver(_decode_message(message, servers))
         case ScheduledLoss(message=message):
             return Lose(_decode_message(message, servers))
+        case _:
+            _require_server(part.node, servers)
+            return Occur(part.node, _decode_event(part, servers))
+
+
+def _decode_event(part: ScheduledEvent, servers: int) -> ForeignEvent:
+    match part:
+        case ProposePart(command=command):
+            return ClientRequest(command)
+        case BeginTransferPart(target=target):
+            _require_server(target, servers)
+            return TransferRequest(target)
+        case PersistPart():
+            return WriteCompleted()
+        case ElectionTimeoutPart():
+            return ElectionTimeout()
+        case HeartbeatTimeoutPart():
+            return HeartbeatTimeout()
+        case RestartPart():
+            return Restart()
+        case ContactLostPart():
+            return ContactLost()
+        case QuorumCheckPart():
+            return QuorumCheck()
+        case TransferTimeoutPart():
+            return TransferTimeout()
 
 
 def _decode_message(part: MessagePart, servers: int) -> ForeignMessage:

@@ -12,7 +12,7 @@ from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, O
 from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.describe import describe_action
 from model_check.oracle.learn.table import LearntStep, kind_of_failure, learnt_from
-from raft_ref import PersistentState, role_name
+from raft_ref import Follower, Leader, PersistentState, role_name
 
 MOST_PATHS = 3
 """How many differences are described; the others are only counted."""
@@ -82,6 +82,10 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         "messages": [each.payload for each in state.waiting],
     }
     volatile = {"role": role_name(state.role), "commit_index": state.commit_index, "disk": disk}
+    if isinstance(state.role, Follower) and state.role.in_contact:
+        volatile["in_contact"] = True
+    if isinstance(state.role, Leader) and state.role.transferee is not None:
+        volatile["transferee"] = state.role.transferee
     in_order = dict.fromkeys(get_args(StateField))
     return {**in_order, **_as_stored(state.persistent), **volatile}
 

@@ -37,7 +37,6 @@ from model_check.oracle.setup import (
 )
 from model_check.raft.check import FASTEST, EngineName, Means, explore_system, replayed
 from spec.milestones import RaftMilestone
-from spec.monitor.checker import RuleChecker
 from spec.property_forms import Property
 
 ForeignExploration: TypeAlias = Exploration[ForeignEvent, ForeignMessage]
@@ -93,7 +92,7 @@ class Conformance:
     @property
     def milestones(self) -> tuple[RaftMilestone, ...]:
         """The milestones that were looked for."""
-        return foreign_milestones(has_disk="disk" not in self.hidden)
+        return foreign_milestones(self.setup.features, has_disk="disk" not in self.hidden)
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
@@ -130,6 +129,7 @@ def conform(
     with deadline.phase("starting the adapter"):
         first = Learner(setup.adapter, means.workers, table, deadline=deadline)
     with first as learner:
+        setup = setup.declaring(learner.table.init.features)
         return _ConformanceCheck(setup, learner, budget, means, on_progress).result()
 
 
@@ -152,7 +152,7 @@ class _ConformanceCheck:
         self._means = means
         self._on_progress = on_progress
         self._node = ForeignNode(learner, setup.space.bounds)
-        self._checker = RuleChecker(setup.profile, self._table.hidden, ignored=setup.space.ignored)
+        self._checker = setup.checker(self._table.hidden)
         self._judged, self._unjudged = judgeable(setup.space.chosen_properties, self._table.hidden)
         self._found = ForeignExploration()
         self._rule_check = RuleCheck()

@@ -13,6 +13,7 @@ from model_check.kernel.network import Network
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from model_check.oracle.adapter.observed import (
+    EVENT_TYPES,
     Arrival,
     EnvironmentEvent,
     ForeignEvent,
@@ -33,18 +34,23 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import environment_events
 from raft_ref import (
-    ClientRequest,
-    ElectionTimeout,
-    HeartbeatTimeout,
+    ContactLost,
+    Follower,
+    Leader,
     NodeId,
     NodeState,
     NotLeader,
     Output,
+    QuorumCheck,
     Restart,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.events import ExtensionEvent
 from spec.monitor.run import MonitoredStep
 from spec.observation.disk import Released, disk_of, from_durable_state
+from spec.observation.observed_step import stays_leader
 from spec.property_forms import Milestone, Property, Step
 
 ForeignSystem: TypeAlias = System[
@@ -58,7 +64,7 @@ class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMes
 
     def __init__(self, table: Table) -> None:
         self._initial = table.initial
-        provided = table.init.provided
+        provided = self._provided = table.init.provided
         self._unsupported = tuple(kind for name, kind in _EVENTS.items() if name not in provided)
 
     @property
@@ -96,6 +102,7 @@ class ForeignNode(ForeignServers):
         self._learner = learner
         self._bounds = bounds
         self._most_writes: float = bounds.max_writes
+        self._most_entries = bounds.max_log if bounds.redirects else inf
         self.failing: str | None = None
         """The kind of failure that counts as a violation. Steps that fail otherwise have no effect.
         """
@@ -105,14 +112,33 @@ class ForeignNode(ForeignServers):
     def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
         """The events that the bounds allow and the adapter can cause."""
         yield from self.supported(environment_events(self._bounds, node, state))
+        yield from self.supported(self._feature_events(node, state))
         if state.outstanding_writes:
             yield WriteCompleted()
+
+    def _feature_events(self, node: NodeId, state: ObservedState) -> Iterator[ExtensionEvent]:
+        """As for the core. Where the adapter does not say whether a timer runs, it may."""
+        role = state.role
+        if isinstance(role, Follower) and (role.in_contact or "in_contact" not in self._provided):
+            yield ContactLost()
+        if not isinstance(role, Leader):
+            return
+        yield QuorumCheck()
+        if role.transferee is not None or "transferee" not in self._provided:
+            yield TransferTimeout()
+        if role.transferee is None and state.current_term < self._bounds.max_term:
+            yield from (TransferRequest(each) for each in range(1, self.count + 1) if each != node)
 
     def outcomes(
         self, node: NodeId, state: ObservedState, event: ForeignEvent
     ) -> tuple[ForeignOutcome, ...]:
-        """A step that submits a write is not enabled once the bound on writes is reached."""
+        """A step that submits a write is not enabled once the bound on writes is reached, nor a
+        forwarded command once the leader's log is full."""
         outcome = self.step(node, state, event)
+        if isinstance(event, Arrival) and stays_leader(state, outcome.state):
+            is_beyond = self._most_entries <= state.log.last_index < outcome.state.log.last_index
+            if is_beyond and understood(event.message) is None:
+                return ()
         must_wait = self._most_writes <= state.outstanding_writes < outcome.state.outstanding_writes
         return () if must_wait and not isinstance(event, Restart | WriteCompleted) else (outcome,)
 
@@ -150,13 +176,7 @@ def outcome_of(
     return Outcome(learnt.state, outputs, carried)
 
 
-_EVENTS: dict[str, type] = {
-    "election_timeout": ElectionTimeout,
-    "heartbeat_timeout": HeartbeatTimeout,
-    "propose": ClientRequest,
-    "restart": Restart,
-    "disk": WriteCompleted,
-}
+_EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
 
 
 class ScheduledNode(ForeignNode):
@@ -169,7 +189,7 @@ class ScheduledNode(ForeignNode):
         actions: Iterable[Action[ForeignEvent, ForeignMessage]],
     ) -> None:
         super().__init__(learner, bounds)
-        self._most_writes = inf
+        self._most_writes = self._most_entries = inf
         self._events = {
             (action.node, action.event)
             for action in actions
@@ -215,6 +235,7 @@ def foreign_system(
     """Foreign servers within the bounds of ``space``, on its network; ``properties`` must hold."""
     network = cast("Network[ForeignMessage, object]", space.network_object())
     has_disk = disk_of(node.initial(1)) is not None
+    of_core = foreign_milestones(space.bounds.features, has_disk=has_disk)
     # `ForeignMonitor` translates each step before a milestone sees it.
-    milestones = cast("tuple[ForeignMilestone, ...]", foreign_milestones(has_disk=has_disk))
+    milestones = cast("tuple[ForeignMilestone, ...]", of_core)
     return System(node, network, ForeignMonitor(properties, milestones, space.bounds.limits))

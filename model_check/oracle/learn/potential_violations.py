@@ -25,16 +25,16 @@ from model_check.oracle.adapter.observed import (
     ForeignMessage,
     ForeignOutput,
     ObservedState,
+    as_core_output,
     observed_event,
 )
 from model_check.oracle.learn.foreign_node import ForeignNode, in_core_terms
 from model_check.oracle.learn.table import Table
 from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
-from raft_ref import NodeId, NodeState
+from raft_ref import NodeId, NodeState, Output
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.property_forms import Step
-from spec.rules import RULES
 from spec.rules.rule import Mismatch, NotDecidable, Rule
 
 
@@ -60,7 +60,11 @@ class RuleCheck:
     """The rules that could not be checked on some step, each with what was not observed."""
 
 
-MonitoredForeignNode = MonitoredNode[ForeignEvent, ForeignOutput, ForeignMessage]
+class MonitoredForeignNode(MonitoredNode[ForeignEvent, ForeignOutput, ForeignMessage]):
+    """The servers behind an adapter, each with a monitor."""
+
+    def _observed_outputs(self, outputs: tuple[ForeignOutput, ...]) -> tuple[Output, ...]:
+        return tuple(filter(None, map(as_core_output, outputs)))
 
 
 def monitored_node(
@@ -69,7 +73,7 @@ def monitored_node(
     """The servers behind an adapter, with the evidence that ``rules`` need in their states."""
     evidence = frozenset(name for rule in rules for name in profile.evidence_for(rule))
     server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
-    return MonitoredNode(server, observed_event, evidence)
+    return MonitoredForeignNode(server, observed_event, evidence)
 
 
 def check_rules(
@@ -88,14 +92,16 @@ def check_rules(
     """
     result, deadline = result or RuleCheck(), deadline or Deadline()
     # Rules that need the same evidence are checked together: more evidence means more states.
-    for evidence in dict.fromkeys(map(checker.profile.evidence_for, RULES)):
-        group = tuple(rule for rule in RULES if checker.profile.evidence_for(rule) == evidence)
+    for evidence in dict.fromkeys(map(checker.profile.evidence_for, checker.rules)):
+        group = tuple(
+            rule for rule in checker.rules if checker.profile.evidence_for(rule) == evidence
+        )
         hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in group}
         result.undecided |= {rule: fields for rule, fields in hidden.items() if fields}
         rules = tuple(rule for rule in group if not hidden[rule.id])
         if rules:
             _check_rules(node, table, checker, rules, result, deadline)
-    result.violations.sort(key=lambda each: RULES.index(each.rule))
+    result.violations.sort(key=lambda each: checker.rules.index(each.rule))
     return result
 
 

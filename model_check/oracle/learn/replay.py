@@ -12,7 +12,6 @@ from model_check.oracle.learn.finding import Finding, cut_after, first_rule_viol
 from model_check.oracle.learn.foreign_node import ScheduledNode, foreign_system
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, judgeable, unjudged
-from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation
 
 
@@ -57,16 +56,13 @@ def replay_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
         AdapterFailed: if the adapter is at fault.
     """
     with Learner(setup.adapter, workers=1) as learner:
+        setup = setup.declaring(learner.table.init.features)
         hidden = learner.table.hidden
         judged, _ = judgeable(setup.space.chosen_properties, hidden)
         node = ScheduledNode(learner, setup.space.bounds, schedule.actions)
         run = replay(foreign_system(node, setup.space, judged), schedule.actions)
         confirm(setup.adapter, learner.table, run)
-        breach = (
-            first_rule_violation(run, RuleChecker(setup.profile, hidden))
-            if setup.space.rules
-            else None
-        )
+        breach = first_rule_violation(run, setup.checker(hidden)) if setup.space.rules else None
         if run.violation is None and breach is not None:
             run = cut_after(run, breach)
         return ReplayResult(

@@ -36,6 +36,7 @@ from model_check.oracle.adapter.protocol import (
 )
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
 from raft_ref import Apply, NodeId, NotLeader, role_name
+from raft_ref.features import events_of
 
 TABLE_VERSION = "2"
 
@@ -93,8 +94,10 @@ class Table:
         self.init = init
         self.servers = len(init.states)
         self._provided = init.provided
-        self.hidden: frozenset[str] = _OBSERVABLE - self._provided | {"last_applied"}
-        """The fields of states and replies that the adapter does not give."""
+        wanted = _OBSERVABLE.union(events_of(init.features))
+        self.hidden: frozenset[str] = wanted - self._provided | {"last_applied"}
+        """The fields of states and replies that the adapter does not give, and the events of its
+        features that it cannot cause."""
         self.initial = tuple(
             observed_state(each.state, each.fingerprint, self._provided) for each in init.states
         )

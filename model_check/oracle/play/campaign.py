@@ -84,7 +84,7 @@ class Campaign:
     @property
     def milestones(self) -> tuple[RaftMilestone, ...]:
         """The milestones that were looked for."""
-        return foreign_milestones(has_disk="disk" not in self.hidden)
+        return foreign_milestones(self.setup.features, has_disk="disk" not in self.hidden)
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
@@ -128,6 +128,8 @@ def run_campaign(
         first = _player(setup)
     with closing(first) as player:
         name, hidden = player.table.init.name, player.table.hidden
+        setup = setup.declaring(player.table.init.features)
+        plan = plan.for_features(setup.features)
         not_observable = unjudged(setup.space, hidden)
         try:
             for done in _in_order(setup, plan, player, deadline):
@@ -335,7 +337,7 @@ def _escalations(
     deadline.check()
     with Learner(setup.adapter, plan.workers, deadline=deadline) as learner:
         hidden = learner.table.hidden
-        checker = RuleChecker(setup.profile, hidden)
+        checker = RuleChecker(setup.profile, hidden, features=setup.features)
         properties, _ = judgeable(setup.space.chosen_properties, hidden)
 
         def explore(system: ForeignSystem, max_states: int | None = None) -> ForeignExploration:

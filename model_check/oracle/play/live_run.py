@@ -15,8 +15,8 @@ from model_check.oracle.adapter.observed import (
     ForeignReplay,
     ObservedState,
     leaving,
-    understood,
 )
+from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.learn.foreign_node import ForeignSystem, in_core_terms
@@ -61,7 +61,7 @@ class LiveRun:
         self.sent: dict[ForeignMessage, None] = {}
         """All messages sent in the run, as an ordered set."""
         self.unknown: dict[ForeignMessage, int] = {}
-        """Messages of unknown kinds that were not delivered since they were last sent, oldest
+        """Messages outside Figure 2 that were not delivered since they were last sent, oldest
         first. Each has the number of actions before it was sent."""
 
     @property
@@ -120,7 +120,7 @@ class LiveRun:
         for message in outcome.messages:
             self.coverage.sent[message.kind] += 1
             self.sent[message] = None
-            if understood(message) is None:
+            if message.kind not in FIGURE_2_KINDS:
                 self.unknown.pop(message, None)  # sent again, it moves to the end
                 self.unknown[message] = len(self.moments)
 

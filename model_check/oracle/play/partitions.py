@@ -12,16 +12,19 @@ from collections.abc import Collection
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.play.walks import BATCH
+from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import (
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
     Leader,
     Message,
     NodeId,
+    QuorumCheck,
     Receive,
     Restart,
 )
@@ -32,22 +35,28 @@ LATE, REORDERED, CRASH = 0.1, 0.2, 0.03
 overtakes others, and that a server restarts."""
 
 
-def partitioned_runs(servers: int, seed: int, batch: int) -> list[list[RaftAction]]:
+def partitioned_runs(
+    servers: int, features: Collection[str], seed: int, batch: int
+) -> list[list[RaftAction]]:
     """The `BATCH` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
-    return [_PartitionedRun(servers, chance).generate() for _ in range(BATCH)]
+    cores = (Bounds(servers=servers, max_entries=chance.choice((1, 1, 3))) for _ in range(BATCH))
+    return [PartitionedRun(with_features(bounds, features), chance).generate() for bounds in cores]
 
 
-class _PartitionedRun:
-    def __init__(self, servers: int, chance: random.Random) -> None:
+class PartitionedRun:
+    """One random run of the core that ``bounds`` configure."""
+
+    def __init__(self, bounds: Bounds, chance: random.Random) -> None:
         self._chance = chance
-        self._core = RaftNode(Bounds(servers=servers, max_entries=chance.choice((1, 1, 3))))
-        self._states = {node: self._core.initial(node) for node in range(1, servers + 1)}
+        self._core = RaftNode(bounds)
+        self._states = {node: self._core.initial(node) for node in range(1, bounds.servers + 1)}
         self._actions: list[RaftAction] = []
         self._sent: list[Message] = []
         self._in_flight: list[Message] = []
 
     def generate(self) -> list[RaftAction]:
+        """Its actions."""
         for _ in range(PHASES):
             self._phase()
         return self._actions
@@ -61,8 +70,7 @@ class _PartitionedRun:
         for _ in range(2):  # the first attempt may only bring it up to the current term
             if not self._leads(leader):
                 self._in_flight.clear()
-                self._cause(leader, ElectionTimeout())
-                self._deliver({leader, *chance.sample(others, count // 2)}, count // 2 * 2)
+                self._campaign(leader, chance.sample(others, count // 2))
         for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
             for _ in range(chance.randint(0, 2)):
                 self._cause(leader, ClientRequest(chance.choice(("v1", "v2"))))
@@ -72,10 +80,21 @@ class _PartitionedRun:
             reached = chance.sample(others, chance.randrange(count))
             self._deliver({leader, *reached}, chance.randint(1, 10) * len(reached))
 
+    def _campaign(self, candidate: NodeId, voters: Collection[NodeId]) -> None:
+        """An election, once the timers of the voters have ended their contact with a leader."""
+        bounds = self._core.bounds
+        for voter in voters:
+            for _ in range(2 if bounds.check_quorum and self._leads(voter) else 0):
+                self._cause(voter, QuorumCheck())
+            if bounds.sticky or bounds.pre_vote:
+                self._cause(voter, ContactLost())
+        self._cause(candidate, ElectionTimeout())
+        self._deliver({candidate, *voters}, len(voters) * (4 if bounds.pre_vote else 2))
+
     def _deliver(self, connected: Collection[NodeId], most: int) -> None:
         chance = self._chance
         for _ in range(most):
-            if chance.random() < LATE:
+            if chance.random() < LATE and self._sent:
                 self._cause(*self._core.arrival(chance.choice(self._sent)))
             if chance.random() < CRASH:
                 self._cause(chance.choice([*self._states]), Restart())

@@ -1,28 +1,32 @@
 """Which runs to play on an implementation.
 
-There are four kinds: the runs that expose the mutants of the catalogue (`mutants`), runs of the
+There are five kinds: the runs that expose the mutants of the catalogue (`mutants`), runs of the
 core that together take each of its local steps (`cover`), random walks of the core that prefer rare
-steps (`random`), and random runs with many changes of leader (`partitions`).
+steps (`random`), random runs with many changes of leader (`partitions`), and random runs with the
+timers and features around elections (`elections`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count
 from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.deadline import Deadline
+from model_check.oracle.play.elections import election_runs
 from model_check.oracle.play.partitions import partitioned_runs
 from model_check.oracle.play.walks import BATCH, random_walks
+from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import option
 from model_check.raft.system import RaftAction
 
-ScheduleKind: TypeAlias = Literal["mutants", "cover", "random", "partitions"]
+ScheduleKind: TypeAlias = Literal["mutants", "cover", "random", "partitions", "elections"]
 SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
+DEFAULT_KINDS = tuple(each for each in SCHEDULE_KINDS if each != "elections")
 
 JOB = 20
 """The number of runs that a worker gets at once."""
@@ -34,7 +38,7 @@ WALKS = 1000
 class Plan:
     """The runs of a campaign."""
 
-    kinds: tuple[ScheduleKind, ...] = SCHEDULE_KINDS
+    kinds: tuple[ScheduleKind, ...] = DEFAULT_KINDS
     walks: int = option(WALKS, least=1, help="Number of runs of each random kind.")
     seed: int = option(0, least=0, help="Seed of the random walks.")
     workers: int | None = option(
@@ -44,6 +48,15 @@ class Plan:
         "processor.",
     )
     """The findings do not depend on it."""
+    features: frozenset[str] = frozenset()
+    """The features that the implementation declares."""
+
+    def for_features(self, features: frozenset[str]) -> Plan:
+        """The plan for an implementation with these features: random runs also use them."""
+        is_random = not {"random", "partitions"}.isdisjoint(self.kinds)
+        if features - {"noop"} and is_random and "elections" not in self.kinds:
+            return replace(self, kinds=(*self.kinds, "elections"), features=features)
+        return replace(self, features=features)
 
     def cover_bounds(self, servers: int) -> Bounds:
         """The bounds within which the runs of kind `cover` take all local steps of the core."""
@@ -59,25 +72,27 @@ class Job:
     batch: int = 0
     walks: int = 0
     seed: int = 0
+    features: frozenset[str] = frozenset()
     is_last: bool = False
     """Whether it is the last of its kind."""
 
 
 def named_runs(plan: Plan, servers: int) -> Iterator[tuple[str, Sequence[RaftAction]]]:
     """All runs of a plan, with unique names."""
-    mutants, numbers = iter(_exposing(servers)), {kind: count() for kind in plan.kinds}
+    mutants, numbers = iter(_exposing(plan, servers)), {kind: count() for kind in plan.kinds}
     for job in jobs(plan, servers):
         for run in runs_of(job, servers):
             name = next(mutants) if job.kind == "mutants" else next(numbers[job.kind])
             yield f"{job.kind}[{name}]", run
 
 
-def _exposing(servers: int) -> dict[str, tuple[RaftAction, ...]]:
-    """The runs that expose the mutants with this many servers, by mutant."""
+def _exposing(plan: Plan, servers: int) -> dict[str, tuple[RaftAction, ...]]:
+    """The runs that expose the mutants with this many servers and no other features, by mutant."""
     return {
         name: run
         for name, run in recorded_runs().items()
         if MUTANTS[name].bounds.servers == servers
+        and with_features(Bounds(), MUTANTS[name].bounds.features).features <= plan.features
     }
 
 
@@ -91,7 +106,7 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
     for kind in plan.kinds:
         match kind:
             case "mutants":
-                yield from _in_jobs(kind, list(_exposing(servers).values()))
+                yield from _in_jobs(kind, list(_exposing(plan, servers).values()))
             case "cover":
                 # Imported here, since the import takes a second and other plans do not need it.
                 from model_check.raft.cover import cover
@@ -99,18 +114,22 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
                 with deadline.phase("generating the covering runs"):
                     covering = cover(plan.cover_bounds(servers), deadline=deadline)
                 yield from _in_jobs(kind, covering.runs)
-            case "random" | "partitions":
+            case "random" | "partitions" | "elections":
                 for batch, first in enumerate(range(0, plan.walks, BATCH)):
                     walks = min(BATCH, plan.walks - first)
-                    yield Job(kind, batch=batch, walks=walks, seed=plan.seed)
+                    yield Job(
+                        kind, batch=batch, walks=walks, seed=plan.seed, features=plan.features
+                    )
 
 
 def runs_of(job: Job, servers: int) -> Sequence[Sequence[RaftAction]]:
     """The runs of a job; random walks are generated now."""
     if not job.walks:
         return job.runs
-    generate = random_walks if job.kind == "random" else partitioned_runs
-    return generate(servers, job.seed, job.batch)[: job.walks]
+    if job.kind == "random":
+        return random_walks(servers, job.seed, job.batch)[: job.walks]
+    generate = election_runs if job.kind == "elections" else partitioned_runs
+    return generate(servers, job.features, job.seed, job.batch)[: job.walks]
 
 
 def _in_jobs(kind: ScheduleKind, runs: Sequence[tuple[RaftAction, ...]]) -> Iterator[Job]:

@@ -17,10 +17,12 @@ from model_check.oracle.learn.table import Table
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.live_servers import LiveServers
 from model_check.oracle.play.translation import Translation
-from model_check.oracle.setup import judgeable
+from model_check.oracle.setup import judgeable, with_features
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from raft_ref import ClientRequest, Leader
+from raft_ref.events import ExtensionEvent
+from raft_ref.messages import BasicMessage
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.monitor.run import RuleViolation
@@ -73,7 +75,9 @@ class Player:
         cluster = self._cluster = self._adapter.start()
         self.table = Table.of(self._adapter, cluster)
         hidden = self.table.hidden
-        checker = RuleChecker(self._profile, hidden, ignored=self._space.ignored)
+        features = frozenset(self.table.init.features)
+        self._space = replace(self._space, bounds=with_features(self._space.bounds, features))
+        checker = RuleChecker(self._profile, hidden, ignored=self._space.ignored, features=features)
         self._checker = checker if self._space.rules else None
         self._servers = LiveServers(cluster, self.table)
         judged, _ = judgeable(self._space.chosen_properties, hidden)
@@ -93,25 +97,36 @@ class Player:
     ) -> Played:
         """Play a run of the core as closely as the implementation allows, up to a violation.
 
-        Servers with asynchronous disks play it twice: with fast disks, then with slow ones.
+        Servers with asynchronous disks play it twice: with fast disks, then with slow ones. Sticky
+        servers also play a run of Figure 2 literally, in which they must ignore some candidates.
         ``before_each`` is called before each action, and may raise an exception.
         """
-        fast = self._play(actions, before_each, slow_disks=False)
-        if fast.finding is not None or "disk" in self.table.hidden:
-            return fast
-        slow = self._play(actions, before_each, slow_disks=True)
-        # Lost writes take the servers away from the run, so skipped deliveries are no fault here.
-        more = slow.coverage
-        fast.coverage.add(
-            Coverage(steps=more.steps, reached=more.reached, undecided=more.undecided)
-        )
-        return replace(slow, coverage=fast.coverage)
+        is_literal = any(map(_is_of_feature, actions))
+        variants = [] if "disk" in self.table.hidden else [(True, is_literal)]
+        if self._space.bounds.sticky and not is_literal:
+            variants.append((False, True))
+        played = self._play(actions, before_each, slow_disks=False, is_literal=is_literal)
+        coverage = played.coverage
+        for variant in variants:
+            if played.finding is not None:
+                break
+            played = self._play(actions, before_each, *variant)
+            # A variant takes the servers away from the run, so skipped deliveries are no fault.
+            more = played.coverage
+            coverage.add(Coverage(steps=more.steps, reached=more.reached, undecided=more.undecided))
+        return replace(played, coverage=coverage)
 
     def _play(
-        self, actions: Iterable[RaftAction], before_each: Callable[[], None], *, slow_disks: bool
+        self,
+        actions: Iterable[RaftAction],
+        before_each: Callable[[], None],
+        slow_disks: bool,
+        is_literal: bool,
     ) -> Played:
         run = self.begin(before_each)
-        translation = Translation(run, self._first_term, slow_disks=slow_disks)
+        translation = Translation(
+            run, self._first_term, slow_disks=slow_disks, is_literal=is_literal
+        )
         for action in actions:
             run.coverage.actions += 1
             if not all(run.take(each) for each in translation.actions_for(action)):
@@ -150,3 +165,9 @@ class Player:
             self._cluster.close()  # a server that has failed may have damaged the process
             self._start()
         return Played(replay, run.breach, run.coverage)
+
+
+def _is_of_feature(action: RaftAction) -> bool:
+    if isinstance(action, Occur):
+        return isinstance(action.event, ExtensionEvent)
+    return not isinstance(action.message, BasicMessage)

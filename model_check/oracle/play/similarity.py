@@ -6,7 +6,17 @@ from collections.abc import Iterable
 from typing import TypeAlias
 
 from model_check.oracle.adapter.observed import ForeignMessage, understood
-from raft_ref import AppendEntries, AppendEntriesReply, Message, RequestVote, RequestVoteReply, Term
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    Message,
+    PreVote,
+    PreVoteReply,
+    RequestVote,
+    RequestVoteReply,
+    Term,
+    TimeoutNow,
+)
 
 Similarity: TypeAlias = tuple[bool, int]
 """How similar two messages are; a greater one is more similar.
@@ -43,9 +53,11 @@ def most_similar(
 
 def _similarity(wanted: Message, known: Message) -> Similarity:
     match wanted, known:
-        case RequestVote(), RequestVote():
+        case RequestVote() | PreVote(), RequestVote() | PreVote():
             return True, -abs(wanted.last_log_index - known.last_log_index)
-        case RequestVoteReply(), RequestVoteReply():
+        case TimeoutNow(), TimeoutNow():
+            return True, 0
+        case RequestVoteReply() | PreVoteReply(), RequestVoteReply() | PreVoteReply():
             return wanted.vote_granted == known.vote_granted, 0
         case AppendEntries(), AppendEntries():
             ends = (each.prev_log_index + len(each.entries) for each in (wanted, known))

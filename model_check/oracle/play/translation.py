@@ -14,6 +14,11 @@ delivered first where the wanted message may depend on them:
   is in flight.
 - After an election timeout, those between that server and all others, until it asks for votes.
   Otherwise its term would not rise as it does in the run of the core.
+- After a client's command at a non-leader, those that it has just sent: it may forward the command.
+
+In a run of Figure 2, pre-votes count among these messages. And a server with a leader would ignore
+the candidates of such a run, so its timers end that contact first. A run of a core that has these
+features itself is played *literally*, without either.
 
 Runs of the core say nothing about asynchronous disks. A *fast* disk completes its writes after each
 action, so that the servers follow the core most closely. A *slow* one completes them only when a
@@ -28,6 +33,7 @@ from functools import partial
 
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import ForeignMessage, understood
+from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import Similarity, most_similar
@@ -35,11 +41,18 @@ from model_check.raft.system import RaftAction
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ClientRequest,
+    ContactLost,
     ElectionTimeout,
+    Follower,
     HeartbeatTimeout,
+    Leader,
     Message,
     NodeId,
+    PreVote,
+    QuorumCheck,
     Receive,
+    RequestVote,
     Term,
 )
 
@@ -58,11 +71,14 @@ class Translation:
     taken before the next one is asked for.
     """
 
-    def __init__(self, run: LiveRun, first_term: Term, *, slow_disks: bool = False) -> None:
+    def __init__(
+        self, run: LiveRun, first_term: Term, *, slow_disks: bool = False, is_literal: bool = False
+    ) -> None:
         """``first_term`` is the term in which the implementation starts; the core starts in 0."""
         self._run = run
         self._first_term = first_term
         self._slow_disks = slow_disks
+        self._is_literal = is_literal
 
     def actions_for(self, action: RaftAction) -> Iterator[ForeignAction]:
         """The actions that correspond to ``action``, each followed by the writes that are due."""
@@ -74,7 +90,8 @@ class Translation:
 
     def _may_wait(self, node: NodeId) -> bool:
         """Whether the writes of a server can be left until one of its messages is wanted."""
-        return self._slow_disks and all(map(understood, self._run.nodes[node - 1].waiting))
+        waiting = self._run.nodes[node - 1].waiting
+        return self._slow_disks and all(each.kind in FIGURE_2_KINDS for each in waiting)
 
     def _until_released(self, wanted: Message) -> Iterator[ForeignAction]:
         """Writes of the sender, until no better message than those in flight can wait for them."""
@@ -101,6 +118,8 @@ class Translation:
                 yield Occur(node, event)
                 if isinstance(event, ElectionTimeout):
                     yield from self._until_votes_requested(node, start)
+                if isinstance(event, ClientRequest) and not self._leads(node):
+                    yield from self._unknown_until(lambda: False, lambda _, sent: sent == start + 1)
             case Deliver(message):
                 yield from self._deliveries(message)
             case Lose(message):
@@ -138,7 +157,24 @@ class Translation:
 
     def _delivery(self, message: ForeignMessage) -> Iterator[ForeignAction]:
         yield from self._run.before_delivery(message)
+        request = understood(message)
+        if isinstance(request, RequestVote | PreVote) and not self._is_literal:
+            yield from self._end_contact(request.destination, request.term)
         yield Deliver(message)
+
+    def _end_contact(self, node: NodeId, term: Term) -> Iterator[ForeignAction]:
+        """The timers after which a server listens to a candidate for ``term``, if it has them."""
+        state, supported = self._run.nodes[node - 1], self._run.servers.supported
+        if state.current_term >= term:
+            return
+        if isinstance(state.role, Follower):
+            yield from (Occur(node, each) for each in supported([ContactLost()]))
+        for check in supported([QuorumCheck()] * 2):  # the first may still find a quorum
+            if self._leads(node):
+                yield Occur(node, check)
+
+    def _leads(self, node: NodeId) -> bool:
+        return isinstance(self._run.nodes[node - 1].role, Leader)
 
     def _until_acknowledged(self, wanted: AppendEntriesReply) -> Iterator[ForeignAction]:
         """The delivery of refusals and of the leader's next attempts, until entries are
@@ -206,7 +242,9 @@ class Translation:
                 (
                     each
                     for each, sent in unknown.items()
-                    if is_wanted(each, sent) and each in self._run.in_flight(each.source)
+                    if is_wanted(each, sent)
+                    and each in self._run.in_flight(each.source)
+                    and not (self._is_literal and understood(each))
                 ),
                 None,
             )

@@ -30,7 +30,7 @@ EPISODES = 12
 
 
 def random_schedule(space: Setup, seed: int, unsupported: Collection[str] = ()) -> TextSchedule:
-    """A schedule for the servers and network of ``space``, without commands or heartbeats if these
+    """A schedule for the servers and network of ``space``, without the events that
     are ``unsupported``."""
     choices = Random(seed)  # noqa: S311 - no secret
     steps = (line for _ in range(EPISODES) for line in _episode(space, choices, unsupported))
@@ -41,6 +41,7 @@ def _episode(space: Setup, choices: Random, unsupported: Collection[str]) -> Ite
     """A server stands for election, and talks to a bare majority for a while."""
     servers = range(1, space.bounds.servers + 1)
     leader, *others = choices.sample(servers, len(servers) // 2 + 1)
+    yield from _ends_of_contact(space, others, unsupported)
     yield f"timeout {leader}"
     for turn in range(choices.randint(2, 8)):
         for other in others:
@@ -57,6 +58,17 @@ def _episode(space: Setup, choices: Random, unsupported: Collection[str]) -> Ite
         yield "settle"
 
 
+def _ends_of_contact(
+    space: Setup, voters: list[int], unsupported: Collection[str]
+) -> Iterator[str]:
+    """The timers without which a sticky server would ignore the candidate."""
+    for voter in voters:
+        if space.bounds.check_quorum and "quorum_check" not in unsupported:
+            yield f"quorum-check {voter} x2"
+        if space.bounds.sticky and "contact_lost" not in unsupported:
+            yield f"contact-lost {voter}"
+
+
 def play_random_schedules(
     setup: ForeignSetup, count: int, deadline: Deadline
 ) -> tuple[Coverage, Finding | None]:
@@ -68,8 +80,10 @@ def play_random_schedules(
     """
     coverage = Coverage()
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        setup = setup.declaring(player.table.init.features)
+        unsupported = player.table.hidden.union(player.table.init.unsupported)
         for seed in range(count):
-            schedule = random_schedule(setup.space, seed, player.table.init.unsupported)
+            schedule = random_schedule(setup.space, seed, unsupported)
             played = play_on(player, setup, schedule, deadline.check)
             coverage.add(played.coverage)
             for finding in played.replay.findings:

@@ -12,8 +12,9 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import ForeignMessage, understood
+from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
@@ -98,6 +99,7 @@ def play_on(
     """
     verdict: ScheduleVerdict = "played"
     number, reason, skipped = None, "", []
+    setup = setup.declaring(player.table.init.features)
     live, hidden = player.begin(before_each), player.table.hidden
     interpreter = _Interpreter(live, schedule, hidden)
     for line in schedule.lines:
@@ -200,7 +202,7 @@ class _Interpreter:
         self, is_wanted: Callable[[ForeignMessage], bool], is_done: Callable[[], bool]
     ) -> None:
         def is_automatic(each: ForeignMessage) -> bool:
-            return understood(each) is None and each.kind not in self._manual and is_wanted(each)
+            return each.kind not in FIGURE_2_KINDS | self._manual and is_wanted(each)
 
         for message in self._oldest(is_automatic, MOST_UNKNOWN * self._run.servers.count):
             if is_done():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 
-from model_check.oracle.adapter.protocol import MESSAGE_FIELDS
+from model_check.oracle.adapter.protocol import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     EVENT_WORDS,
@@ -20,7 +20,8 @@ from model_check.oracle.schedules.steps import (
     SettleStep,
     TextSchedule,
 )
-from raft_ref import ClientRequest
+from raft_ref import ClientRequest, TransferRequest
+from spec.observation.observed_step import BARE_ROLES
 
 MOST_SERVERS = 1000
 MOST_TIMES = 100_000
@@ -40,8 +41,10 @@ _FORMS = {
     **dict.fromkeys(
         ("deliver", "redeliver", "lose"), "[oldest|newest|all] [KIND] FROM -> TO [FIELD=VALUE]..."
     ),
+    "transfer": "SERVER -> TARGET",
     "settle": "[SERVER]...",
-    "expect": "leader|candidate|follower SERVER, or term|vote|commit|last|log SERVER = VALUE",
+    "expect": "leader|candidate|pre_candidate|follower SERVER, or "
+    "term|vote|commit|last|log SERVER = VALUE",
     **_SETTINGS,
 }
 """By first word, the rest of a line, for error messages."""
@@ -106,7 +109,7 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
             schedule.core[_text(key)] = _text(value)
         case ["manual", *names] if names:
             schedule.manual.update(map(_text, names))
-            if not schedule.manual.isdisjoint(MESSAGE_FIELDS):
+            if not schedule.manual.isdisjoint(FIGURE_2_KINDS):
                 raise ValueError("messages of Figure 2 are always manual: leave them out")
         case _:
             raise _wrong_form(words)
@@ -121,6 +124,8 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
             return EventStep(server(node), EVENT_WORDS[word])
         case ["request", node, command]:
             return EventStep(server(node), ClientRequest(_text(command)))
+        case ["transfer", node, "->", target]:
+            return EventStep(server(node), TransferRequest(server(target)))
         case ["settle", *nodes]:
             return SettleStep(frozenset(map(server, nodes) if nodes else range(1, servers + 1)))
         case ["expect", _, node, *_]:
@@ -139,7 +144,7 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
 
 def _expectation(words: list[str]) -> FieldTest:
     match words:
-        case ["expect", "leader" | "candidate" | "follower" as role, _]:
+        case ["expect", role, _] if role in BARE_ROLES:
             return FieldTest("role", "=", role)
         case ["expect", "log", _, "=", *terms] if all(map(str.isdecimal, terms)):
             return FieldTest("log", "=", [*map(int, terms)])

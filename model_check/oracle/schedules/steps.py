@@ -12,11 +12,14 @@ from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.adapter.schedule import NetworkPart
 from raft_ref import (
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
     NodeId,
     NodeState,
+    QuorumCheck,
     Restart,
+    TransferTimeout,
     role_name,
 )
 from raft_ref.disk import WriteCompleted
@@ -28,6 +31,9 @@ EVENT_WORDS: Mapping[str, EnvironmentEvent] = {
     "crash": Restart(),
     "restart": Restart(),
     "write": WriteCompleted(),
+    "contact-lost": ContactLost(),
+    "quorum-check": QuorumCheck(),
+    "transfer-timeout": TransferTimeout(),
 }
 WRITES = "writes"
 """In the setting ``manual``: writes are completed only where the schedule says so."""

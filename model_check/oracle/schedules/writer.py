@@ -14,7 +14,8 @@ from itertools import groupby
 from typing import cast
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import ForeignMessage, ForeignReplay, understood
+from model_check.oracle.adapter.observed import ForeignMessage, ForeignReplay
+from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
@@ -27,7 +28,7 @@ from model_check.oracle.schedules.steps import (
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
-from raft_ref import ClientRequest, Message
+from raft_ref import ClientRequest, Message, TransferRequest
 from raft_ref.tracing import message_part
 from spec.observation.disk import disk_of
 
@@ -59,7 +60,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     for action, sent in _actions(run):
         steps.append(_line(action, mailbox))
         mailbox.record(action, sent)
-        manual |= {each.kind for each in sent if understood(each) is None}
+        manual |= {each.kind for each in sent if each.kind not in FIGURE_2_KINDS}
     # The rungs of a ladder differ in their servers.
     space = replace(space, bounds=Bounds(servers=len(run.initial)))
     lines = [*cluster_settings(space), *settings]
@@ -99,6 +100,8 @@ def _line(action: ForeignAction, mailbox: Mailbox) -> str:
     if isinstance(action, Occur):
         if isinstance(action.event, ClientRequest):
             return f"request {action.node} {_word(action.event.command)}"
+        if isinstance(action.event, TransferRequest):
+            return f"transfer {action.node} -> {action.event.target}"
         word = next(word for word, event in EVENT_WORDS.items() if event == action.event)
         return f"{word} {action.node}"
     step = _describing(action, mailbox)

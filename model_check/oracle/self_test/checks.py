@@ -14,13 +14,19 @@ from typing import Literal, TypeAlias
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
-from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState, understood
+from model_check.oracle.adapter.observed import (
+    EVENT_TYPES,
+    Arrival,
+    ForeignEvent,
+    ObservedState,
+    understood,
+)
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import AdapterReply, InitOk
 from model_check.oracle.describe import describe_event
 from model_check.oracle.learn.difference import difference
 from model_check.oracle.learn.table import LearntStep, Table
-from model_check.oracle.self_test.recording import EVENTS, RecordedStep, RunRecorder, step_in
+from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
 from raft_ref import HeartbeatTimeout, Leader, NodeId, Restart
 from raft_ref.disk import WriteCompleted
 
@@ -81,8 +87,7 @@ class SelfTest:
     @property
     def events(self) -> dict[str, int]:
         """How often each event was caused."""
-        kinds = {name: type(event) for name, event in EVENTS.items()}
-        kinds |= {"deliver": Arrival, "persist": WriteCompleted}
+        kinds = {**EVENT_TYPES, "deliver": Arrival, "persist": WriteCompleted}
         caused = [type(step.history[-1]) for step in self.steps]
         return {name: caused.count(kind) for name, kind in kinds.items() if kind in caused}
 
@@ -149,6 +154,15 @@ def _shortfalls(result: SelfTest) -> Iterator[str]:
         step.result.state.commit_index > step.before.commit_index for step in result.steps
     ):
         yield "no entry was committed, although all messages were delivered"
+    elif result.init is not None and result.adapter.servers > 1:
+        if "pre_vote" in result.init.features and "raft.PreVote" not in result.kinds:
+            yield "the adapter declares pre_vote, but no server sent a raft.PreVote"
+        if (
+            "transfer" in result.events
+            and "transfer" in result.init.features
+            and "raft.TimeoutNow" not in result.kinds
+        ):
+            yield "the adapter declares transfer, but no leader sent a raft.TimeoutNow"
 
 
 class _Repeater:

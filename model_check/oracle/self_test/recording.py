@@ -21,7 +21,18 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply
 from model_check.oracle.learn.table import LearntStep
-from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout, Leader, NodeId, Restart
+from raft_ref import (
+    ClientRequest,
+    ContactLost,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    Leader,
+    NodeId,
+    QuorumCheck,
+    Restart,
+    TransferRequest,
+    TransferTimeout,
+)
 from raft_ref.disk import WriteCompleted
 
 MOST_DELIVERIES = 40
@@ -34,6 +45,12 @@ EVENTS: dict[str, ForeignEvent] = {
     "propose": ClientRequest("v1"),
     "restart": Restart(),
 }
+_TIMERS: dict[str, ForeignEvent] = {
+    "contact_lost": ContactLost(),
+    "quorum_check": QuorumCheck(),
+    "transfer_timeout": TransferTimeout(),
+}
+_OF_LEADERS = ("quorum_check", "transfer", "transfer_timeout")
 
 
 class RecordedStep(NamedTuple):
@@ -73,13 +90,20 @@ class RunRecorder:
         self._in_flight: list[ForeignMessage] = []
 
     def orderly(self) -> Iterator[RecordedStep]:
-        """An election, a command, restarts of all servers, and the same with another leader."""
+        """An election, a command, the events of features, restarts of all servers, and the same
+        with another leader."""
         for node in (1, len(self._states)):
-            for name in ("election_timeout", "propose", *["heartbeat_timeout"] * 3):
+            for name in (
+                "election_timeout",
+                "propose",
+                *["heartbeat_timeout"] * 3,
+                *self._provided(*_OF_LEADERS),
+            ):
                 yield from self._cause(node, name)
                 for _ in range(MOST_DELIVERIES):
                     yield from (self._take(*each) for each in self._pending()[:1])
             for each in self._states:
+                yield from self._cause(each, "contact_lost")
                 yield from self._cause(each, "restart")
 
     def random(self, seed: int) -> Iterator[RecordedStep]:
@@ -93,7 +117,11 @@ class RunRecorder:
             node = choices.choice([*self._states])
             leads = isinstance(self._states[node].role, Leader)
             names = ("propose", "heartbeat_timeout") if leads else ("election_timeout", "restart")
-            yield from self._cause(node, choices.choice(names))
+            more = self._provided(*_OF_LEADERS) if leads else self._provided("contact_lost")
+            yield from self._cause(node, choices.choice((*names, *more)))
+
+    def _provided(self, *names: str) -> list[str]:
+        return [each for each in names if each in self._cluster.init.provided]
 
     def _pending(self) -> list[tuple[NodeId, ForeignEvent]]:
         """The oldest write of each server, then the oldest message of each link."""
@@ -108,7 +136,8 @@ class RunRecorder:
 
     def _cause(self, node: NodeId, name: str) -> Iterator[RecordedStep]:
         if name in self._cluster.init.provided:
-            yield self._take(node, EVENTS[name])
+            to_next = TransferRequest(node % len(self._states) + 1)
+            yield self._take(node, {**EVENTS, **_TIMERS, "transfer": to_next}[name])
 
     def _take(self, node: NodeId, event: ForeignEvent) -> RecordedStep:
         if isinstance(event, Arrival):

@@ -86,6 +86,15 @@ def belief_amid(step: TraceStep, chains: Chains) -> Belief:
     return replace(seen, evidence=past)
 
 
+def recording(first: Belief, names: frozenset[str], servers: frozenset[NodeId]) -> Belief:
+    """A first belief whose evidence also has the variables ``names``. Before the trace, any of the
+    ``servers`` may have granted a pre-vote."""
+    evidence = first.evidence.recording(names)
+    if "pre_votes" in names and (evidence.unknown_messages or first.role == "pre_candidate"):
+        evidence = replace(evidence, pre_votes=servers)
+    return replace(first, evidence=evidence)
+
+
 def as_observed(belief: Belief, seen: ObservedFields, chains: Chains) -> Belief:
     """The belief with the observed fields in place of its own, however the server came there."""
     term = _given(seen.current_term, belief.current_term)

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import product
-from typing import TypeVar, get_args
+from typing import TypeVar
 
 from msgspec import UnsetType
 
@@ -26,18 +26,25 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
     Index,
     Message,
     NodeId,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
     Restart,
     RoleName,
     Term,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -48,6 +55,9 @@ X = TypeVar("X")
 MAX_PREFIXES = 64
 """If a request has no more entries than this, a follower may have taken any number of them. Of a
 longer one, only those numbers are tried that the trace suggests."""
+
+GUESSED_ROLES: tuple[RoleName, ...] = ("follower", "candidate", "leader")
+"""A follower may do all that a pre-candidate may."""
 
 MAX_GROWTH = 1 << 16
 """The most entries that a leader is assumed to append in one step without showing them."""
@@ -81,7 +91,7 @@ def candidates(context: StepContext, before: Belief) -> Iterator[Belief]:
     """The states after the step that agree with the observation, without evidence."""
     seen = context.step.observed
     terms = _choices(seen.current_term, _terms(context, before))
-    roles = _choices(seen.role, get_args(RoleName))
+    roles = _choices(seen.role, GUESSED_ROLES)
     for term, role in product(terms, roles):
         votes = _choices(seen.voted_for, _votes(context, before, term))
         for vote, log in product(votes, tuple(_logs(context, before, term, role))):
@@ -99,13 +109,17 @@ def _terms(context: StepContext, before: Belief) -> Iterator[Term]:
         yield before.current_term + 1
     named = [term_of(sent.message) for sent in context.step.sent]
     match context.event:
+        case Receive(TimeoutNow(term=term)):
+            named += [term, term + 1]
         case Receive(message):
-            named.append(message.term)
+            named += [term_of(message), message.term]
         case UnknownMessage():  # its term may show only later
             named.append(context.upcoming.current_term or 0)
         case ElectionTimeout() | HeartbeatTimeout() | ClientRequest() | Restart():
             pass
-        case WriteCompleted():
+        case (
+            WriteCompleted() | ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout()
+        ):
             pass
     yield from (term for term in named if term > before.current_term)
 
@@ -116,6 +130,8 @@ def _votes(context: StepContext, before: Belief, term: Term) -> Iterator[NodeId 
         case RequestVote(source=candidate):
             yield candidate
         case RequestVoteReply() | AppendEntries() | AppendEntriesReply() | None:
+            pass
+        case PreVote() | PreVoteReply() | TimeoutNow():
             pass
     yield context.server
 
@@ -142,7 +158,7 @@ def _limits(context: StepContext, before: Belief) -> set[Index]:
             known |= {request.leader_commit, request.prev_log_index + len(request.entries)}
         case AppendEntriesReply() as reply:
             known.add(reply.match_index)
-        case RequestVote() | RequestVoteReply() | None:
+        case RequestVote() | RequestVoteReply() | PreVote() | PreVoteReply() | TimeoutNow() | None:
             pass
     return known
 
@@ -177,6 +193,8 @@ def _possible_logs(
         case AppendEntries() as request:
             yield from _merged(context, before.log, request)
         case RequestVote() | RequestVoteReply() | AppendEntriesReply() | None:
+            pass
+        case PreVote() | PreVoteReply() | TimeoutNow():
             pass
 
 

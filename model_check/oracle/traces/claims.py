@@ -14,6 +14,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
+from raft_ref.features import events_of
+from spec.rules import rules_of
 from spec.rules.commit import commit_claimed, commit_confirmed
 from spec.rules.election import elect_candidate
 from spec.rules.log import (
@@ -36,12 +38,16 @@ ClaimedEvent: TypeAlias = Literal[
     "send",
     "apply",
     "persist",
+    "contact_lost",
+    "quorum_check",
+    "transfer",
+    "transfer_timeout",
 ]
 """An event of which a trace may claim that no line is missing. ``start`` means restarts, too."""
 
 EVENT_NAMES: tuple[ClaimedEvent, ...] = get_args(ClaimedEvent)
-STEP_NAMES = frozenset(EVENT_NAMES) - {"send", "apply", "persist"}
-"""The events that begin a step."""
+STEP_NAMES = frozenset({"start", "election_timeout", "heartbeat_timeout", "propose", "receive"})
+"""The events of Figure 2 that begin a step."""
 
 WHOLE_STEP_RULES: frozenset[Rule] = frozenset(
     {
@@ -93,6 +99,22 @@ class Claims:
     def has_all_steps(self) -> bool:
         """Whether every event that begins a step has a line."""
         return self.complete >= STEP_NAMES
+
+    def unjudged(self, features: frozenset[str]) -> dict[str, tuple[str, ...]]:
+        """The rules of ``features`` that cannot be checked, each with the claims that it lacks.
+
+        They relate an answer to its request, so they need whole steps. A timer without a line may
+        have fired at any moment, and an answer without a line may have been sent.
+        """
+        lacking = {}
+        for rule in rules_of(features):
+            needed = [event for event in events_of(features) if event in rule.observes]
+            needed += ["send"] if "later_outputs" in rule.allowed_by else []
+            names = [event for event in needed if event not in self.complete]
+            names += [] if self.is_synchronous else ["synchronous"]
+            if rule.features and names:
+                lacking[rule.id] = tuple(names)
+        return lacking
 
 
 NO_CLAIMS = Claims()

@@ -22,7 +22,7 @@ from model_check.oracle.traces.steps import (
     source_of,
     term_of,
 )
-from raft_ref import AppendEntries, Message, NodeId, Term
+from raft_ref import AppendEntries, Message, NodeId, PreVote, PreVoteReply, Term
 
 MessageKey: TypeAlias = tuple[ObservedMessage, str]
 """A message without its entries, and its digest."""
@@ -91,6 +91,9 @@ class Delivery:
     first_terms: Mapping[NodeId, Term]
     """The servers whose sends all have a line, each with its term at its start. Messages up to that
     term may have been sent before the trace began."""
+    has_past: bool = False
+    """Whether any server has run before the trace. Pre-votes of that time leave no mark, not even
+    on a server in term 0."""
     _sent: SpillingDict[MessageKey, frozenset[Message]] = field(default_factory=SpillingDict)
     """By key: the messages that were sent; empty if it is not known with which entries."""
     _links: set[tuple[NodeId, NodeId]] = field(default_factory=set)
@@ -107,7 +110,9 @@ class Delivery:
             for step in trace.steps.starts
             if trace.claims_of(step.server).has_all_sends and step.place.file not in torn
         )
-        return cls({server: 0 if isinstance(term, UnsetType) else term for server, term in terms})
+        first = {server: 0 if isinstance(term, UnsetType) else term for server, term in terms}
+        starts = (step.observed for step in trace.steps.starts)
+        return cls(first, any(each.current_term or each.role == "pre_candidate" for each in starts))
 
     def add(self, sent: MessageSent, possible: Iterable[Message]) -> None:
         """Add a message that is sent; ``possible`` are all the messages that it may be."""
@@ -120,6 +125,8 @@ class Delivery:
     def may_be_unlogged(self, message: ObservedMessage) -> bool:
         """Whether a message may have been sent without a line in the trace."""
         first_term = self.first_terms.get(source_of(message))
+        if first_term == 0 and self.has_past and isinstance(message, PreVote | PreVoteReply):
+            return term_of(message) == 0
         return first_term is None or 0 < first_term >= term_of(message)
 
     def was_sent(self, arrival: MessageArrival) -> bool:

@@ -25,12 +25,19 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
     NodeId,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     RequestVote,
     RequestVoteReply,
     Restart,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
 from spec.describe import entry_text
@@ -45,6 +52,8 @@ def describe_observed_message(message: ObservedMessage) -> str:
         case OpaqueMessage(source, destination, kind):
             return f"{kind} from {server_name(source)} to {server_name(destination)}"
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
+            return describe_way(message)
+        case PreVote() | PreVoteReply() | TimeoutNow():
             return describe_way(message)
         case _:
             assert_never(message)
@@ -61,6 +70,8 @@ def describe_step(step: TraceStep) -> str:
         case MessageArrival(message):
             return f"{server_name(server)} receives {describe_observed_message(message)}"
         case ElectionTimeout() | HeartbeatTimeout() | ClientRequest() | Restart():
+            return describe_event(server, cause)
+        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
             return describe_event(server, cause)
         case WriteCompleted():
             return f"the disk of {server_name(server)} completes a write"

@@ -31,14 +31,21 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
     Index,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     RequestVote,
     RequestVoteReply,
     Restart,
     Term,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
 
@@ -73,7 +80,7 @@ class Upcoming:
             return False
         next_term, role = self.next.observed.current_term, self.next.observed.role
         match self.next.cause:
-            case Restart() | ElectionTimeout():
+            case Restart() | ElectionTimeout() | QuorumCheck():
                 return True
             case MessageArrival(message) if term_of(message) > term:
                 return True
@@ -83,11 +90,14 @@ class Upcoming:
                 | ClientRequest()
                 | MessageArrival()
                 | WriteCompleted()
+                | ContactLost()
+                | TransferRequest()
+                | TransferTimeout()
                 | UnmodelledEvent()
             ):
                 pass
         is_later = not isinstance(next_term, UnsetType) and next_term > term
-        return is_later or role in ("follower", "candidate")
+        return is_later or role not in (UNSET, "leader")
 
     @property
     def next_log_start(self) -> Index:
@@ -207,6 +217,8 @@ def committed_by(step: TraceStep) -> Iterator[Index]:
                 yield index
             case RequestVote() | RequestVoteReply() | AppendEntriesReply() | OpaqueMessage():
                 pass
+            case PreVote() | PreVoteReply() | TimeoutNow():
+                pass
 
 
 def log_ends(step: TraceStep) -> Iterator[Index]:
@@ -225,7 +237,7 @@ def log_ends(step: TraceStep) -> Iterator[Index]:
             yield index
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
             pass
-        case ElidedEntries() | OpaqueMessage() | None:
+        case PreVote() | PreVoteReply() | TimeoutNow() | ElidedEntries() | OpaqueMessage() | None:
             pass
 
 
@@ -237,6 +249,8 @@ def log_hints(step: TraceStep) -> Iterator[Index]:
         ):
             yield index
         case RequestVote() | RequestVoteReply() | AppendEntriesReply() | OpaqueMessage() | None:
+            pass
+        case PreVote() | PreVoteReply() | TimeoutNow():
             pass
 
 
@@ -251,11 +265,13 @@ def end_of(message: ObservedMessage) -> Index:
             return request.prev_log_index + count
         case AppendEntries():
             return message.prev_log_index + len(message.entries)
-        case RequestVote():
+        case RequestVote() | PreVote():
             return message.last_log_index
         case AppendEntriesReply(success=True):
             return message.match_index
         case RequestVoteReply() | AppendEntriesReply() | OpaqueMessage():
+            return 0
+        case PreVoteReply() | TimeoutNow():
             return 0
         case _:
             assert_never(message)

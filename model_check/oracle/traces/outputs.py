@@ -23,9 +23,12 @@ from raft_ref import (
     Message,
     NotLeader,
     Output,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
     Send,
+    TimeoutNow,
 )
 from spec.observation.shared_log import Chain
 
@@ -80,6 +83,8 @@ def reaches_into_snapshot(message: Message | ElidedEntries, log: Chain) -> bool:
         ):
             return 0 < log.beginning.last_index > index
         case RequestVote() | RequestVoteReply() | AppendEntriesReply():
+            return False
+        case PreVote() | PreVoteReply() | TimeoutNow():
             return False
         case _:
             assert_never(message)

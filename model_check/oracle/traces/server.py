@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from msgspec import UnsetType
 
-from model_check.oracle.traces.belief import belief_amid, first_belief
+from model_check.oracle.traces.belief import belief_amid, first_belief, recording
 from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.claims import WHOLE_STEP_RULES, Claims
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
@@ -36,7 +36,7 @@ from spec.monitor.profiles import Profile
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chains, SharedLog
-from spec.rules import RULES
+from spec.rules import ALL_RULES
 from spec.rules.apply import apply_order
 from spec.rules.commit import commit_quorum
 from spec.rules.disk import ack_durable, vote_durable, vote_request_durable
@@ -86,10 +86,15 @@ class TracedServer:
         incomplete = frozenset[str]() if claims.has_all_applied else frozenset({"last_applied"})
         if not claims.is_synchronous:
             profile = replace(profile, departures=(*profile.departures, VOTES_LATER))
+        ignored = frozenset(claims.unjudged(trace.features))
+        checker = RuleChecker(
+            profile, incomplete=incomplete, ignored=ignored, features=trace.features
+        )
         belief = (first_belief if isinstance(step.cause, Start) else belief_amid)(step, chains)
+        belief = recording(belief, checker.evidence, trace.servers)
         return cls(
             claims,
-            RuleChecker(profile, incomplete=incomplete),
+            checker,
             EstimatedServer(step.server, trace.servers, (belief,)),
             # A majority of one may lose a term in which it has led, and lead it again.
             is_certain=claims.has_all_steps and (claims.is_synchronous or len(trace.servers) > 1),
@@ -229,5 +234,5 @@ class TracedServer:
 
 
 def _severity(broken: Sequence[tuple[Rule, Mismatch]]) -> tuple[int, int]:
-    """The number of broken rules, then the place of the first: `RULES` are in Figure 2's order."""
-    return len(broken), -RULES.index(broken[0][0])
+    """The number of broken rules, then the place of the first: rules are in Figure 2's order."""
+    return len(broken), -ALL_RULES.index(broken[0][0])

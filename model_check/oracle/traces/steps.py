@@ -22,13 +22,17 @@ from raft_ref import (
     Index,
     Message,
     NodeId,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
     Restart,
     RoleName,
     Term,
+    TimeoutNow,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.events import ExtensionEvent
 
 
 class TraceError(ValueError):
@@ -62,7 +66,7 @@ class ElidedEntries:
 
 @dataclass(frozen=True, slots=True)
 class OpaqueMessage:
-    """A message of a kind that Figure 2 does not have."""
+    """A message of a kind that the rules cannot read."""
 
     source: NodeId
     destination: NodeId
@@ -90,12 +94,16 @@ def endpoints_of(message: ObservedMessage) -> tuple[NodeId, NodeId]:
 
 
 def term_of(message: ObservedMessage) -> Term:
-    """The term of a message; 0 if it is not known."""
+    """The term in which a message was made; 0 if it is not known."""
     match message:
         case ElidedEntries(request):
             return request.term
-        case OpaqueMessage():
+        case OpaqueMessage() | PreVoteReply(vote_granted=True):
             return 0
+        case PreVote(term=proposed):
+            return max(proposed - 1, 0)
+        case PreVoteReply() | TimeoutNow():
+            return message.term
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
             return message.term
         case _:
@@ -135,6 +143,7 @@ Cause: TypeAlias = (
     | Restart
     | MessageArrival
     | WriteCompleted
+    | ExtensionEvent
     | UnmodelledEvent
 )
 """The cause of a step."""
@@ -281,10 +290,19 @@ class Trace:
     """By server, the claims of the trace; `ALL_CLAIMS` for servers that it does not name."""
     torn: tuple[Place, ...] = ()
     """Last lines of files that were cut off in the middle, and left out."""
+    features: frozenset[str] = frozenset()
+    """The features that the servers declare, whose rules bind them."""
 
     def claims_of(self, server: NodeId) -> Claims:
         """The claims of the trace about a server that has steps in it."""
         return self.claims.get(server, ALL_CLAIMS)
+
+    @property
+    def unjudged(self) -> dict[str, tuple[str, ...]]:
+        """The rules of features that cannot be checked of some server, each with the claims that
+        it lacks."""
+        of_servers = (self.claims_of(each).unjudged(self.features) for each in self.steps.by_server)
+        return {rule: claims for each in of_servers for rule, claims in each.items()}
 
     def without_claims(self) -> Trace:
         """The trace if any of its lines may be missing."""

@@ -43,6 +43,9 @@ AdapterOptions = Annotated[
     Mapping[str, str], Meta(description="The options passed to the adapter.")
 ]
 AdapterName = Annotated[str, Meta(description="The adapter's name for its implementation.")]
+DeclaredFeatures = Annotated[
+    Sequence[str], Meta(description="The features that it declares, whose rules bind it, too.")
+]
 Judged = Annotated[Sequence[str], Meta(description="The properties that were judged.")]
 Unjudged = Annotated[
     Names,
@@ -101,6 +104,7 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName
+    features: DeclaredFeatures
     local_states: Count
     """Distinct states of single servers that were learnt, including those of a table."""
     adapter_calls: Count
@@ -136,6 +140,7 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName
+    features: DeclaredFeatures
     servers: Positive
     network: NetworkName
     schedules: Sequence[ScheduleKind]
@@ -158,7 +163,7 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     unsupported: Mapping[str, Positive]
     """Events that were not played because the adapter cannot cause them: how many of each."""
     unknown_kinds: Mapping[str, Positive]
-    """Kinds of messages that Figure 2 does not have: how many the servers sent of each."""
+    """Kinds of messages that the rules cannot read: how many the servers sent of each."""
     undelivered: Mapping[str, Positive]
     """Messages sent to addresses that are not nodes, which nobody received: how many, by address.
     """
@@ -256,6 +261,7 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
         "adapter": setup.adapter.command,
         "options": dict(setup.adapter.options),
         "name": result.name,
+        "features": sorted(setup.features),
         "network": setup.space.network,
         "departures": {each.id: each.rule.id for each in setup.profile.departures},
         "profile": setup.profile.name if setup.space.rules else None,

@@ -96,6 +96,10 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
 
     verdict: TraceJudgement
     profile: str
+    features: Sequence[str]
+    """The features that the trace declares, whose rules bind its servers, too."""
+    unjudged: Mapping[str, Sequence[str]]
+    """Those of their rules that were not checked, each with the claims that the trace lacks."""
     servers: ServerNames
     """The servers that have a vote: by number, the name in the trace."""
     learners: ServerNames
@@ -129,6 +133,8 @@ def trace_report(
         format=trace_format,
         verdict=verdict.verdict,
         profile=verdict.profile.name,
+        features=sorted(trace.features),
+        unjudged=trace.unjudged,
         servers=_names(trace, trace.servers),
         learners=_names(trace, trace.learners),
         unlisted=_names(trace, trace.unlisted),

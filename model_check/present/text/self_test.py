@@ -25,6 +25,7 @@ def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
 def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
     command = shlex.join(result.adapter.command)
     yield "adapter", command if result.init is None else f"{result.init.name} ({command})"
+    yield "features", ", ".join(sorted(result.init.features)) if result.init else ""
     yield "events", ", ".join(f"{name} ({count})" for name, count in result.events.items())
     yield "messages", ", ".join(kind for kind, is_read in result.kinds.items() if is_read)
     unread = ", ".join(kind for kind, is_read in result.kinds.items() if not is_read)

@@ -22,7 +22,7 @@ from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import as_rows, describe_unreproduced, describe_violation
 from model_check.present.text.tables import show_table
 from spec.describe import describe_undecidable
-from spec.rules import RULES
+from spec.rules import rules_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -144,6 +144,7 @@ def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]
     """The implementation and its options."""
     yield "adapter", f"{name} ({shlex.join(setup.adapter.command)})"
     yield "options", _describe_options(setup)
+    yield "features", ", ".join(sorted(setup.features))
 
 
 def _describe_options(setup: ForeignSetup) -> str:
@@ -176,8 +177,9 @@ def describe_rules(
     """How many rules were checked, on how many steps, with which profile."""
     if not setup.space.rules:
         return ""
-    judged = sum(rule.id not in unjudged for rule in RULES)
-    which = f"all {judged}" if judged == len(RULES) else f"{judged} of {len(RULES)}"
+    rules = rules_of(setup.features)
+    judged = sum(rule.id not in unjudged for rule in rules)
+    which = f"all {judged}" if judged == len(rules) else f"{judged} of {len(rules)}"
     where = "" if steps is None else f", on {steps:,} steps"
     return f"{which}{where}; profile {setup.profile.name}"
 

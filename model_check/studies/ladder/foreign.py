@@ -72,7 +72,7 @@ class ForeignSubject(Subject[Finding]):
         space = replace(self.setup.space, bounds=self._adapted(rung.bounds), ignored=ignored)
         setup = replace(
             self.setup, adapter=adapter, space=space, escalates=False, confirmed_walks=2
-        )
+        ).declaring(self.init.features)
         try:
             return self._search(rung, setup, deadline)
         except AdapterFailed as failed:
@@ -167,5 +167,6 @@ def foreign_subject(
     if tested.failure is not None and not tested.can_be_played:
         raise tested.failure
     assert tested.init is not None
+    setup = setup.declaring(tested.init.features)
     with TemporaryDirectory(prefix="raft-ref-") as tables:
         yield ForeignSubject(setup, tested.init, tested, Path(tables), workers, tested.failure)

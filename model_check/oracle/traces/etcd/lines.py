@@ -76,6 +76,7 @@ class EtcdEvent(Struct, frozen=True):
 
 ROLES: dict[str, RoleName] = {
     "StateFollower": "follower",
+    "StatePreCandidate": "pre_candidate",
     "StateCandidate": "candidate",
     "StateLeader": "leader",
 }

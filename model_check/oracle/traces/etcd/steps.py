@@ -42,6 +42,7 @@ class _EtcdStepDraft:
     """The event that begins the next step, if it shows the state before that."""
 
 
+_PRE_CANDIDATE = "StatePreCandidate"
 _UNRELIABLE = ("InitState", "ApplyConfChange", "Ready", "Replicate")
 _BOOTSTRAP = ("InitState", "ApplyConfChange", "Ready", "BecomeFollower")
 
@@ -61,6 +62,9 @@ class StepAssembler:
     is_starting: bool = False
     durable: int = 0
     """The number of these that were durable at the last ``Ready``."""
+    uses_pre_vote: bool = False
+    last: EtcdEvent | None = None
+    """The event of its last line."""
 
     def add(self, place: Place, event: EtcdEvent) -> None:
         """Add the next line of the server."""
@@ -77,6 +81,7 @@ class StepAssembler:
         if self.steps:
             self._require_same_role(place, event)
             self.steps[-1].lines.append((place, event))
+        self.last = event
         if event.name == "Ready" and not self.is_starting:
             self.is_open, self.durable = False, len(self.steps)
 
@@ -92,8 +97,6 @@ class StepAssembler:
         """The feature that an event belongs to, if the rules do not cover it."""
         if event.msg is not None and event.msg.type == "MsgSnap":
             return "snapshots"
-        if event.role == "StatePreCandidate":
-            return "pre-vote"
         changes = event.prop.cc.newconf if event.prop is not None else ()
         servers = {*map(str, self.servers)}
         voters, *outgoing = event.conf or ((),)
@@ -116,16 +119,28 @@ class StepAssembler:
 
     def _continue(self, place: Place, event: EtcdEvent) -> None:
         """Begin a new step if the line does not belong to the last one."""
+        if event.role == _PRE_CANDIDATE and (self.last is None or self.last.role != event.role):
+            self.uses_pre_vote = True
+            if event.name == "Ready":  # any other line begins a step of its own
+                self._begin(place, ElectionTimeout())
         if event.name.startswith("Receive"):
             if self.steps:
                 self.steps[-1].next = event
             self._begin(place, MessageArrival(message_of(place, event), _digest(event)))
-        elif event.name == "BecomeCandidate":
+        elif event.name == "BecomeCandidate" or self._is_refused_pre_vote(event):
             self._begin(place, ElectionTimeout())
         elif event.name == "Replicate" and not self._continues("BecomeLeader"):
             self._begin(place, ClientRequest(""))
         elif self._is_spontaneous(event) or not (self.is_open or event.name in _UNRELIABLE):
             self._begin(place, HeartbeatTimeout())
+
+    def _is_refused_pre_vote(self, event: EtcdEvent) -> bool:
+        """Whether the server enters a term that no line has brought, having sent pre-votes."""
+        last = self.last
+        if event.name != "BecomeFollower" or not self.uses_pre_vote or last is None:
+            return False
+        brought = last.msg.term if last.msg and last.name.startswith("Receive") else 0
+        return last.state.term < event.state.term != brought
 
     def _is_spontaneous(self, event: EtcdEvent) -> bool:
         """Whether an event is caused by a timer, though the last step is still open."""

@@ -121,6 +121,24 @@ class ReceiveLine(StepLine, frozen=True, kw_only=True, tag="receive"):
     message: ObservedMessagePart
 
 
+class ContactLostLine(StepLine, frozen=True, kw_only=True, tag="contact_lost"):
+    """The minimum election timeout has passed since the server heard from its leader."""
+
+
+class QuorumCheckLine(StepLine, frozen=True, kw_only=True, tag="quorum_check"):
+    """The leader checks whether a quorum has answered it."""
+
+
+class TransferLine(StepLine, frozen=True, kw_only=True, tag="transfer"):
+    """The leader is asked to hand over to another server."""
+
+    target: Name
+
+
+class TransferTimeoutLine(StepLine, frozen=True, kw_only=True, tag="transfer_timeout"):
+    """The leader abandons its transfer."""
+
+
 class UnmodelledLine(StepLine, frozen=True, kw_only=True, tag="beyond"):
     """The server does something that the rules do not cover."""
 
@@ -156,6 +174,7 @@ class RedirectLine(TraceLine, frozen=True, kw_only=True, tag="redirect"):
 
 OutputLine: TypeAlias = SendLine | ApplyLine | RedirectLine
 """A line that belongs to the last step of the server."""
+FeatureLine: TypeAlias = ContactLostLine | QuorumCheckLine | TransferLine | TransferTimeoutLine
 AnyStepLine: TypeAlias = (
     StartLine
     | RestartLine
@@ -163,6 +182,7 @@ AnyStepLine: TypeAlias = (
     | HeartbeatTimeoutLine
     | ProposeLine
     | ReceiveLine
+    | FeatureLine
     | UnmodelledLine
 )
 AnyTraceLine: TypeAlias = AnyStepLine | PersistLine | OutputLine

@@ -12,17 +12,22 @@ from model_check.oracle.adapter.observed import ForeignMessage, understood
 from model_check.oracle.adapter.protocol import AdapterProtocolError, EntryPart, decode_strictly
 from model_check.oracle.traces.native.lines import (
     AnyStepLine,
+    ContactLostLine,
     ElectionTimeoutLine,
     ElidedEntriesFields,
+    FeatureLine,
     HeartbeatTimeoutLine,
     LogPart,
     Name,
     ObservedFieldsPart,
     ObservedMessagePart,
     ProposeLine,
+    QuorumCheckLine,
     ReceiveLine,
     RestartLine,
     StartLine,
+    TransferLine,
+    TransferTimeoutLine,
     UnmodelledLine,
 )
 from model_check.oracle.traces.steps import (
@@ -43,11 +48,15 @@ from model_check.oracle.traces.steps import (
 from raft_ref import (
     AppendEntries,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
     NodeId,
+    QuorumCheck,
     Restart,
+    TransferRequest,
+    TransferTimeout,
 )
 
 _ELIDED = msgspec.json.Decoder(ElidedEntriesFields)
@@ -56,8 +65,8 @@ _OBJECT = msgspec.json.Decoder(dict[str, msgspec.Raw])
 UNMODELLED_KINDS = {
     "InstallSnapshot": "snapshots",
     "InstallSnapshotReply": "snapshots",
-    "PreVote": "pre-vote",
-    "PreVoteReply": "pre-vote",
+    "PreVote": "pre-vote of another kind than raft.PreVote",
+    "PreVoteReply": "pre-vote of another kind than raft.PreVoteReply",
 }
 """By kind of message: the feature that it belongs to, which the rules do not cover."""
 
@@ -119,6 +128,19 @@ class Parts:
                 return UnmodelledEvent(feature)
             case ReceiveLine(message=message):
                 return self._arrival(place, server, message)
+            case _:
+                return self._feature_event(place, line)
+
+    def _feature_event(self, place: Place, line: FeatureLine) -> Cause:
+        match line:
+            case TransferLine(target=target):
+                return TransferRequest(self.address(place, target))
+            case ContactLostLine():
+                return ContactLost()
+            case QuorumCheckLine():
+                return QuorumCheck()
+            case TransferTimeoutLine():
+                return TransferTimeout()
 
     def _arrival(self, place: Place, server: NodeId, part: ObservedMessagePart) -> Cause:
         message = self.message(place, part)

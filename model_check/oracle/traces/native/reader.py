@@ -208,6 +208,7 @@ class _Reader:
             lines=self._lines,
             names={number: str(name) for name, number in numbers.items()},
             claims=self._claims,
+            features=frozenset(self.header.features).intersection(FEATURES),
         )
 
     def _add_step(self, place: Place, server: NodeId, line: AnyStepLine) -> None:
