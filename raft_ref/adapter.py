@@ -175,7 +175,7 @@ class _AdapterHost:
             "unobservable": [field for field in _STATE_FIELDS if field not in state],
             "unsupported": [event for event in _EVENTS if not server.provides(event)],
             "reports": [
-                *filter(server.provides, _REPORTS),
+                *(name for name in _REPORTS if _reports(server, name)),
                 *(field for field in _OPTIONAL_FIELDS if field in state),
             ],
             **({"features": server.features()} if server.features() else {}),
@@ -205,9 +205,9 @@ class _AdapterHost:
         if not isinstance(messages, list):
             raise Unsupported(f"{kind} must return the list of messages sent, not {messages!r}")
         answer: Json = {"messages": _from(node, messages)}
-        if server.provides("applied"):
+        if _reports(server, "applied"):
             answer["applied"] = server.applied()
-        if kind == "propose" and server.provides("redirect"):
+        if kind == "propose" and _reports(server, "redirect"):
             answer["redirect"] = server.redirect()
         return answer
 
@@ -218,6 +218,11 @@ class _AdapterHost:
             writes = [each | {"messages": _from(node, each["messages"])} for each in disk["writes"]]
             state = state | {"disk": disk | {"writes": writes}}
         return {"state": state, "fingerprint": server.fingerprint()}
+
+
+def _reports(server: AdapterServer, method: str) -> bool:
+    """An override of `provides` may have been written before the protocol had this method."""
+    return AdapterServer.provides(server, method) and server.provides(method)
 
 
 def _from(node: int, messages: list[Json]) -> list[Json]:

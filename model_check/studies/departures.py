@@ -35,7 +35,9 @@ _FOR_EVERY_PROFILE = (
 
 def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
     """The scopes that show what each departed rule is needed for, and those for every profile."""
-    of_rules = (scope for each in profile.departures for scope in NECESSITY[each.rule.id].searches)
+    of_rules = (
+        scope for each in profile.safety_departures for scope in NECESSITY[each.rule.id].searches
+    )
     scopes = (replace(each, reduced=True) for each in (*of_rules, *_FOR_EVERY_PROFILE))
     return tuple(dict.fromkeys(scopes))
 
@@ -51,7 +53,7 @@ class ExploredProfile:
     def unused(self) -> tuple[str, ...]:
         """The departures that no explored step has used, so that nothing is known of them."""
         used = {name for each in self.explored for name in each.exploration.reached}
-        return tuple(each.id for each in self.profile.departures if each.id not in used)
+        return tuple(each.id for each in self.profile.safety_departures if each.id not in used)
 
     @property
     def verdict(self) -> DepartureVerdict:
@@ -84,7 +86,10 @@ def explore_departures(
         set(PROPERTY_NAMES) - profile.replaced_properties,
         budget,
         on_progress,
-        [Milestone(each.id, each.statement, partial(uses, each)) for each in profile.departures],
+        [
+            Milestone(each.id, each.statement, partial(uses, each))
+            for each in profile.safety_departures
+        ],
     )
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from raft_ref.events import ClientRequest, ElectionTimeout
+from raft_ref.messages import PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import NodeState
 from spec.monitor.profiles import PAPER, Profile
@@ -77,16 +78,15 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
     There are two where a server starts an election as soon as it has restarted, and where a new
     leader at once appends an entry of its own (§8), and commits it if it is the only server: first
     it is elected, then it appends, and has the outputs of a leader.
+
+    There are two, too, where a late pre-vote of another term completes a quorum, as in etcd: the
+    grant arrives, then the election starts, which it may at any time.
     """
     before, after = step.before.state, step.after.state
-    in_new_term = before.current_term < after.current_term
-    if step.is_restart and in_new_term and step.starts_election:
-        committed = min(before.commit_index, after.commit_index)
-        restarted = observe(
-            step.before, step.event, replace(restart(before), commit_index=committed), ()
-        )
-        yield restarted
-        standing = observe(restarted.after, ElectionTimeout(), after, step.outputs, step.after.disk)
+    first = _before_election(step)
+    if first is not None:
+        yield first
+        standing = observe(first.after, ElectionTimeout(), after, step.outputs, step.after.disk)
         yield from atomic_steps(replace(standing, released=step.released))
         return
     if not step.becomes_leader or after.log == before.log:
@@ -100,6 +100,22 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
     )
     yield replace(step, after=elected, outputs=())
     yield replace(step, before=elected, event=ClientRequest(""))
+
+
+def _before_election(step: ObservedStep) -> ObservedStep | None:
+    """The first part of a step that ends with an election which its event does not explain."""
+    before, after = step.before.state, step.after.state
+    if after.current_term <= before.current_term:
+        return None
+    if step.is_restart and step.starts_election:
+        committed = min(before.commit_index, after.commit_index)
+        return observe(
+            step.before, step.event, replace(restart(before), commit_index=committed), ()
+        )
+    reply = step.received(PreVoteReply)
+    if reply and reply.vote_granted and reply.term != after.current_term:
+        return observe(step.before, step.event, before, (), step.before.disk)
+    return None
 
 
 def _as_elected(before: NodeState, after: NodeState) -> NodeState:

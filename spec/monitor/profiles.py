@@ -101,15 +101,20 @@ class Profile:
         return frozenset("VoteOncePerTerm" for _ in self.departing_from(vote_once))
 
     @property
+    def safety_departures(self) -> tuple[Departure, ...]:
+        """The departures that must be explored: safety needs no rule of a feature."""
+        return tuple(each for each in self.departures if not each.rule.features)
+
+    @property
     def digest(self) -> str:
-        """A hash of all that is tolerated, without ids and reasons."""
+        """A hash of the `safety_departures`, without ids and reasons."""
         meaning = sorted(
             (
                 each.rule.id,
                 sorted(map(str, each.keeps.parts)),
                 sorted(map(str, each.promises.parts)),
             )
-            for each in self.departures
+            for each in self.safety_departures
         )
         return hashlib.sha256(repr(meaning).encode()).hexdigest()
 
@@ -132,7 +137,7 @@ def read_profile(path: Path) -> Profile:
         raise ProfileError(f"cannot read {error.filename}: {error.strerror}") from None
     except ValueError as error:
         raise ProfileError(f"{path}: {error}") from None
-    return replace(profile, is_explored=not profile.departures or profile.digest in lock)
+    return replace(profile, is_explored=not profile.safety_departures or profile.digest in lock)
 
 
 def parse_profile(name: str, text: str) -> Profile:

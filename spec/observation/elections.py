@@ -35,12 +35,13 @@ class ElectionStep:
 
 
 def pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
-    """A timeout begins a new attempt. A grant counts if it is for the next term."""
+    """A timeout begins a new attempt. A grant counts unless it is stale: etcd and canonical raft
+    also count a late one for the term that the server has entered since."""
     match step.event:
         case ElectionTimeout() | Restart():
             return frozenset()
         case Receive(PreVoteReply(vote_granted=True, term=term, source=source)):
-            return value | {source} if term == step.after.current_term + 1 else value
+            return value | {source} if term >= step.after.current_term else value
         case _:
             return value
 

@@ -267,7 +267,7 @@ class Evidence:
     pre_votes: frozenset[NodeId] | None = _variable(
         ExpiringVariable(frozenset[NodeId](), elections.pre_votes)
     )
-    """The servers that have granted it a pre-vote for the next term since its last timeout."""
+    """The servers that have granted it a pre-vote since its last timeout."""
     in_contact: bool | None = _variable(ExpiringVariable(False, elections.in_contact))
     """Whether it has heard from its leader within the minimum election timeout."""
     silent_peers: frozenset[NodeId] | None = _variable(

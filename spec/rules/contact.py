@@ -24,15 +24,17 @@ from spec.rules.text import contact_text, majority_text, voters_text
     cites="dissertation §4.2.3",
     features="sticky",
     observes="current_term role contact_lost quorum_check",
-    allowed_by="in_contact",
+    allowed_by="in_contact leaders",
     exercised_by="vote_ignored",
     implemented_by=contact.ignores,
 )
 def contact_vote(step: ObservedStep) -> Mismatch | None:
     """A leader, and a follower in contact with its leader, do not adopt the term of a RequestVote,
-    unless it belongs to a leadership transfer."""
+    unless it belongs to a leadership transfer or comes from that leader."""
     request = step.received(RequestVote)
     if request is None or request.by_transfer or step.keeps_term or not step.has_leader:
+        return None
+    if request.source in step.before.evidence.leaders:  # so it no longer leads, as hashicorp infers
         return None
     before, after = step.before.state.current_term, step.after.state.current_term
     return Mismatch(f"the term of {contact_text(step.before)}", str(before), str(after))
@@ -78,7 +80,10 @@ def rejoin(step: ObservedStep) -> Mismatch | None:
     term = step.before.state.current_term
     if request is None or request.term >= term:
         return None
+    if step.after.disk is not None and step.after.disk.writes:
+        return None  # the answer may be made when a write is completed, or wait for one already
     replies: list[Message] = [*step.sent(AppendEntriesReply), *step.sent(PreVoteReply)]
+    replies += step.sent(AppendEntries)  # the answer of ra's leaders
     if any(each.destination == request.source and each.term >= term for each in replies):
         return None
     where = f"the answer to the {type(request).__name__} of term {request.term}"

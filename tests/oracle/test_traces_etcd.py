@@ -170,7 +170,6 @@ def test_the_hard_state_is_read_after_the_start() -> None:
 @pytest.mark.parametrize(
     ("change", "reason"),
     [
-        (lambda event: event.update(role="StatePreCandidate"), "pre-vote"),
         (lambda event: event.update(name="ChangeConf"), "membership changes"),
         (lambda event: event.get("msg", event).update(type="MsgSnap"), "snapshots"),
     ],
@@ -251,9 +250,10 @@ KNOWN: dict[str, tuple[str, int, int | None]] = {
     "interaction_campaign": ("", 20, None),
     "interaction_checkquorum": ("", 60, None),
     "interaction_confchange_v1_add_single": ("membership changes", 3, 11),
+    "interaction_forget_leader_prevote_checkquorum": ("", 52, None),
     "interaction_heartbeat_resp_recovers_from_probing": ("", 27, None),
     "interaction_lagging_commit": ("", 39, None),
-    "interaction_prevote": ("pre-vote", 5, 10),
+    "interaction_prevote": ("", 47, None),
     "interaction_probe_and_replicate": ("", 327, None),
     "interaction_single_node": ("", 4, None),
     "interaction_snapshot_succeed_via_app_resp": ("snapshots", 17, 48),
@@ -269,6 +269,19 @@ def test_traces_by_etcd_conform_as_far_as_the_rules_cover_them(name: str) -> Non
     assert found.matched == steps
     assert (found.inconclusive and found.inconclusive.step.place.number) == line
     assert found.inconclusive is None or found.inconclusive.reason.endswith(feature)
+
+
+@pytest.mark.parametrize(("server", "verdict"), [("1", "conforms"), ("2", "violates")])
+def test_only_a_pre_candidate_learns_a_term_without_a_line(server: str, verdict: str) -> None:
+    """The refusal of a pre-vote has no line. So far, only server 1 has asked for any."""
+    lines = written_by_etcd("interaction_prevote")[:10]
+    event = json.loads(lines[-1])["event"]
+    event |= {"name": "BecomeFollower", "role": "StateFollower", "nid": server}
+    event["state"]["term"] = 4
+    ready = json.loads(lines[-1])["event"] | {"nid": "2", "role": "StateFollower"}
+    beat = ready | {"name": "Commit"}  # its start is over
+    added = [json.dumps(each).encode() for each in (beat, ready, event)]
+    assert verdict_on([*lines, *added]).verdict == verdict
 
 
 def test_any_line_may_be_missing_if_the_user_says_so() -> None:

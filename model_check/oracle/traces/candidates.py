@@ -105,7 +105,7 @@ def _choices(observed: X | UnsetType, otherwise: Iterable[X]) -> tuple[X, ...]:
 
 def _terms(context: StepContext, before: Belief) -> Iterator[Term]:
     yield before.current_term
-    if isinstance(context.event, ElectionTimeout):
+    if isinstance(context.event, ElectionTimeout) or isinstance(context.received, PreVoteReply):
         yield before.current_term + 1
     named = [term_of(sent.message) for sent in context.step.sent]
     match context.event:

@@ -38,6 +38,49 @@ MUTANTS = {
         "if maxIndex > l.committed && l.zeroTermOnErrCompacted(l.term(maxIndex)) == term {",
         "if maxIndex > l.committed {",
     ),
+    # Dissertation §9.6: the term of a pre-vote is only proposed.
+    "pre-vote-term-adopted": (
+        "raft.go",
+        "\t\tcase m.Type == pb.MsgPreVote:\n",
+        "\t\tcase false:\n",
+    ),
+    # §9.6: a pre-vote proposes the next term.
+    "pre-vote-skips-a-term": ("raft.go", "term = r.Term + 1", "term = r.Term + 2"),
+    # §9.6: only grants count.
+    "pre-vote-refusal-counted": (
+        "raft.go",
+        "r.poll(m.From, m.Type, !m.Reject)",
+        "r.poll(m.From, m.Type, !m.Reject || m.Type == pb.MsgPreVoteResp)",
+    ),
+    # §9.6: a pre-vote, too, goes only to a log that is up-to-date.
+    "pre-vote-without-log-check": (
+        "raft.go",
+        "if canVote && r.raftLog.isUpToDate(m.Index, m.LogTerm) {",
+        "if canVote && (m.Type == pb.MsgPreVote || r.raftLog.isUpToDate(m.Index, m.LogTerm)) {",
+    ),
+    # §9.6 and §4.2.3: a server that has a leader grants no pre-vote, and ignores candidates.
+    "pre-vote-in-lease": (
+        "raft.go",
+        "if !force && inLease {",
+        "if !force && inLease && m.Type == pb.MsgVote {",
+    ),
+    "vote-in-lease": (
+        "raft.go",
+        "if !force && inLease {",
+        "if !force && inLease && m.Type == pb.MsgPreVote {",
+    ),
+    # §6.2: each check needs new answers.
+    "quorum-stays-active": ("raft.go", "pr.RecentActive = false", "_ = pr"),
+    # A leader of an earlier term is told the current one.
+    "stale-leader-ignored": ("raft.go", "if (r.checkQuorum || r.preVote) &&", "if false &&"),
+    # §3.10: the target has the whole log, nothing is appended meanwhile, and it skips the pre-vote.
+    "transfer-at-once": ("raft.go", "if pr.Match == r.raftLog.lastIndex() {", "if true {"),
+    "transfer-appends": ("raft.go", "if r.leadTransferee != None {", "if false {"),
+    "transfer-by-pre-vote": (
+        "raft.go",
+        "r.campaign(campaignTransfer)",
+        "r.campaign(campaignPreElection)",
+    ),
 }
 
 
