@@ -93,7 +93,7 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
     """
     match event:
         case ElectionTimeout() if config.pre_vote:
-            return after_pre_votes(config, prevote.handle_election_timeout(config, state))
+            return after_pre_votes(config, prevote.start_pre_vote(config, state))
         case ElectionTimeout():
             return election.handle_election_timeout(config, state)
         case HeartbeatTimeout():

@@ -119,7 +119,7 @@ def _summary(report: VectorsReport) -> Iterator[str]:
         "holds": "holds: the core answers each case as it says, and would write the same bytes",
         "differs": f"differs: {len(problems):,} problems",
     }[report.verdict]
-    bounds = msgspec.structs.asdict(report.bounds)
+    bounds = msgspec.to_builtins(report.bounds)
     yield from as_rows(
         [
             ("bounds", ", ".join(f"{name} {value}" for name, value in bounds.items())),

@@ -147,8 +147,11 @@ class CheckResult:
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:
-        """See `vacuous`."""
-        return vacuous(self.setup.chosen_properties, self.exploration)
+        """See `vacuous`; with the rules of features, if these were checked."""
+        setup, found = self.setup, self.exploration
+        rules = setup.bounds.checker.rules if setup.rules and found.violation is None else ()
+        needs = {rule.id: (rule.exercised_by,) for rule in rules if rule.features}
+        return vacuous(setup.chosen_properties, found) | unexercised(needs, found.reached)
 
 
 def vacuous(properties: Iterable[Property], found: Exploration[E, M]) -> dict[str, tuple[str, ...]]:

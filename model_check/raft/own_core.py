@@ -46,13 +46,15 @@ from model_check.raft.mutants import MUTANTS, Mutant
 from model_check.raft.mutants.mutant import mutant
 from model_check.raft.system import StepFunction
 from raft_ref import commit, election, node, replication
-from raft_ref.extensions import conflict_hints, pipelining
+from raft_ref.extensions import conflict_hints, contact, noop, pipelining, prevote, transfer
 from spec.rules.rule import CoreFunction
+
+_EXTENSIONS = conflict_hints, pipelining, noop, prevote, contact, transfer
 
 CORE_FUNCTIONS: Mapping[str, CoreFunction] = MappingProxyType(
     {
         name: value
-        for module in (node, election, replication, commit, conflict_hints, pipelining)
+        for module in (node, election, replication, commit, *_EXTENSIONS)
         for name, value in vars(module).items()
         if isfunction(value) and value.__module__ == module.__name__
     }

@@ -26,7 +26,7 @@ from raft_ref.messages import PreVote, PreVoteReply
 from raft_ref.types import Config, Leader, NodeState, PreCandidate
 
 
-def handle_election_timeout(config: Config, state: NodeState) -> Transition:
+def start_pre_vote(config: Config, state: NodeState) -> Transition:
     """Ask all other servers for pre-votes. Those of earlier attempts no longer count."""
     if isinstance(state.role, Leader):
         return Transition(state)

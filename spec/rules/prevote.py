@@ -50,7 +50,7 @@ def prevote_no_effect(step: ObservedStep) -> Mismatch | None:
     features="pre_vote",
     observes="current_term log outputs",
     exercised_by="pre_vote_granted pre_vote_refused",
-    implemented_by=prevote.handle_election_timeout,
+    implemented_by=prevote.start_pre_vote,
 )
 def prevote_truthful(step: ObservedStep) -> Mismatch | None:
     """A PreVote proposes the sender's next term and does not overstate its log; a grant carries the

@@ -417,6 +417,20 @@ ReceivesCommand(i, value) == /\ Is(server[i], "leader")
                              /\ Len(server[i].log) < MaxLog
                              /\ TakesStep(i, ClientRequest(i, server[i], value), network)
 
+LosesContact(i) == /\ Is(server[i], "follower") /\ server[i].role.inContact
+                   /\ TakesStep(i, ContactLost(server[i]), network)
+
+ChecksQuorum(i) == /\ CheckQuorum /\ Is(server[i], "leader")
+                   /\ TakesStep(i, QuorumCheck(i, server[i]), network)
+
+BeginsTransfer(i, j) == /\ Transfer /\ Is(server[i], "leader")
+                        /\ server[i].role.transferee = Nil
+                        /\ server[i].currentTerm < MaxTerm
+                        /\ TakesStep(i, TransferRequest(i, server[i], j), network)
+
+AbandonsTransfer(i) == /\ Is(server[i], "leader") /\ server[i].role.transferee # Nil
+                       /\ TakesStep(i, TransferTimeout(server[i]), network)
+
 \* What a crash leaves of the persistent state.
 Durable(i) == IF MaxWrites = 0 THEN Persistent(server[i]) ELSE disk[i].durable
 
@@ -434,6 +448,10 @@ IsLost(m) == /\ Network = "fifo" /\ Loss
 Next == \/ \E i \in Server : \/ TimesOut(i)
                              \/ SendsHeartbeats(i)
                              \/ \E value \in Value : ReceivesCommand(i, value)
+                             \/ LosesContact(i)
+                             \/ ChecksQuorum(i)
+                             \/ \E j \in Peers(i) : BeginsTransfer(i, j)
+                             \/ AbandonsTransfer(i)
                              \/ CrashesAndRestarts(i)
                              \/ CompletesWrite(i)
         \/ \E m \in Deliverable : Arrives(m) \/ IsLost(m)

@@ -14,10 +14,21 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from raft_ref import ClientRequest, ElectionTimeout, Event, HeartbeatTimeout, NodeId, Restart
+from raft_ref import (
+    ClientRequest,
+    ContactLost,
+    ElectionTimeout,
+    Event,
+    HeartbeatTimeout,
+    NodeId,
+    QuorumCheck,
+    Restart,
+    TransferTimeout,
+)
 from tests.support.cluster_run import ClusterRun
 
 EVENTS = (ElectionTimeout(), HeartbeatTimeout(), ClientRequest("v1"), Restart())
+FEATURES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
 
 pick = st.integers(0, 2**16)
 """Selects a server or a message, modulo their number."""
@@ -68,6 +79,22 @@ class ClusterMachine(RuleBasedStateMachine):
         return [server for server in self.run.servers if not absent >> (server - 1) & 1]
 
 
+class ExtendedClusterMachine(ClusterMachine):
+    """A cluster with any of the extensions for elections."""
+
+    @initialize(servers=st.integers(1, 5), off=st.frozensets(st.sampled_from(FEATURES)))
+    def start(self, servers: int, off: frozenset[str]) -> None:
+        self.run = ClusterRun(servers, 2, {*FEATURES} - off)
+
+    @rule(choice=pick, event=st.sampled_from([ContactLost(), QuorumCheck(), TransferTimeout()]))
+    def timer(self, choice: int, event: Event) -> None:
+        self.run.occur(self.server(choice), event)
+
+    @rule(choice=pick, to=pick)
+    def transfer(self, choice: int, to: int) -> None:
+        self.run.transfer(self.server(choice), self.server(to))
+
+
 class LeaderTerm(NamedTuple):
     """The arguments of `ClusterRun.lead`."""
 
@@ -95,6 +122,8 @@ TestClusters = ClusterMachine.TestCase
 TestClusters.settings = settings(
     max_examples=400, stateful_step_count=40, suppress_health_check=[HealthCheck.too_slow]
 )
+TestExtendedClusters = ExtendedClusterMachine.TestCase
+TestExtendedClusters.settings = settings(TestClusters.settings, max_examples=100)
 
 
 @given(leader_terms(3))

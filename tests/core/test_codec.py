@@ -243,34 +243,34 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
         "deep inside",
         decode_transition,
         '{"state": %s, "outputs": [{"type": "ResetElectionTimer"}, {"type": "Apply", "index": 1, '
-        '"entry": {"term": 1, "command": null}}]}' % (STATE % (LOG, LEADER, REST)),
-        "at $.outputs[1].entry.command: expected a string, found null",
+        '"entry": {"term": 1, "command": 5}}]}' % (STATE % (LOG, LEADER, REST)),
+        "at $.outputs[1].entry.command: expected a string",
     ),
     # tags
     (
         "missing tag",
         decode_role,
         '{"leader": null}',
-        "at $.type: expected one of Follower, Candidate, Leader; found none",
+        "at $.type: expected one of Follower, Candidate, Leader, PreCandidate; found none",
     ),
     (
         "unknown tag",
         decode_role,
         '{"type": "Learner"}',
-        'at $.type: expected one of Follower, Candidate, Leader; found "Learner"',
+        'at $.type: expected one of Follower, Candidate, Leader, PreCandidate; found "Learner"',
     ),
     (
         "a tag of another sum",
         decode_role,
         '{"type": "Restart"}',
-        "at $.type: expected one of Follower, Candidate, Leader; found ",
+        "at $.type: expected one of Follower, Candidate, Leader, PreCandidate; found ",
     ),
     (
         "a null tag",
         decode_event,
         '{"type": null}',
         "at $.type: expected one of ElectionTimeout, HeartbeatTimeout, ClientRequest, Receive, "
-        "Restart; found null",
+        "Restart, ContactLost, QuorumCheck, TransferRequest, TransferTimeout; found null",
     ),
     ("an array as tag", decode_output, '{"type": []}', "at $.type: expected one of Send, Apply, "),
     (

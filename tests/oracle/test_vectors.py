@@ -30,10 +30,11 @@ from model_check.oracle.vectors.values import EventPart, NodeStatePart, OutputPa
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.strategies import configs, situations
-from raft_ref import step
+from raft_ref import Event, step
 from raft_ref.codec import decode_config, decode_event, decode_state, encode
+from raft_ref.schema import members_of
 from spec import formats
-from spec.rules import SYNCHRONOUS_RULES
+from spec.rules import FEATURE_RULES, SYNCHRONOUS_RULES
 
 SMALL = Bounds(servers=2, max_term=1, values=1, restarts=True)
 OPTIONS = ["--servers", "2", "--max-term", "1"]
@@ -495,3 +496,18 @@ def test_usage_errors(
 ) -> None:
     assert run(["vectors", *arguments]) == 2
     assert complaint in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_a_suite_with_the_extensions_for_elections_exercises_their_rules(tmp_path: Path) -> None:
+    features = ["--noop", "--pre-vote", "--sticky", "--check-quorum", "--transfer"]
+    assert (
+        run(["vectors", "--out", str(tmp_path), "--servers", "2", "--no-restarts", *features]) == 0
+    )
+    assert run(["vectors", "check", str(tmp_path)]) == 0
+    steps = json.loads((tmp_path / "step.json").read_text())
+    Draft202012Validator(formats.schema("vectors")).validate(steps)
+    assert all(steps["counts"]["rules"][rule.id] for rule in FEATURE_RULES)
+    assert {case["event"]["type"] for case in steps["cases"]} == {
+        kind.__name__ for kind in members_of(Event)
+    }

@@ -76,6 +76,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
     },
     "most_general": {
         "*.vote_granted": REFUSED,
+        "PreVote.last_log_index": "it may claim any log, and the longest subsumes the others",
         "RequestVote.by_transfer": LIVENESS,
         "AppendEntriesReply.success": REFUSED,
         "AppendEntriesReply.hint": REFUSED,

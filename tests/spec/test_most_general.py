@@ -237,6 +237,7 @@ def test_both_explorers_find_as_much(scope: Scope) -> None:
     [
         WORLD,
         Scope(max_term=1),
+        Scope(servers=2, max_term=1, election_extensions=True),
         pytest.param(Scope(restarts=False), marks=pytest.mark.slow),
     ],
 )

@@ -63,7 +63,7 @@ from tests.support.random_steps import Way
 
 
 def test_every_rule_has_a_breach_here() -> None:
-    assert {rule_id for rule_id, _ in BREACHES} == set(RULES_BY_ID)
+    assert {rule_id for rule_id, _ in BREACHES} == {rule.id for rule in RULES}
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from importlib.resources import files
 
 import pytest
@@ -43,13 +44,31 @@ CONFIGURATIONS = [
     ),
 ]
 
+TWO = Bounds(servers=2, max_term=2, values=1)
+THREE = Bounds(max_log=0)
+ELECTIONS = [
+    replace(TWO, noop=True, max_log=2),
+    replace(TWO, noop=True, pre_vote=True, check_quorum=True, servers=1, restarts=True),
+    replace(TWO, pre_vote=True, max_term=1, restarts=True),
+    replace(TWO, check_quorum=True),
+    replace(THREE, check_quorum=True, sticky=True),
+    replace(TWO, transfer=True),
+    replace(TWO, transfer=True, sticky=True, noop=True),
+]
+CONFIGURATIONS += [Setup(bounds=each, properties=()) for each in ELECTIONS]
+PRE_VOTES_IN_TWO_TERMS = Setup(bounds=replace(TWO, pre_vote=True, noop=True), properties=())
+
 
 def describe(setup: Setup) -> str:
     return f"{setup.network}-{'-'.join(str(value) for value in setup.described_bounds().values())}"
 
 
 @pytest.mark.tlc
-@pytest.mark.parametrize("setup", CONFIGURATIONS, ids=describe)
+@pytest.mark.parametrize(
+    "setup",
+    [*CONFIGURATIONS, pytest.param(PRE_VOTES_IN_TWO_TERMS, marks=pytest.mark.slow)],
+    ids=describe,
+)
 def test_tlc_finds_as_many_states_and_transitions(setup: Setup) -> None:
     try:
         found = run_tlc(setup, workers=1)  # several report a depth that is not quite exact

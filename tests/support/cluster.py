@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from typing import TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 from raft_ref import (
     Appended,
@@ -91,6 +91,12 @@ class Cluster:
         self.in_transit: list[Message] = []
         self.applied: dict[NodeId, list[Apply]] = {server: [] for server in servers}
 
+    def using(self, *features: str) -> Cluster:
+        """Turn these features on at all servers."""
+        on: dict[str, Any] = dict.fromkeys(features, True)
+        self.configs = {server: replace(each, **on) for server, each in self.configs.items()}
+        return self
+
     # --- state -----------------------------------------------------------------------------
 
     def __getitem__(self, server: NodeId) -> NodeState:
@@ -116,29 +122,30 @@ class Cluster:
 
     def timeout(self, server: NodeId) -> Outputs:
         """The server's election timeout elapses."""
-        return self._step(server, ElectionTimeout())
+        return self.occur(server, ElectionTimeout())
 
     def heartbeat(self, server: NodeId) -> Outputs:
         """The server's heartbeat interval passes."""
-        return self._step(server, HeartbeatTimeout())
+        return self.occur(server, HeartbeatTimeout())
 
     def request(self, server: NodeId, command: Command) -> Outputs:
         """A client sends a command to the server."""
-        return self._step(server, ClientRequest(command))
+        return self.occur(server, ClientRequest(command))
 
     def restart(self, server: NodeId) -> Outputs:
         """The server crashes and restarts, with an empty state machine."""
         self.applied[server].clear()
-        return self._step(server, Restart())
+        return self.occur(server, Restart())
 
     def receive(self, *messages: Message) -> Outputs:
         """These messages arrive, whether they were in transit or not."""
         outputs: Outputs = ()
         for message in messages:
-            outputs += self._step(message.destination, Receive(message))
+            outputs += self.occur(message.destination, Receive(message))
         return outputs
 
-    def _step(self, server: NodeId, event: Event) -> Outputs:
+    def occur(self, server: NodeId, event: Event) -> Outputs:
+        """Any event happens at the server."""
         transition = step(self.configs[server], self[server], event)
         self.states[server] = transition.state
         for output in transition.outputs:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from typing import Any
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.network import Replayable
@@ -13,13 +14,18 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
     Message,
     NodeId,
+    PreVote,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
+    TransferRequest,
 )
 
 UNBOUNDED = 10**9
@@ -28,7 +34,8 @@ UNBOUNDED = 10**9
 class ClusterRun:
     """A cluster without bounds, on a network that loses, repeats, reorders and partitions."""
 
-    def __init__(self, servers: int, max_entries: int) -> None:
+    def __init__(self, servers: int, max_entries: int, features: Iterable[str] = ()) -> None:
+        on: dict[str, Any] = dict.fromkeys(features, True)
         self.servers = range(1, servers + 1)
         bounds = Bounds(
             servers=servers,
@@ -36,6 +43,7 @@ class ClusterRun:
             max_log=UNBOUNDED,
             values=3,
             max_entries=max_entries,
+            **on,
         )
         self.system = raft_system(RaftNode(bounds), Replayable())
         self.state = self.system.initial()
@@ -59,7 +67,7 @@ class ClusterRun:
     def lead(
         self,
         candidate: NodeId,
-        voters: Iterable[NodeId],
+        voters: Sequence[NodeId],
         requests: Iterable[str],
         followers: Iterable[NodeId],
     ) -> None:
@@ -68,6 +76,11 @@ class ClusterRun:
         If elected, it handles ``requests``, and exchanges messages with ``followers``.
         """
         self.occur(candidate, ElectionTimeout())
+        proposed = self.state.nodes[candidate - 1].current_term + 1
+        for voter in voters:
+            self.occur(voter, ContactLost())
+            self._arrive_all(PreVote, proposed, candidate, voter)
+            self._arrive_all(PreVoteReply, proposed, voter, candidate)
         term = self.state.nodes[candidate - 1].current_term
         for voter in voters:
             self._arrive_all(RequestVote, term, candidate, voter)
@@ -75,6 +88,12 @@ class ClusterRun:
         for command in requests:
             self.occur(candidate, ClientRequest(command))
         self.replicate(candidate, followers)
+
+    def transfer(self, leader: NodeId, target: NodeId) -> None:
+        """A leader brings the target up to date, and tells it to start an election."""
+        self.occur(leader, TransferRequest(target))
+        self.replicate(leader, [target])
+        self._arrive_all(TimeoutNow, self.state.nodes[leader - 1].current_term, leader, target)
 
     def replicate(self, leader: NodeId, followers: Iterable[NodeId]) -> None:
         """A leader and some followers exchange messages until there are no new ones."""

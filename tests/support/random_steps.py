@@ -8,10 +8,12 @@ from random import Random
 from typing import TypedDict
 
 from raft_ref import (
+    NOOP,
     AppendEntries,
     AppendEntriesReply,
     Apply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     Entry,
     Event,
@@ -22,16 +24,22 @@ from raft_ref import (
     NodeState,
     Output,
     PersistentState,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
     Restart,
     Send,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.members import Members
 from spec.most_general.server import ROLES
 from spec.observation.evidence import NO_EVIDENCE, Evidence, MonitorState
-from spec.observation.observed_step import ObservedStep, observe
+from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 
 MAX_LOG = 6
 MAX_INDEX = 12
@@ -72,7 +80,7 @@ class _Drawn:
         return self.chance.random() < share
 
     def entry(self) -> Entry:
-        return Entry(self.chance.randint(1, 3), self.chance.choice("ab"))
+        return Entry(self.chance.randint(1, 3), self.chance.choice(("a", "b", NOOP)))
 
     def entries(self, at_most: int) -> tuple[Entry, ...]:
         found = [self.entry() for _ in range(self.chance.randint(0, at_most))]
@@ -84,7 +92,8 @@ class _Drawn:
     def state(self, log: Log) -> NodeState:
         term, vote = self.chance.randint(0, 3), self.chance.choice((None, *self.servers))
         commit = self.chance.randint(0, log.last_index)
-        return NodeState(PersistentState(term, vote, log), self.chance.choice(ROLES), commit)
+        role = BARE_ROLES["pre_candidate"] if self.is_so(0.1) else self.chance.choice(ROLES)
+        return NodeState(PersistentState(term, vote, log), role, commit)
 
     def later(self, before: NodeState) -> NodeState:
         """A state, in much of which nothing has changed."""
@@ -121,7 +130,8 @@ class _Drawn:
     def event(self, before: NodeState, after: NodeState) -> Event:
         if self.is_so(0.4):
             others = (HeartbeatTimeout(), ElectionTimeout(), ClientRequest("a"), Restart())
-            return self.chance.choice(others)
+            added = (ContactLost(), QuorumCheck(), TransferRequest(2), TransferTimeout())
+            return self.chance.choice(added) if self.is_so(0.1) else self.chance.choice(others)
         log = self.chance.choice((before.log, after.log))
         message = self.message(self.chance.choice(self.servers), 1, log)
         return Receive(replace(message, term=after.current_term) if self.is_so(0.6) else message)
@@ -140,7 +150,7 @@ class _Drawn:
     def message(self, source: int, destination: int, log: Log) -> Message:
         """One that may be about this log."""
         way = Way(source=source, destination=destination, term=self.chance.randint(0, 3))
-        match self.chance.randint(0, 4):
+        match self.chance.randint(0, 5):
             case 0:
                 return RequestVote(
                     **way,
@@ -152,6 +162,14 @@ class _Drawn:
             case 2:
                 index = self.chance.randint(-1, 5)
                 return AppendEntriesReply(**way, success=self.is_so(0.7), match_index=index)
+            case 3:
+                index, term = self.or_any(log.last_index), self.or_any(log.last_term)
+                added: list[Message] = [
+                    PreVote(**way, last_log_index=index, last_log_term=term),
+                    PreVoteReply(**way, vote_granted=self.is_so(0.7)),
+                    TimeoutNow(**way),
+                ]
+                return self.chance.choice(added)
             case _:
                 return self.append_entries(way, log)
 

@@ -24,24 +24,23 @@ from model_check.oracle.vectors.format import (
 )
 from model_check.oracle.vectors.taken_steps import TakenStep, steps_taken
 from model_check.oracle.vectors.values import ConfigPart, EventPart, NodeStatePart, OutputPart
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.cover import CoreStep, step_names
 from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import Config, NodeId, Output
 from raft_ref.codec import encode
-from spec.rules import SYNCHRONOUS_RULES
 from spec.rules.rule import CoreFunction, Rule
 
 
 def cluster_of(bounds: Bounds) -> Bounds:
     """Those of ``bounds`` that describe the cluster itself, not what happens to it."""
-    return Bounds(
-        servers=bounds.servers,
-        values=bounds.values,
-        max_entries=bounds.max_entries,
-        conflict_hints=bounds.conflict_hints,
-        window=bounds.window,
-    )
+    kept = {"servers", "values", *OF_THE_CORE} - {"disk"}
+    return Bounds(**{name: getattr(bounds, name) for name in kept})
+
+
+def rules_within(bounds: Bounds) -> tuple[Rule, ...]:
+    """The rules that cases of such a cluster can exercise: vectors have no disks."""
+    return tuple(rule for rule in bounds.checker.rules if rule.group != "disk")
 
 
 class CaseMaker:
@@ -51,11 +50,12 @@ class CaseMaker:
         self._node = RaftNode(cluster)
         self._configs = _configs(cluster)
         self._names = step_names(self._node)
+        self._rules = rules_within(cluster)
         self._bugs = BugAnswers(cluster)
         self._exercised: Memo[CoreStep, tuple[Rule, ...]] = Memo(self._find_exercised)
 
     def _find_exercised(self, step: CoreStep) -> tuple[Rule, ...]:
-        return _exercised(lambda: self._node.step(*step))
+        return _exercised(self._rules, lambda: self._node.step(*step))
 
     def taken(self, run: Iterable[RaftAction]) -> tuple[TakenStep, ...]:
         """The steps of ``run`` that the core takes."""
@@ -97,7 +97,7 @@ class CaseMaker:
             configs=configs,
             initial=initial,
             actions=actions,
-            rules=[rule.id for rule in SYNCHRONOUS_RULES if rule in rules],
+            rules=[rule.id for rule in self._rules if rule in rules],
             flags=[name for name in BUGS if name in flags],
         )
 
@@ -142,15 +142,15 @@ def _action(taken: TakenStep) -> TraceActionPart:
 # --- the rules that a step exercises -------------------------------------------------------------
 
 
-def _exercised(step: Callable[[], object]) -> tuple[Rule, ...]:
-    """The rules whose function of the core runs in ``step``, in the order of `SYNCHRONOUS_RULES`.
+def _exercised(rules: Iterable[Rule], step: Callable[[], object]) -> tuple[Rule, ...]:
+    """Those of ``rules`` whose function of the core runs in ``step``.
 
     A rule names the function that obeys it (`Rule.implemented_by`). A profile function records
     which functions run, so the core needs no change for it.
     """
     with _called() as codes:
         step()
-    return tuple(rule for rule in SYNCHRONOUS_RULES if _code_of(rule.implemented_by) in codes)
+    return tuple(rule for rule in rules if _code_of(rule.implemented_by) in codes)
 
 
 @contextmanager

@@ -50,7 +50,7 @@ class GeneratorPart(VectorPart, frozen=True, kw_only=True):
     version: str
 
 
-class BoundsPart(VectorPart, frozen=True, kw_only=True):
+class BoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True):
     """The bounds within which all local steps are covered; see ``raft-ref check --help``."""
 
     servers: Annotated[int, Meta(ge=1, le=MOST_SERVERS)]
@@ -59,6 +59,11 @@ class BoundsPart(VectorPart, frozen=True, kw_only=True):
     values: Positive
     max_entries: Positive
     restarts: bool
+    noop: bool = False
+    pre_vote: bool = False
+    sticky: bool = False
+    check_quorum: bool = False
+    transfer: bool = False
 
     def as_bounds(self) -> Bounds:
         """The bounds for an explorer."""

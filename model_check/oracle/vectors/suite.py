@@ -16,7 +16,7 @@ import msgspec
 from model_check.kernel.explore import Figures, ignore
 from model_check.kernel.interning import Memo
 from model_check.oracle.vectors.bugs import BUGS
-from model_check.oracle.vectors.cases import CaseMaker, cluster_of
+from model_check.oracle.vectors.cases import CaseMaker, cluster_of, rules_within
 from model_check.oracle.vectors.format import (
     FORMAT_VERSION,
     README,
@@ -45,7 +45,6 @@ from model_check.raft.known_runs import recorded_runs
 from model_check.raft.system import RaftAction
 from raft_ref import Config
 from spec import formats
-from spec.rules import SYNCHRONOUS_RULES
 
 _LINK_INTO_SOURCE = re.compile(rf"\[([^]]*)\]\((?!https:|{re.escape(SCHEMA)})[^)]*\)")
 
@@ -133,13 +132,13 @@ def _envelope(bounds: Bounds, cases: Sequence[Case], covering: int) -> Envelope:
         counts=CountsPart(
             cases=len(cases),
             covering=covering,
-            rules={rule.id: rules[rule.id] for rule in SYNCHRONOUS_RULES},
+            rules={rule.id: rules[rule.id] for rule in rules_within(bounds)},
             flags={name: flags[name] for name in BUGS},
         ),
         flags={name: _flag(name) for name in BUGS},
         rules={
             rule.id: VectorRulePart(statement=rule.statement, citation=rule.citation)
-            for rule in SYNCHRONOUS_RULES
+            for rule in rules_within(bounds)
         },
     )
 

@@ -63,6 +63,16 @@ def reached_rows(
     yield "not reached", ", ".join(name for name in names if name not in reached)
 
 
+_ELECTIONS = {
+    "noop": "no-op entries",
+    "pre_vote": "pre-vote",
+    "sticky": "leader stickiness",
+    "check_quorum": "check-quorum",
+    "transfer": "leadership transfer",
+    "leader_timeouts": "timeouts of leaders",
+}
+
+
 def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = False) -> str:
     """The bounds in words, with those of the network; ``has_disk`` if an adapter reports one."""
     bounds = setup.bounds
@@ -76,6 +86,7 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
         parts.append(f"{count(bounds.max_entries, 'entry', 'entries')} a message")
         parts += ["conflict hints"] if bounds.conflict_hints else []
         parts += [f"a window of {bounds.window}"] if bounds.window is not None else []
+    parts += [text for name, text in _ELECTIONS.items() if getattr(bounds, name)]
     if has_disk or bounds.disk == "async":
         writes = count(bounds.max_writes, "outstanding write")
         parts.append(f"asynchronous disks with {writes}")

@@ -1,0 +1,218 @@
+"""The rules of pre-vote, stickiness, check-quorum and transfer: what breaks each, and what is odd
+but legal. The monitor collects the evidence itself, from short histories of server 1."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TypeAlias
+
+import pytest
+
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Means, Setup, check
+from raft_ref import (
+    ClientRequest,
+    ContactLost,
+    ElectionTimeout,
+    Event,
+    HeartbeatTimeout,
+    Message,
+    NodeState,
+    NotLeader,
+    Output,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
+    Receive,
+    Restart,
+    Send,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
+)
+from spec.monitor.checker import STRICT, RuleChecker
+from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
+from spec.property_forms import Step
+from spec.rules import FEATURE_RULES, RULES, rules_of
+from tests.spec.test_diagnoses import assert_reads_well
+from tests.support.observed_steps import (
+    CANDIDATE,
+    LEADER,
+    LED,
+    A,
+    B,
+    append,
+    request_vote,
+    server,
+    success,
+    vote,
+)
+
+ALL = Bounds(noop=True, pre_vote=True, sticky=True, check_quorum=True, transfer=True, values=1)
+History: TypeAlias = tuple[NodeState | Event | Message | list[Message | Output], ...]
+"""A state; then events, each followed by the next state if it changes, and by a list of outputs."""
+
+
+def violations(
+    history: History, checker: RuleChecker = ALL.checker, servers: int = 3
+) -> list[RuleViolation]:
+    first, *rest = history
+    assert isinstance(first, NodeState)
+    steps: list[MonitoredStep] = []
+    for item in rest:
+        if isinstance(item, NodeState):
+            steps[-1] = replace(steps[-1], after=item)
+        elif isinstance(item, list):
+            outputs = (Send(each) if isinstance(each, Message) else each for each in item)
+            steps[-1] = replace(steps[-1], outputs=tuple(outputs))
+        else:
+            state = steps[-1].after if steps else first
+            steps.append(
+                Step(1, state, Receive(item) if isinstance(item, Message) else item, state, ())
+            )
+    return list(rule_violations((first,) * servers, steps, checker))
+
+
+def pre_vote(term: int = 2, length: int = 0, source: int = 2) -> PreVote:
+    return PreVote(
+        source=source,
+        destination=3 - source,
+        term=term,
+        last_log_index=length,
+        last_log_term=min(length, 1),
+    )
+
+
+def answer(term: int, *, granted: bool) -> PreVoteReply:
+    return PreVoteReply(source=1, destination=2, term=term, vote_granted=granted)
+
+
+GRANT, REFUSAL = answer(2, granted=True), answer(1, granted=False)
+GRANTED = replace(GRANT, source=2, destination=1)
+ORDER, ORDERED = (
+    TimeoutNow(source=1, destination=2, term=1),
+    TimeoutNow(source=2, destination=1, term=1),
+)
+ASKING, STANDING = server(role=PreCandidate(frozenset())), server(2, 1, CANDIDATE)
+RESIGNED, LONGER = server(vote=1, log=(A,)), server(vote=1, role=LEADER, log=(A, B))
+HANDED_OVER: History = (LED, success(1), TransferRequest(2), [ORDER])
+REJECTION = replace(success(0, term=2, source=1), success=False)
+
+BREACHES: list[tuple[str, History]] = [
+    ("PREVOTE-NO-EFFECT", (server(), pre_vote(), server(2))),
+    ("PREVOTE-NO-EFFECT", (server(), pre_vote(), server(vote=1))),
+    ("PREVOTE-TRUTHFUL", (server(), ElectionTimeout(), [pre_vote(1, source=1)])),
+    ("PREVOTE-TRUTHFUL", (server(), ElectionTimeout(), [pre_vote(length=1, source=1)])),
+    ("PREVOTE-TRUTHFUL", (server(), pre_vote(), [answer(1, granted=True)])),
+    ("PREVOTE-TRUTHFUL", (server(), pre_vote(), [answer(2, granted=False)])),
+    ("PREVOTE-QUORUM", (server(), ElectionTimeout(), STANDING)),
+    ("PREVOTE-QUORUM", (ASKING, replace(GRANTED, vote_granted=False), STANDING)),
+    ("PREVOTE-CONTACT", (LED, pre_vote(length=1), [GRANT])),
+    ("PREVOTE-CONTACT", (server(), append(), HeartbeatTimeout(), pre_vote(), [GRANT])),
+    ("PREVOTE-UP-TO-DATE", (server(log=(A,)), pre_vote(), [GRANT])),
+    ("PREVOTE-UP-TO-DATE", (ASKING, pre_vote(length=1), [REFUSAL])),
+    ("CONTACT-VOTE", (LED, request_vote(2), server(2, log=(A,)))),
+    ("CONTACT-VOTE", (server(0), append(), server(), request_vote(2), server(2))),
+    ("QUORUM-CHECK", (LED, success(1), QuorumCheck(), QuorumCheck())),
+    ("QUORUM-CHECK", (server(2, 1, LEADER), QuorumCheck(), success(0), QuorumCheck())),
+    ("REJOIN", (server(2), append())),
+    ("REJOIN", (server(2), append(), [replace(REJECTION, term=1)])),
+    ("REJOIN", (server(2), pre_vote(1))),
+    ("TRANSFER-TARGET", (server(), TransferRequest(2), [ORDER])),
+    ("TRANSFER-TARGET", (LED, TransferRequest(2), [ORDER])),
+    (
+        "TRANSFER-TARGET",
+        (server(1, 1, LEADER), TransferRequest(4), [replace(ORDER, destination=4)]),
+    ),
+    ("TRANSFER-TARGET", (*HANDED_OVER, ClientRequest("b"), LONGER)),
+    ("TRANSFER-TARGET", (*HANDED_OVER, TransferTimeout(), ClientRequest("b"), [NotLeader(None)])),
+    ("TRANSFER-STANDS", (server(), ORDERED, ASKING, [pre_vote(source=1)])),
+]
+
+LEGAL: dict[str, History] = {
+    "adopts the current term of a pre-candidate": (server(), pre_vote(3), server(2)),
+    "stands at once with a quorum": (ASKING, GRANTED, STANDING),
+    "stands at the timeout after its quorum": (ASKING, GRANTED, ElectionTimeout(), STANDING),
+    "stands on TimeoutNow": (server(), ORDERED, STANDING),
+    "learns the term from TimeoutNow": (server(0), ORDERED, STANDING),
+    "ignores TimeoutNow": (server(), ORDERED),
+    "ignores a PreVote": (server(), pre_vote()),
+    "refuses after a restart": (server(), Restart(), pre_vote(length=1), [REFUSAL]),
+    "refuses a rival with an equal log": (ASKING, pre_vote(), [REFUSAL]),
+    "grants once contact is lost": (server(), append(), ContactLost(), pre_vote(), [GRANT]),
+    "grants after a restart": (server(), append(), Restart(), pre_vote(), [GRANT]),
+    "has no contact with a stale leader": (
+        server(2),
+        append(),
+        [REJECTION],
+        request_vote(3),
+        server(3),
+    ),
+    "votes in a transfer": (
+        server(),
+        append(),
+        replace(request_vote(2), by_transfer=True),
+        server(2, 2),
+    ),
+    "passes its first check": (LED, QuorumCheck()),
+    "counts any message as an answer": (LED, QuorumCheck(), vote(), QuorumCheck()),
+    "steps down although it has a quorum": (LED, success(1), QuorumCheck(), RESIGNED),
+    "steps down as it hands over": (LED, success(1), TransferRequest(2), RESIGNED, [ORDER]),
+    "appends while the target catches up": (LED, TransferRequest(2), ClientRequest("b"), LONGER),
+    "appends after the timeout": (*HANDED_OVER, TransferTimeout(), ClientRequest("b"), LONGER),
+    "refuses in a second transfer": (
+        *HANDED_OVER,
+        TransferTimeout(),
+        TransferRequest(3),
+        ClientRequest("b"),
+        [NotLeader(None)],
+    ),
+}
+
+
+def test_every_rule_has_a_breach_here() -> None:
+    assert {name for name, _ in BREACHES} == {rule.id for rule in FEATURE_RULES}
+
+
+@pytest.mark.parametrize(("name", "history"), BREACHES)
+def test_a_breach_counts_only_for_servers_with_the_feature(name: str, history: History) -> None:
+    (found,) = violations(history)
+    assert found.rule.id == name
+    assert_reads_well(str(found.mismatch))
+    assert violations(history, STRICT) == []
+
+
+@pytest.mark.parametrize("name", LEGAL)
+def test_odd_but_legal_behaviour_passes(name: str) -> None:
+    assert violations(LEGAL[name]) == []
+
+
+def test_pre_votes_of_an_earlier_attempt_do_not_count() -> None:
+    second = replace(GRANTED, source=3)
+    assert violations((ASKING, GRANTED, second, STANDING), servers=5) == []
+    (found,) = violations((ASKING, GRANTED, ElectionTimeout(), second, STANDING), servers=5)
+    assert found.rule.id == "PREVOTE-QUORUM"
+
+
+def test_a_stale_timeout_now_allows_no_election() -> None:
+    found = violations((server(2), ORDERED, server(3, 1, CANDIDATE)))
+    assert [each.rule.id for each in found] == ["TERM-ADOPT", "TRANSFER-STANDS"]
+
+
+def test_a_feature_brings_its_rules() -> None:
+    assert rules_of(frozenset({"noop"})) == RULES
+    added = rules_of(frozenset({"sticky"}))[len(RULES) :]
+    assert [rule.id for rule in added] == ["CONTACT-VOTE", "REJOIN"]
+
+
+def test_the_core_obeys_them_in_bounds_where_each_could_be_broken() -> None:
+    bounds = replace(ALL, servers=2, max_term=2, leader_timeouts=True)
+    result = check(Setup(bounds=bounds, rules=True), means=Means(eager=True, forget=True))
+    assert result.exploration.verdict == "holds"
+    assert result.vacuous.keys().isdisjoint(rule.id for rule in FEATURE_RULES)
+
+
+def test_bounds_in_which_a_rule_could_not_be_broken_say_so() -> None:
+    setup = Setup(bounds=Bounds(servers=2, max_log=0, transfer=True), rules=True)
+    assert check(setup, means=Means(engine="reference")).vacuous["TRANSFER-STANDS"] == ("transfer",)
