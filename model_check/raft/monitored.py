@@ -131,8 +131,8 @@ class MonitoredNode(Node[NodeState, E, O, M]):
         known = self._known(node, state)
         observed = self._observe_event(event)
         is_stale = isinstance(observed, Receive) and observed.message.term < state.current_term
-        if known.evidence.silent_peers is not None and not is_stale:
-            return False  # after the next quorum check, the message may be news again
+        if known.evidence.expiring and not is_stale:
+            return False  # once a timer has fired, the message may be news again
         learnt = updated_evidence(known, observed, state).only(self._kept)
         is_known = learnt == known.evidence
         return is_known and self._node.is_dead_message(server_of(state), message)

@@ -127,10 +127,13 @@ class MostGeneralServer:
         self._spontaneous = cache(self._find_spontaneous)
         self._stages = [
             (with_each, [rule for rule in of_states if _settled_by(rule) == number])
-            for number, with_each in enumerate(
-                (self._terms, self._votes, self._roles, self._logs, self._commits)
-            )
+            for number, with_each in enumerate((self._terms, self._votes, self._roles, self._logs))
         ]
+        self._of_commits = [rule for rule in of_states if "commit_index" in rule.observes]
+        self._read_before_commit = frozenset[str]().union(
+            *(rule.allowed_by for _, rules in self._stages for rule in rules)
+        )
+        self._before_commit = cache(self._find_before_commit)
 
     def events(self, state: NodeState) -> Iterator[ServerEvent]:
         """The events that the environment may cause at a server in this state."""
@@ -188,6 +191,22 @@ class MostGeneralServer:
 
     def _states(self, before: MonitorState, event: Event) -> tuple[NodeState, ...]:
         """All states that the rules allow after ``event``."""
+        # Most of the work is shared by servers that differ only in what they know to be committed.
+        state = before.state
+        bare = replace(state, commit_index=0, last_applied=0)
+        evidence = before.evidence.only(self._read_before_commit)
+        found = []
+        for chosen in self._before_commit(replace(before, state=bare, evidence=evidence), event):
+            step = self._observe(before, event, chosen, ())  # no evidence depends on a commit index
+            for index in range(self.scope.max_log + 1):
+                after = replace(chosen, commit_index=index, last_applied=state.last_applied)
+                tried = replace(step, after=replace(step.after, state=after))
+                if _is_allowed(self._of_commits, tried):
+                    found.append(after)
+        return tuple(found)
+
+    def _find_before_commit(self, before: MonitorState, event: Event) -> tuple[NodeState, ...]:
+        """The allowed values of all fields but the last, the commit index."""
         states = [before.state]
         for with_each, guards in self._stages:
             states = [
@@ -262,6 +281,8 @@ class MostGeneralServer:
             disk = stopped if before.disk.writes else AsyncDisk(latest)
         seen = observe(before, event, state, outputs, disk)
         evidence = seen.after.evidence.only(self._evidence)
+        if evidence is seen.after.evidence:
+            return seen
         return replace(seen, after=replace(seen.after, evidence=evidence))
 
     # --- states ------------------------------------------------------------------------------
@@ -288,12 +309,6 @@ class MostGeneralServer:
     def _logs(self, chosen: NodeState, before: MonitorState, event: Event) -> Iterator[NodeState]:
         for log in self._logs_from(chosen, before, event):
             yield replace(chosen, persistent=replace(chosen.persistent, log=log))
-
-    def _commits(
-        self, chosen: NodeState, _before: MonitorState, _event: Event
-    ) -> Iterator[NodeState]:
-        for index in range(self.scope.max_log + 1):
-            yield replace(chosen, commit_index=index)
 
     def _logs_from(self, chosen: NodeState, before: MonitorState, event: Event) -> Iterable[Log]:
         """All logs that the rules may allow; all logs of the scope, if one of the rules on logs is

@@ -289,7 +289,8 @@ class Evidence:
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
         as long as a variable is that they may have changed."""
-        left_out = _all_but(names)
+        initial = _all_but(names).items()
+        left_out = {name: value for name, value in initial if getattr(self, name) != value}
         return replace(self, **left_out) if left_out else self
 
     def recording(self, names: frozenset[str]) -> Evidence:
@@ -301,7 +302,7 @@ class Evidence:
     @property
     def expiring(self) -> tuple[str, ...]:
         """The names of the expiring variables that are recorded."""
-        return tuple(name for name in _EXPIRING if getattr(self, name) is not None)
+        return tuple([name for name in _EXPIRING if getattr(self, name) is not None])
 
     def in_next_term(self) -> Evidence:
         """The evidence when the term changes: what messages brought is gone."""
