@@ -53,7 +53,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Means, RaftReplay, Setup, check
 from model_check.raft.json_actions import ReportError
 from model_check.raft.mutant_run import means_of
-from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.option import options_of
 from model_check.raft.system import AnyDiskAction
 from model_check.studies.ladder.core import CoreSubject
@@ -71,8 +71,8 @@ _BY_HAND = (
 
 def _mutant(context: click.Context, _option: object, name: str | None) -> str | None:
     """Let a mutant of the catalogue set the defaults of the options that say how to find it."""
-    if name is not None and name in MUTANTS:
-        mutant, means = MUTANTS[name], means_of(MUTANTS[name])
+    if name is not None and name in ALL_MUTANTS:
+        mutant, means = ALL_MUTANTS[name], means_of(ALL_MUTANTS[name])
         bounds = {bound: getattr(mutant.bounds, bound) for bound in options_of(Bounds)}
         lists = {bound: value for bound, value in bounds.items() if isinstance(value, tuple)}
         context.default_map = {
@@ -161,7 +161,7 @@ def check_command(
     setup, means, budget = setup_from(context), means_from(context), budget_from(context)
     refuse_to_share_stdout(show, json_path)
     require_writable(json_path, graph_path, schedule_path)
-    has_own_bounds = setup.mutant in MUTANTS and not given(
+    has_own_bounds = setup.mutant in ALL_MUTANTS and not given(
         context, ["max_seconds", *LADDER_OPTIONS]
     )
     if is_ladder(context, _BY_HAND) and not has_own_bounds:

@@ -55,6 +55,7 @@ def mutants_command(
     A bug is killed if it violates a property of Figure 3 within its bounds, or an auxiliary one if
     it is known to violate no other. Controls and equivalent mutants are changes that lose no
     safety, and must violate no property of Figure 3. raft-ref check --mutant ID shows a run.
+    raft-ref mutants liveness checks the bugs that cost only liveness.
 
     Exit codes: 0 every bug is killed, and nothing else is; 1 a bug survived, or a control was
     killed; 2 usage; 4 inconclusive: a budget ran out.

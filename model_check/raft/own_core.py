@@ -42,7 +42,8 @@ from types import MappingProxyType
 from typing import cast
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants import MUTANTS, Mutant
+from model_check.raft.mutants import Mutant
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.mutants.mutant import mutant
 from model_check.raft.system import StepFunction
 from raft_ref import commit, election, node, replication
@@ -79,8 +80,8 @@ def mutant_named(name: str) -> Mutant:
     Raises:
         ValueError: if there is no such mutant or function.
     """
-    if name in MUTANTS:
-        return MUTANTS[name]
+    if name in ALL_MUTANTS:
+        return ALL_MUTANTS[name]
     if ":" not in name:
         raise ValueError(
             f"there is no mutant {name!r}: see raft-ref mutants list, or give FILE.py:FUNCTION"

@@ -43,6 +43,12 @@ from model_check.present.json.linearizable import (
     NotLinearizableReport,
     UndecidedReport,
 )
+from model_check.present.json.liveness import (
+    DeadEndsReport,
+    KnownCasesReport,
+    LivenessBugsReport,
+    LivenessReport,
+)
 from model_check.present.json.mutants import MutantListReport, MutantsReport
 from model_check.present.json.prove import ProveReport, SatisfiableReport
 from model_check.present.json.report import ReportPart
@@ -130,6 +136,10 @@ SCHEMAS: Mapping[str, Schema] = {
     "linearizable_report": Schema(
         "Report of raft-ref linearizable",
         (LinearizableReport, NotLinearizableReport, UndecidedReport, MalformedHistoryReport),
+    ),
+    "liveness_report": Schema(
+        "Report of raft-ref liveness and its subcommands, conform liveness, or mutants liveness",
+        (LivenessReport, KnownCasesReport, DeadEndsReport, LivenessBugsReport, FailureReport),
     ),
     "mutants_report": Schema(
         "Report of raft-ref mutants, or mutants list", (MutantsReport, MutantListReport)

@@ -36,7 +36,7 @@ class MarkedGraph:
 
     def having(self, marks: int) -> BoolVector:
         """For each edge, whether it has one of ``marks``."""
-        return np.not_equal(self.marks & marks, 0)
+        return (self.marks & marks).astype(np.bool_)
 
     def only(self, edges: BoolVector) -> MarkedGraph:
         """The same states, with these edges alone."""

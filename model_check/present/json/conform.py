@@ -201,7 +201,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
 class FailureReport(Report, frozen=True, kw_only=True):
     """The adapter is at fault."""
 
-    command: Annotated[str, Meta(pattern="^(conform( explore| play| replay)?|schedule)$")]
+    command: Annotated[str, Meta(pattern="^(conform( explore| play| replay| liveness)?|schedule)$")]
     verdict: Literal["adapter-failed"] = "adapter-failed"
     reason: str
     request: str

@@ -1,8 +1,8 @@
 """Liveness: does the cluster end up with one leader that stays and commits?
 
 No consensus algorithm is live in an asynchronous network, so the question comes with assumptions on
-links, timing and fairness. ``docs/explanation/liveness.md`` explains them. The modules, in the order
-in which to read them:
+links, timing and fairness. ``docs/explanation/liveness.md`` explains them. The modules, in the
+order in which to read them:
 
 - `topology`: which links are dead;
 - `assumptions`: the environment of which the question is asked;

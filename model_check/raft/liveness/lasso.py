@@ -50,18 +50,13 @@ class LassoStep:
 class Lasso:
     """An infinite run: the stem once, then the cycle for ever."""
 
-    initial: tuple[NodeState, ...]
     stem: tuple[LassoStep, ...]
     cycle: tuple[LassoStep, ...]
     """The first lap."""
     terms: tuple[tuple[Term, ...], ...]
     """The terms of the servers after each lap."""
-
-    @property
-    def run(self) -> TimedReplay:
-        """The actions of the stem and the first lap."""
-        moments = (each for step in (*self.stem, *self.cycle) for each in step.moments)
-        return Replay(self.initial, tuple(moments), None, None)
+    run: TimedReplay
+    """The actions of the stem and of all laps."""
 
 
 def replayed_lasso(
@@ -91,7 +86,9 @@ def replayed_lasso(
             return None
         taken.append(step)
         state = step.after
-    moments = _confirmed(network, taken)
+    moments = _retaken(network, taken)
+    run = Replay(initial, tuple(each for of_step in moments for each in of_step), None, None)
+    network.servers.confirm(run)
     steps = tuple(
         LassoStep(
             stimulus,
@@ -102,18 +99,15 @@ def replayed_lasso(
         for (stimulus, _, after), actions in zip(taken[:shown], moments, strict=False)
     )
     terms = tuple(network.terms[each.after.nodes] for each in taken[shown - 1 :: len(cycle)])
-    return Lasso(initial, steps[: len(stem)], steps[len(stem) :], terms)
+    return Lasso(steps[: len(stem)], steps[len(stem) :], terms, run)
 
 
-def _confirmed(network: TimingNetwork, steps: Sequence[_TrueStep]) -> list[tuple[TimedMoment, ...]]:
+def _retaken(network: TimingNetwork, steps: Sequence[_TrueStep]) -> list[tuple[TimedMoment, ...]]:
     """The actions of each step, taken by the servers themselves and not from the table."""
-    initial = network.states(network.initial().nodes)
-    states, moments = list(initial), []
+    states, moments = list(network.states(network.initial().nodes)), []
     for step in steps:
         moments.append(tuple(_moments(network, states, step.trail)))
         assert tuple(states) == network.states(step.after.nodes), "the table of steps is wrong"
-    run = tuple(each for of_step in moments for each in of_step)
-    network.servers.confirm(Replay(initial, run, None, None))
     return moments
 
 

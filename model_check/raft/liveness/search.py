@@ -76,6 +76,7 @@ def check_liveness(
     started = time.monotonic()
     result = LivenessResult(assumptions, servers.has_term_quotient)
     try:
+        servers.require(assumptions)
         network = TimingNetwork(servers, assumptions)
         for kind in (TermQuotient,) if servers.has_term_quotient else (Quotient, ViewQuotient):
             deadline.check()

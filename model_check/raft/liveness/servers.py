@@ -12,6 +12,7 @@ from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.interning import Memo, Numbering
 from model_check.kernel.node import Node
 from model_check.raft.bounds import Bounds
+from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.system import RaftNode
@@ -73,6 +74,9 @@ class TimedServers(ABC):
     @abstractmethod
     def resets_timer(self, moment: TimedMoment) -> bool:
         """Whether a step resets the election timer of its server."""
+
+    def require(self, assumptions: Assumptions) -> None:  # noqa: B027 - the core lacks nothing
+        """Raise `OutsideModel` if the servers lack something that the check needs."""
 
     def prompt_events(self, moment: TimedMoment) -> Iterable[Hashable]:
         """The events at the same server that follow a step before any timer fires."""

@@ -172,7 +172,9 @@ class TimingNetwork:
         after = self._in_order(state, inputs, self._dead[state.has_changed])
         return {after: [(each, False) for each in inputs]}
 
-    def _in_order(self, state: QuietState, queue: list[ServerInput], dead: frozenset[DirectedLink]) -> QuietState:
+    def _in_order(
+        self, state: QuietState, queue: list[ServerInput], dead: frozenset[DirectedLink]
+    ) -> QuietState:
         """Handle the inputs in ``queue``, and append those that they cause."""
         nodes, expired, steps = list(state.nodes), state.expired, self.servers.steps
         for _, server, action in queue:
@@ -234,7 +236,9 @@ class TimingNetwork:
             state = QuietState(nodes, 0, True, 0, 0)
             last_index = self.servers.states[nodes[leader - 1]].log.last_index
             for event in (_REQUEST, *[HeartbeatTimeout()] * PROBE_HEARTBEATS):
-                state = self._in_order(state, [self.servers.events[leader, event]], self.reliable.dead)
+                state = self._in_order(
+                    state, [self.servers.events[leader, event]], self.reliable.dead
+                )
                 after = self.servers.states[state.nodes[leader - 1]]
                 if not isinstance(after.role, Leader):
                     break

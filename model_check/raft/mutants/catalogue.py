@@ -12,6 +12,7 @@ from model_check.raft.mutants import (
     disk,
     election,
     extensions,
+    liveness,
     persistence,
     replication,
 )
@@ -37,7 +38,12 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
         if isinstance(value, Mutant)
     }
 )
-"""All mutants by id, in the order of their definitions."""
+"""The mutants by which checks of safety are measured, by id, in the order of their definitions."""
+
+ALL_MUTANTS: Mapping[str, Mutant] = MappingProxyType(
+    {**MUTANTS, **{each.id: each for each in vars(liveness).values() if isinstance(each, Mutant)}}
+)
+"""Those, and the mutants of features that serve only liveness."""
 
 
 def breaking(rule: Rule) -> list[str]:

@@ -69,12 +69,12 @@ def prevote_reply_carries_local_term(
 def lower_term_prevote_dropped_silently(
     config: Config, state: NodeState, request: PreVote, is_up_to_date: bool
 ) -> Transition:
-    """A server does not answer a PreVote of an earlier term.
+    """A server does not answer a PreVote for a term that it has already reached.
 
     If one server has the higher term and the other the longer log, neither gets a pre-vote, and the
     second never learns the term.
     """
-    if request.term < state.current_term:
+    if request.term <= state.current_term:
         return Transition(state)
     return _HANDLE_PRE_VOTE(config, state, request, is_up_to_date)
 

@@ -1,0 +1,232 @@
+"""``raft-ref liveness`` and ``raft-ref conform liveness``: fair cycles on the timing network."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, NamedTuple, TypeVar
+
+import click
+
+from model_check.cli.adapter_options import adapter_from, adapter_options
+from model_check.cli.options import (
+    CountOption,
+    chosen_options,
+    deadline_of,
+    given,
+    json_option,
+    max_seconds_option,
+    options_from,
+    refuse,
+    with_options,
+)
+from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.kernel.explore import Budget
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.learn.learner import Learner
+from model_check.oracle.learn.liveness import TimedAdapter
+from model_check.oracle.setup import ForeignSetup
+from model_check.present.json.conform import failure_report
+from model_check.present.json.liveness import liveness_report
+from model_check.present.text import liveness as text
+from model_check.present.text.summary import as_rows
+from model_check.present.text.tables import show_table
+from model_check.present.text.verdict_text import show_failure, text_of_failure
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.raft.liveness.assumptions import Assumptions
+from model_check.raft.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
+from model_check.studies.liveness.table import (
+    FEATURE_SETS,
+    LivenessCell,
+    LivenessColumn,
+    LivenessTable,
+    core_column,
+    features_in,
+    table_rows,
+)
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+EXIT_CODES = {"live": 0, "holds": 0, "violated": 1, "adapter-failed": 3, "inconclusive": 4}
+
+mutant_option = click.option(
+    "--mutant",
+    metavar="ID|FILE.py:FUNCTION",
+    help="Check this mutant, or the core with your function in place of its own of that name.",
+)
+
+
+def _common_options(max_states: int) -> Callable[[_F], _F]:
+    return lambda command: with_options(
+        command,
+        click.option(
+            "--dead",
+            metavar="LINKS",
+            multiple=True,
+            help="The links that die, such as '1-2,3>1,4': between 1 and 2, from 3 to 1, and all "
+            "of server 4; or none. May be repeated. By default, each topology in turn.",
+        ),
+        click.option(
+            "--flaky",
+            metavar="LINKS",
+            default="none",
+            help="With --dead: links that may lose any message after the change.",
+        ),
+        click.option(
+            "--dead-before",
+            metavar="LINKS",
+            default="none",
+            help="With --dead: links that are dead before the change.",
+        ),
+        options_from(Assumptions),
+        click.option(
+            "--sample",
+            type=CountOption(0),
+            default=20,
+            help="With 5 servers: the number of asymmetric topologies, besides the symmetric ones.",
+        ),
+        click.option("--seed", type=CountOption(0), default=0, help="Seed of that sample."),
+        click.option(
+            "--max-states",
+            type=CountOption(1),
+            default=max_states,
+            help="Stop exploring a graph when it has this many states.",
+        ),
+        max_seconds_option,
+        json_option,
+        click.option(
+            "--html",
+            "html_path",
+            type=click.Path(file_okay=False, path_type=Path),
+            help="Write the table, and a page with the lassos of each failure, to this directory.",
+        ),
+    )
+
+
+@click.command("liveness")
+@click.option(
+    "--features",
+    metavar="NAMES",
+    multiple=True,
+    help="Features of the core, with commas: pre-vote, sticky, check-quorum (all: these three), "
+    f"transfer, noop; or none. May be repeated. By default: {'; '.join(FEATURE_SETS)}.",
+)
+@mutant_option
+@_common_options(max_states=1_000_000)
+@click.pass_context
+def liveness_command(
+    context: click.Context, /, *, features: tuple[str, ...], mutant: str | None, **_: object
+) -> int:
+    """Links fail: does the core end up with a leader that stays and commits?
+
+    Checks every topology that has a mutually connected quorum, with four sets of features. Messages
+    are assumed to be faster than timers, and timers to be fair. For one topology and one set of
+    features, each failure is shown as a lasso.
+
+    Exit codes: 0 live in every case; 1 a failure was found; 2 usage; 4 inconclusive.
+    """
+    request, sets = _request_from(context), features or FEATURE_SETS
+    try:
+        columns = [core_column(request.assumptions.servers, each, mutant) for each in sets]
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    if any("transfer" not in features_in(each) for each in sets):
+        refuse(given(context, ["max_transfers", "transfer_to"]), "needs --features with transfer")
+    if all(each.servers.has_term_quotient for each in columns):
+        refuse(given(context, ["terms_before", "terms_after"]), "needs --features with noop")
+    subject = "the core" if mutant is None else f"the mutant {mutant}"
+    return _check(context, request, f"{subject}, with the features: {'; '.join(sets)}", columns)
+
+
+@click.command("conform liveness")
+@_common_options(max_states=2_000)
+@adapter_options
+@click.pass_context
+def conform_liveness_command(context: click.Context, /, **_: object) -> int:
+    """Links fail: does an implementation end up with a leader that stays and commits?
+
+    As raft-ref liveness, on the steps that are learnt from the adapter COMMAND. Each tick fires the
+    timers that the adapter offers. A failure is repeated on a new process before it is shown.
+
+    Exit codes: 0 live in every case; 1 a failure was found; 2 usage; 3 the adapter failed; 4
+    inconclusive.
+    """
+    request = _request_from(context)
+    adapter = adapter_from(context, request.assumptions.servers)
+    options = (word for pair in adapter.options for word in ("--option", "=".join(pair)))
+    arguments = (*options, "--", *adapter.command)
+    try:
+        with Learner(adapter, workers=1, deadline=request.budget.deadline) as learner:
+            servers, name = TimedAdapter(adapter, learner), learner.table.init.name
+            timers = ", ".join(["election_timeout", "heartbeat_timeout", *servers.offered])
+            subject = f"{name}; its only timers: {timers}; election timers reset as in Figure 2"
+            column = LivenessColumn(name, servers, "conform liveness", arguments)
+            return _check(context, request, subject, [column])
+    except AdapterFailed as failed:
+        setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
+        report = failure_report("conform liveness", failed)
+        is_free = write_json(report, context.params["json_path"])
+        show_failure(text_of_failure(setup, failed), err=not is_free)
+        return EXIT_CODES["adapter-failed"]
+
+
+class _TableRequest(NamedTuple):
+    assumptions: Assumptions
+    topologies: Sequence[Topology]
+    description: str
+    budget: Budget
+
+
+def _request_from(context: click.Context) -> _TableRequest:
+    params = context.params
+    if not params["dead"]:  # they name servers, which an isomorphism would rename
+        refuse(given(context, ["flaky", "dead_before", "transfer_to"]), "needs --dead")
+    if params["dead"] or params["servers"] != MOST_ENUMERATED:
+        refuse(given(context, ["sample", "seed"]), "needs --servers 5 without --dead")
+    try:
+        assumed = Assumptions(**chosen_options(context, Assumptions))
+        assumed = replace(assumed, flaky=params["flaky"], dead_before=params["dead_before"])
+        topologies, which = [Topology.parse(assumed.servers, each) for each in params["dead"]], ""
+        if not topologies:
+            topologies, which = chosen_topologies(assumed.servers, params["sample"], params["seed"])
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    require_writable(params["json_path"])
+    if params["html_path"] is not None:
+        with usable(params["html_path"]):
+            params["html_path"].mkdir(parents=True, exist_ok=True)
+    budget = Budget(max_states=params["max_states"], deadline=deadline_of(params["max_seconds"]))
+    return _TableRequest(assumed, topologies, which, budget)
+
+
+def _check(
+    context: click.Context, request: _TableRequest, subject: str, columns: Sequence[LivenessColumn]
+) -> int:
+    with live_status("starting") as update:
+        rows = table_rows(request.topologies, columns, request.assumptions, request.budget, update)
+    table = LivenessTable(subject, request.description, rows)
+    if write_json(liveness_report(columns[0].command, table), context.params["json_path"]):
+        click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))
+        if len(table.cells) == 1:
+            show_lassos(table.cells[0])
+        else:
+            show_table(text.grid(table))
+            click.echo(text.LEGEND)
+            for cell in [each for each in table.cells if each.result.failures][:1]:
+                click.echo(f"To see a lasso: {cell.command}")
+    if (directory := context.params["html_path"]) is not None:
+        # Imported here, since templates take time to import.
+        from model_check.present.html.liveness import write_liveness
+
+        with usable(directory):
+            write_liveness(table, directory)
+    return EXIT_CODES[table.verdict]
+
+
+def show_lassos(cell: LivenessCell) -> None:
+    """Print each failure with its lasso."""
+    for failure in cell.result.failures:
+        click.echo(f"\n{text.describe_liveness_failure(failure)}")
+        show_table(text.lasso_table(failure.lasso))

@@ -1,0 +1,158 @@
+"""``raft-ref liveness known``, ``liveness dead-ends`` and ``mutants liveness``."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+import click
+from rich.table import Table
+
+from model_check.cli.liveness import EXIT_CODES, mutant_option, show_lassos
+from model_check.cli.options import (
+    CountOption,
+    bounds_from,
+    chosen_options,
+    deadline_of,
+    id_option,
+    json_option,
+    max_seconds_option,
+    options_from,
+    with_ids,
+)
+from model_check.cli.output import in_turn, live_status, require_writable, write_json
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.explore import Budget
+from model_check.kernel.graphs.graph import MAX_EDGES
+from model_check.present.json.liveness import (
+    LivenessBugsReport,
+    bug_part,
+    dead_ends_report,
+    known_report,
+)
+from model_check.present.text import liveness as text
+from model_check.present.text.runs import as_table
+from model_check.present.text.summary import as_rows
+from model_check.present.text.tables import show_table
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.raft.liveness.dead_ends import find_dead_ends
+from model_check.raft.liveness.servers import ELECTION_FEATURES
+from model_check.studies.liveness.known import KNOWN_CASES
+from model_check.studies.liveness.mutants import (
+    LIVENESS_BUGS,
+    LivenessBug,
+    LivenessBugRun,
+    run_liveness_bug,
+)
+from model_check.studies.liveness.table import LivenessCell
+
+
+@click.command("liveness known")
+@id_option
+@max_seconds_option
+@json_option
+def known_command(
+    *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
+) -> int:
+    """Reproduce the known failures of liveness, and their cures. With --id, show the lassos.
+
+    Exit codes: 0 every result is the known one; 1 one differs; 2 usage; 4 inconclusive.
+    """
+    chosen = with_ids(ids, KNOWN_CASES, "case", "liveness known")
+    require_writable(json_path)
+    deadline = deadline_of(max_seconds)
+    cells = list(in_turn(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline))
+    found = list(zip(chosen, cells, strict=False))
+    if write_json(known_report(found, deadline.ended), json_path):
+        show_study(text.known_table(found), cells if ids else (), deadline)
+    others = [cell.result for case, cell in found if not case.is_reproduced_by(cell)]
+    if any(each.stopped_by is None for each in others):
+        return 1
+    return 4 if others or deadline.ended else 0
+
+
+@click.command("mutants liveness")
+@id_option
+@max_seconds_option
+@json_option
+def liveness_mutants_command(
+    *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
+) -> int:
+    """Check the known bugs that keep safety and cost liveness. With --id, show the lassos.
+
+    A mutant is killed by a fair cycle where the unchanged core has none, or else by a rule. A few
+    are known only to cost time: the cluster recovers.
+
+    Exit codes: 0 each is killed, or recovers as known; 1 one survived; 2 usage; 4 inconclusive.
+    """
+    chosen = with_ids(ids, LIVENESS_BUGS, "mutant", "mutants liveness")
+    require_writable(json_path)
+    deadline = deadline_of(max_seconds)
+    runs = run_liveness_bugs(chosen, deadline)
+    counts = Counter(run.verdict for run in runs)
+    report = LivenessBugsReport(stopped_by=deadline.ended, mutants=[*map(bug_part, runs)])
+    if write_json(report, json_path):
+        click.echo(", ".join(f"{name}: {count}" for name, count in counts.most_common()))
+        show_study(text.bugs_table(runs), [run.cell for run in runs if ids], deadline)
+    if counts["survived"]:
+        return 1
+    return 4 if counts["inconclusive"] or deadline.ended else 0
+
+
+def run_liveness_bugs(bugs: Sequence[LivenessBug], deadline: Deadline) -> list[LivenessBugRun]:
+    """Check each mutant in turn, until the deadline."""
+    return [*in_turn(bugs, "{.id}", lambda bug, budget, _: run_liveness_bug(bug, budget), deadline)]
+
+
+def show_study(table: Table, cells: Iterable[LivenessCell], deadline: Deadline) -> None:
+    """Print a table with the assumptions that its rows share, and the lassos of ``cells``."""
+    show_table(table)
+    rows = *text.COMMON_ROWS, ("stopped by", deadline.ended or "")
+    click.echo("\n".join([*as_rows(rows), text.LEGEND]))
+    for cell in cells:
+        click.echo(f"\n{cell.command}")
+        show_lassos(cell)
+
+
+@click.command("liveness dead-ends")
+@mutant_option
+@options_from(
+    Bounds,
+    *("servers", "max_term", "max_log", "values", "restarts", *ELECTION_FEATURES),
+    servers=2, max_term=2, max_log=2, values=1,
+)
+@options_from(Setup, "network", "max_in_flight", "loss")
+@click.option(
+    "--max-edges",
+    type=CountOption(1),
+    default=MAX_EDGES,
+    help="Stop when this many edges are stored.",
+)
+@max_seconds_option
+@json_option
+@click.pass_context
+def dead_ends_command(context: click.Context, /, *, json_path: Path | None, **_: object) -> int:
+    """Is a commit always still possible? Assumes no timing and no fairness.
+
+    Explores as raft-ref check does, stores the edges, and searches backwards from the commits. Only
+    states whose terms and logs are all below the bounds are judged.
+
+    Exit codes: 0 it holds; 1 there is a dead end; 2 usage; 4 inconclusive.
+    """
+    params, bounds = context.params, bounds_from(context)
+    try:
+        setup = Setup(bounds=bounds, mutant=params["mutant"], **chosen_options(context, Setup))
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    require_writable(json_path)
+    deadline = deadline_of(params["max_seconds"])
+    with live_status("exploring"), enforced(deadline):
+        found = find_dead_ends(setup, Budget(deadline=deadline), params["max_edges"])
+    if write_json(dead_ends_report(found), json_path):
+        click.echo(text.describe_dead_ends(found))
+        if found.run is not None:
+            click.echo(f"The nearest dead end is reached in {len(found.run.moments)} actions.")
+            show_table(as_table(found.run))
+    return EXIT_CODES[found.verdict]

@@ -1,0 +1,166 @@
+"""Bugs that keep safety and cost liveness, and the assumptions under which each shows.
+
+A mutant is killed by a fair cycle only if the unchanged core is live under the same assumptions.
+Without a cycle, it is killed if it breaks a rule within its bounds. Some reported bugs do neither:
+they cost messages or one more timeout, and the cluster recovers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Literal, TypeAlias
+
+from model_check.kernel.explore import UNLIMITED, Budget
+from model_check.raft.check import CheckResult, Means, Setup, check
+from model_check.raft.liveness.assumptions import Assumptions
+from model_check.raft.liveness.marks import FailureKind
+from model_check.raft.liveness.search import LivenessFailure
+from model_check.raft.monitored import core_steps
+from model_check.raft.mutants.mutant import Mutant
+from model_check.raft.own_core import mutant_named
+from model_check.studies.liveness.known import CHAIN, HALF_DEAF, TWO_LEAVES
+from model_check.studies.liveness.table import LivenessCell, core_column, features_in
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import rule_violations
+
+LivenessBugVerdict: TypeAlias = Literal["killed", "recovers", "survived", "inconclusive"]
+"""`recovers`: it is live under its assumptions, as expected. `survived`: so, but unexpectedly."""
+
+
+@dataclass(frozen=True, slots=True)
+class LivenessBug:
+    """A mutant, and how to kill it."""
+
+    id: str
+    features: str
+    assumptions: Assumptions
+    expected: FailureKind | Literal["rule", "recovers"]
+
+    @property
+    def mutant(self) -> Mutant:
+        """The change of the core."""
+        return mutant_named(self.id)
+
+    def check(self, budget: Budget = UNLIMITED) -> LivenessCell:
+        """Search for fair cycles of the mutant."""
+        column = core_column(self.assumptions.servers, self.features, self.id)
+        return column.check(self.assumptions, budget)
+
+
+_HEALTHY = Assumptions(max_log=0)
+_CRASH = Assumptions(dead="3")
+_LOSSY = Assumptions(dead="3", max_losses=1, order="any")
+_FLAKY = Assumptions(flaky="1-3", max_log=0)
+_CONTACT = "check-quorum,sticky"
+
+_BUGS = (
+    LivenessBug("vote-reply-of-higher-term-ignored", "none", _LOSSY, "recovers"),
+    LivenessBug("repeated-request-refused", "none", _LOSSY, "recovers"),
+    LivenessBug("acknowledges-in-old-term", "none", _LOSSY, "rule"),
+    LivenessBug("candidate-does-not-step-down", _CONTACT, Assumptions(max_losses=1), "livelock"),
+    LivenessBug("next-index-not-advanced", "none", Assumptions(), "stalled leader"),
+    LivenessBug("stale-rejection-rewinds", "none", _LOSSY, "recovers"),
+    LivenessBug("commit-scan-stops-at-old-term", "none", _CRASH, "stalled leader"),
+    LivenessBug("sends-to-first-peer-only", "none", _HEALTHY, "livelock"),
+    LivenessBug("prevote-reply-carries-local-term", "all", _CRASH, "starvation"),
+    LivenessBug(
+        "lower-term-prevote-dropped-silently",
+        "all",
+        Assumptions(dead="3", dead_before="1-2", max_losses=3),
+        "starvation",
+    ),
+    LivenessBug("prevote-keeps-old-vote-set", "all", Assumptions(servers=4, dead="1-2"), "rule"),
+    LivenessBug(
+        "prevote-writes-voted-for", "all", Assumptions(servers=4, dead="1>2,1>3"), "starvation"
+    ),
+    LivenessBug("leader-grants-prevote", "all", _FLAKY, "livelock"),
+    LivenessBug("prevote-by-logs-alone", "all", _FLAKY, "livelock"),
+    LivenessBug("candidate-prevote-deadlock", "all", replace(_CRASH, max_losses=1), "starvation"),
+    LivenessBug("partial-connectivity-term-race", "pre-vote", TWO_LEAVES, "livelock"),
+    LivenessBug(
+        "stale-leader-not-answered",
+        "pre-vote",
+        Assumptions(dead="2", dead_before="1-2", max_log=0, max_losses=1),
+        "stalled leader",
+    ),
+    LivenessBug("recovery-append-does-not-reset-timer", "all", _LOSSY, "recovers"),
+    LivenessBug("lease-check-without-known-leader", _CONTACT, _HEALTHY, "starvation"),
+    LivenessBug("votes-while-in-contact", _CONTACT, CHAIN, "livelock"),
+    LivenessBug("quorumless-leader-keeps-lease", "all", HALF_DEAF, "deaf leader"),
+    LivenessBug(
+        "transfer-uses-prevote", "all,transfer", replace(_HEALTHY, transfer_to=2), "failed transfer"
+    ),
+    LivenessBug(
+        "transfer-blocks-forever",
+        "all,transfer",
+        replace(_CRASH, max_transfers=1),
+        "stalled leader",
+    ),
+)
+
+LIVENESS_BUGS: Mapping[str, LivenessBug] = {each.id: each for each in _BUGS}
+
+NEEDED_FOR_LIVENESS: Mapping[str, LivenessBug] = {
+    "PREVOTE-TRUTHFUL": LIVENESS_BUGS["prevote-reply-carries-local-term"],
+    "PREVOTE-QUORUM": LIVENESS_BUGS["partial-connectivity-term-race"],
+    "PREVOTE-CONTACT": LIVENESS_BUGS["prevote-by-logs-alone"],
+    "PREVOTE-UP-TO-DATE": LIVENESS_BUGS["candidate-prevote-deadlock"],
+    "CONTACT-VOTE": LIVENESS_BUGS["votes-while-in-contact"],
+    "QUORUM-CHECK": LIVENESS_BUGS["quorumless-leader-keeps-lease"],
+    "REJOIN": LIVENESS_BUGS["stale-leader-not-answered"],
+    "TRANSFER-STANDS": LIVENESS_BUGS["transfer-uses-prevote"],
+}
+"""By rule: a mutant with a lasso that breaks this rule, and no other."""
+
+
+@dataclass(frozen=True, slots=True)
+class LivenessBugRun:
+    """The result of checking a mutant."""
+
+    bug: LivenessBug
+    cell: LivenessCell
+    of_core: LivenessCell
+    """The unchanged core under the same assumptions."""
+    by_rules: CheckResult | None
+    """The search for a broken rule, if that is expected to kill it."""
+
+    @property
+    def failure(self) -> LivenessFailure | None:
+        """The first failure of the mutant."""
+        return next(iter(self.cell.result.failures), None)
+
+    @property
+    def broken(self) -> tuple[str, ...]:
+        """The rules that its counterexample breaks; for a lasso, in any lap."""
+        if self.failure is None:
+            violation = self.by_rules and self.by_rules.exploration.violation
+            return (violation.property,) if violation else ()
+        run, checker = self.failure.lasso.run, RuleChecker(features=features_in(self.bug.features))
+        found = rule_violations(run.initial, core_steps(run.moments), checker)
+        return tuple(dict.fromkeys(each.rule.id for each in found))
+
+    @property
+    def verdict(self) -> LivenessBugVerdict:
+        """A failure says nothing about the mutant unless the core is live."""
+        if self.failure is not None:
+            return "killed" if self.of_core.result.verdict == "live" else "inconclusive"
+        if self.broken:
+            return "killed"
+        if self.cell.result.stopped_by or (self.by_rules and self.by_rules.exploration.stopped_by):
+            return "inconclusive"
+        return "recovers" if self.bug.expected == "recovers" else "survived"
+
+    def shows_need_of(self, rule_id: str) -> bool:
+        """Whether breaking this rule alone has cost liveness."""
+        return self.verdict == "killed" and self.failure is not None and self.broken == (rule_id,)
+
+
+def run_liveness_bug(bug: LivenessBug, budget: Budget = UNLIMITED) -> LivenessBugRun:
+    """Check the mutant, and the unchanged core."""
+    of_core = core_column(bug.assumptions.servers, bug.features).check(bug.assumptions, budget)
+    by_rules = None
+    if bug.expected == "rule":
+        setup = Setup(bounds=bug.mutant.bounds, properties=(), rules=True, mutant=bug.id)
+        by_rules = check(setup, budget, Means(engine="reference"))
+    return LivenessBugRun(bug, bug.check(budget), of_core, by_rules)
