@@ -39,7 +39,7 @@ from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.raft.check import NETWORK_NAMES
-from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from spec.monitor.profiles import PAPER, PROFILES
 
 _MODES = {
@@ -58,7 +58,7 @@ _LINK = 99
 @click.command("explore")
 @click.option(
     "--mutant",
-    type=click.Choice(list(MUTANTS)),
+    type=click.Choice(list(ALL_MUTANTS)),
     metavar="ID",
     help="Begin with the run to the violation by this mutant of the core (see raft-ref mutants).",
 )

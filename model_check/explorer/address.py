@@ -14,7 +14,7 @@ from urllib.parse import parse_qsl, urlencode
 from model_check.explorer.moves import AddressError, Move, Moves, parse_moves, write_moves
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
-from model_check.raft.mutants.catalogue import MUTANTS
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.option import options_of
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
@@ -51,10 +51,12 @@ class ClusterAddress:
     """Those of `OPTIONS` that are given. The others are as the mutant needs them, or unbounded."""
 
     def __post_init__(self) -> None:
-        if self.mutant and self.mutant not in MUTANTS:
+        if self.mutant and self.mutant not in ALL_MUTANTS:
             raise AddressError(f"there is no mutant {self.mutant!r}")
         if self.without and self.without not in RULES_BY_ID:
             raise AddressError(f"there is no rule {self.without!r}")
+        if self.without and RULES_BY_ID[self.without].features:
+            raise AddressError(f"safety does not need {self.without}: open a mutant that breaks it")
         if sum(map(bool, (self.mutant or self.options, self.without, self.of))) > 1:
             raise AddressError("'without' and 'of' each name a whole cluster: give nothing else")
         if (servers := self.setup().bounds.servers) > MOST_SERVERS:
@@ -65,7 +67,7 @@ class ClusterAddress:
         given: dict[str, Any] = {name: _value(name, text) for name, text in self.options}
         network = {name: given.pop(name) for name in _OF_NETWORK if name in given}
         if self.mutant:
-            needed = MUTANTS[self.mutant].bounds
+            needed = ALL_MUTANTS[self.mutant].bounds
             given = {name: getattr(needed, name) for name in ("servers", *OF_THE_CORE)} | given
         try:
             bounds, mutant = replace(UNBOUNDED, **given), self.mutant or None

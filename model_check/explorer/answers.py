@@ -34,7 +34,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.traces.files import read_trace
 from model_check.present.html.environment import environment
 from model_check.raft.check import EngineName
-from model_check.raft.mutants.catalogue import MUTANTS
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.studies.kept_runs import kept_actions
 from spec.monitor.profiles import PAPER
 from spec.rules import RULES_BY_ID
@@ -68,7 +68,7 @@ class ExplorerPages:
             "engine": engine,
             "findings": finding_files(),
             "most_seconds": MOST_SECONDS,
-            "mutants": MUTANTS,
+            "mutants": ALL_MUTANTS,
             "options": OPTIONS,
             "scenarios": SCENARIOS,
             "switch": SWITCH,
@@ -123,8 +123,11 @@ class ExplorerPages:
         """
         if name in SCENARIOS:
             return SCENARIOS[name].address()
-        if name in MUTANTS:
+        if name in ALL_MUTANTS:
             return self.address_of(ClusterAddress(mutant=name), kept_actions(name))
+        if name in RULES_BY_ID and RULES_BY_ID[name].features:  # no finite run shows its purpose
+            mutant = next(each.id for each in ALL_MUTANTS.values() if each.breaks == name)
+            return RunAddress(cluster=ClusterAddress(mutant=mutant))
         if name in RULES_BY_ID:
             return self.address_of(ClusterAddress(without=name), kept_actions(name))
         if name not in finding_files():

@@ -20,6 +20,7 @@ from raft_ref import (
     Apply,
     ClientRequest,
     Command,
+    Follower,
     Leader,
     NodeId,
     NodeState,
@@ -29,9 +30,12 @@ from raft_ref import (
     Receive,
     RequestVote,
     RequestVoteReply,
+    Role,
     TimeoutNow,
+    TransferRequest,
     role_name,
 )
+from raft_ref.events import ExtensionEvent
 from spec.observation.disk import disk_of
 
 LABELS = {
@@ -39,6 +43,9 @@ LABELS = {
     "heartbeat": "Heartbeat timeout",
     "restart": "Crash and restart",
     "write": "Write completed",
+    "contact-lost": "Contact with the leader ends",
+    "quorum-check": "Quorum check",
+    "transfer-timeout": "Transfer timeout",
 }
 _NO_STEP = {
     "recording": "This was not recorded.",
@@ -60,16 +67,22 @@ class Choice:
 
 
 def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
-    """The timeouts, crashes, completed writes and client requests of ``server``."""
+    """The timeouts, crashes, completed writes, client requests and transfers of ``server``."""
     state = position.servers[server - 1]
     possible = list(position.system.node.events(server, state))
     offered = [(LABELS[word], Move(word, server), event) for word, event in EVENTS.items()]
     for command in _commands(position, possible):
         move = Move("request", server, command)
         offered.append((f"Client request {command}", move, ClientRequest(command)))
+    for each in possible:
+        if isinstance(each, TransferRequest):
+            move = Move("transfer", server, str(each.target))
+            offered.append((f"Transfer to {server_name(each.target)}", move, each))
     for label, move, event in offered:
         if event in possible:
             yield _choice(position, server, event, label, move)
+        elif isinstance(event, ExtensionEvent):  # listed only while its timer runs
+            continue
         elif position.subject.kind != "recording" and (move.word != "write" or disk_of(state)):
             yield Choice(label, reason=reason_against(state, event))
 
@@ -183,9 +196,21 @@ def _changes(server: NodeId, before: NodeState, after: NodeState) -> Iterator[st
         for peer, index in after.role.match_index.items():
             if before.role.match_index.get(peer) != index:
                 yield f"knows that {server_name(peer)} has entry {index}"
+    yield from _changes_by_features(before.role, after.role)
     old, new = disk_of(before), disk_of(after)
     if old is not None and new is not None and len(old.writes) != len(new.writes):
         yield f"outstanding writes: {len(new.writes)}"
+
+
+def _changes_by_features(before: Role, after: Role) -> Iterator[str]:
+    if isinstance(before, Follower) and isinstance(after, Follower):
+        if before.in_contact != after.in_contact:
+            yield "is in contact with the leader" if after.in_contact else "is out of contact"
+    elif isinstance(before, Leader) and isinstance(after, Leader):
+        if before.active != after.active:
+            yield "notes the answer" if after.active else "stays leader, and counts answers anew"
+        if before.transferee != after.transferee:
+            yield "refuses clients" if after.transferee else "abandons the transfer"
 
 
 def _described(messages: tuple[AnyMessage, ...]) -> Iterator[str]:

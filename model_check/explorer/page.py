@@ -24,7 +24,6 @@ from model_check.raft.check import unexercised
 from raft_ref import NodeId
 from spec.observation.evidence import NO_EVIDENCE, VARIABLES
 from spec.properties import PROPERTIES
-from spec.rules import RULES
 
 MESSAGES, LISTED, DRAWN = 3, 10, 24
 """So that a page stays quick and readable, however long its run: the messages that a server shows
@@ -57,14 +56,15 @@ class CheckStatus(NamedTuple):
 def statuses(positions: Sequence[LivePosition]) -> Iterator[CheckStatus]:
     """Each property and each rule at the last of ``positions``."""
     here, checker = positions[-1], positions[-1].subject.checker
+    rules = checker.rules
     alarms = {alarm.name: alarm for each in reversed(positions) for alarm in each.alarms}
     unknown = {each.name for each in PROPERTIES if each not in here.subject.properties}
-    unknown |= {rule.id for rule in RULES if rule.observes & checker.unobserved}
+    unknown |= {rule.id for rule in rules if rule.observes & checker.unobserved}
     unknown |= {each.rule.id for each in checker.profile.departures} | set(here.monitor.undecided)
     needs = {each.name: each.exercised_by for each in PROPERTIES}
-    untested = unexercised(needs | {rule.id: (rule.exercised_by,) for rule in RULES}, here.reached)
+    untested = unexercised(needs | {rule.id: (rule.exercised_by,) for rule in rules}, here.reached)
     statements = {each.name: each.statement for each in PROPERTIES}
-    for name, statement in (statements | {rule.id: rule.statement for rule in RULES}).items():
+    for name, statement in (statements | {rule.id: rule.statement for rule in rules}).items():
         if name in alarms:
             yield CheckStatus(name, statement, "violated", alarms[name])
         elif name in unknown:

@@ -20,13 +20,20 @@ from raft_ref import (
     Leader,
     Message,
     NodeState,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
     Receive,
     RequestVote,
     RequestVoteReply,
+    TimeoutNow,
+    TransferRequest,
     role_name,
 )
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.election import is_up_to_date
+from raft_ref.extensions.contact import has_leader
 from raft_ref.replication import is_consistent
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Rule
@@ -56,6 +63,8 @@ def reason_for(
     ``after`` and ``sent`` are the results of the step; ``majority`` is the size of one.
     """
     match event:
+        case Receive(RequestVote()) if not sent and has_leader(before):
+            return _reason(f"{_led(before)}, so it ignores candidates.", "CONTACT-VOTE")
         case Receive(RequestVote() as request):
             is_refused = any(isinstance(m, RequestVoteReply) and not m.vote_granted for m in sent)
             return _why_no_vote(before, request) if is_refused else None
@@ -66,10 +75,49 @@ def reason_for(
             return _why_not_elected(before, reply, after, majority)
         case Receive(AppendEntriesReply() as reply):
             return _why_not_committed(before, reply, after, majority)
-        case ClientRequest() if isinstance(before.role, Follower | Candidate) and after == before:
+        case ClientRequest() if not isinstance(before.role, Leader) and after == before:
             return _reason("Only a leader appends commands.", "LOG-SOURCE")
         case _:
+            return _reason_of_feature(before, event, after, sent, majority)
+
+
+def _reason_of_feature(
+    before: NodeState,
+    event: ServerEvent,
+    after: NodeState,
+    sent: tuple[Message, ...],
+    majority: int,
+) -> RefusalReason | None:
+    match event, before.role, after.role:
+        case Receive(PreVote() as request), _, _:
+            is_refused = any(isinstance(m, PreVoteReply) and not m.vote_granted for m in sent)
+            return _why_no_pre_vote(before, request) if is_refused else None
+        case Receive(PreVoteReply()), _, PreCandidate(votes):
+            counted = f"It has {len(votes)} of the {majority} pre-votes that it needs."
+            return _reason(counted, "PREVOTE-QUORUM")
+        case Receive(TimeoutNow(term=term)), _, _ if term < before.current_term and not sent:
+            return _reason(_older(term, before), "TRANSFER-STANDS")
+        case QuorumCheck(), Leader(active=active), Follower():
+            heard = f"Counting itself, it has heard from {len(active) + 1}, and needs {majority}."
+            return _reason(heard, "QUORUM-CHECK")
+        case TransferRequest(), _, Leader(transferee=int(target)) if not sent:
+            return _reason(f"S{target} has not acknowledged the whole log yet.", "TRANSFER-TARGET")
+        case ClientRequest(), Leader(transferee=int(target)), _ if after == before:
+            return _reason(f"It is handing over to S{target}.", "TRANSFER-TARGET")
+        case _:
             return None
+
+
+def _led(state: NodeState) -> str:
+    return "It leads" if isinstance(state.role, Leader) else "It is in contact with its leader"
+
+
+def _why_no_pre_vote(state: NodeState, request: PreVote) -> RefusalReason | None:
+    if request.term <= state.current_term:
+        return _reason(f"The server is already in term {state.current_term}.", "REJOIN")
+    if has_leader(state):
+        return _reason(f"{_led(state)}.", "PREVOTE-CONTACT")
+    return _why_behind(state, request, "PREVOTE-UP-TO-DATE")
 
 
 def reason_against(state: NodeState, event: ServerEvent) -> RefusalReason:
@@ -96,11 +144,17 @@ def _why_no_vote(state: NodeState, request: RequestVote) -> RefusalReason | None
     if request.term == state.current_term and state.voted_for not in (None, request.source):
         given = f"It has voted for {server_name(state.voted_for)} in term {request.term}."
         return _reason(given, "VOTE-ONCE")
+    return _why_behind(state, request, "VOTE-UP-TO-DATE")
+
+
+def _why_behind(
+    state: NodeState, request: RequestVote | PreVote, rule: str
+) -> RefusalReason | None:
     if not is_up_to_date(state.log, request.last_log_index, request.last_log_term):
         candidates = _entry(request.last_log_index, request.last_log_term)
         voters = _entry(state.log.last_index, state.log.last_term)
         behind = f"The candidate's log ends with {candidates}, the voter's with {voters}."
-        return _reason(behind, "VOTE-UP-TO-DATE")
+        return _reason(behind, rule)
     return None
 
 

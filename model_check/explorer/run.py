@@ -22,7 +22,7 @@ from model_check.kernel.system import State, StepTarget
 from model_check.oracle.describe import AnyMessage, describe_action
 from model_check.oracle.learn.foreign_node import in_core_terms
 from model_check.raft.monitored import step_of
-from raft_ref import ClientRequest, NodeId, NodeState
+from raft_ref import ClientRequest, NodeId, NodeState, TransferRequest
 from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.rules import RULES_BY_ID
 
@@ -133,6 +133,8 @@ def move_for(position: LivePosition, action: SubjectAction) -> Move:
     if isinstance(action, Occur):
         if isinstance(action.event, ClientRequest):
             return Move("request", action.node, action.event.command, action.choice)
+        if isinstance(action.event, TransferRequest):
+            return Move("transfer", action.node, str(action.event.target), action.choice)
         word = next((word for word in EVENTS if EVENTS[word] == action.event), "request")
         return Move(word, action.node, choice=action.choice)
     number = next((each.number for each in position.messages if each.message == action.message), 0)
@@ -193,7 +195,7 @@ def _action(position: LivePosition, move: Move) -> SubjectAction | None:
     if not 1 <= move.number <= len(position.messages if move.word in FATES else position.servers):
         return None
     if move.word not in FATES:
-        return Occur(move.number, EVENTS.get(move.word, ClientRequest(move.command)), move.choice)
+        return Occur(move.number, move.event, move.choice)
     if move.word == "duplicate" and not position.system.network.keeps_delivered:
         return None
     message = position.messages[move.number - 1].message

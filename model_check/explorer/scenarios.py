@@ -266,3 +266,95 @@ def _lost_vote(story: Story) -> None:
     story.do("write", 2)
     story.send(2, "3")
     story.say("elected", "S3 is the only leader of term 1.")
+
+
+@scenario("A no-op commits the entries of earlier terms", "noop=on&max_entries=4")
+def _no_op(story: Story) -> None:
+    story.elect(1, 1, "22")
+    story.request(1)
+    story.send(1, "2")
+    story.do("restart", 1)
+    story.elect(2, 2, "1")
+    story.say(
+        "elected",
+        "A majority holds v1, an entry of term 1. No client asks again. Will S2 commit it?",
+        "Yes, together with its no-op. By Figure 2 alone it would wait for the next request.",
+    )
+    story.exchange(2, "1")
+    story.say("committed", "The no-op of term 2 is on a majority. That commits all before it.")
+
+
+@scenario("Livelock: one dead link")
+def _livelock(story: Story) -> None:
+    story.elect(1, 1, "22")
+    story.say(
+        "dead link",
+        "S1 leads, and the link between S1 and S3 is dead. S1 and S2 are a majority. Does S1 stay?",
+        "No. S3 hears no leader and times out, and S2 votes for it. Then S1 hears no leader.",
+    )
+    for term, (new, old) in enumerate(((3, 1), (1, 3)), start=2):
+        story.elect(new, term, "22")
+        story.do("heartbeat", old)
+        story.exchange(old, "2")
+        story.say(f"term {term}", f"S{new} has deposed S{old}, which will time out next.")
+
+
+@scenario("Pre-vote: the leader stays", "pre_vote=on")
+def _pre_vote(story: Story) -> None:
+    story.do("timeout", 1)
+    story.exchange(1, "222")
+    story.send(1, "3")
+    story.do("timeout", 3)
+    story.say(
+        "asking",
+        "S3 no longer hears S1, and asks for pre-votes. Its log is up-to-date. Does S2 grant one?",
+        "Only once S2 has lost contact with the leader, too.",
+    )
+    other = story.fork()
+    story.exchange(3, "2")
+    story.say("refused", "No term has changed, and S1 still leads.")
+    other.do("contact-lost", 2)
+    other.exchange(3, "22")
+    other.say("granted", "Instead, S2 has not heard from S1 either. S3 is elected.")
+
+
+@scenario("Stickiness and check-quorum: a deaf leader", "sticky=on&check_quorum=on")
+def _deaf_leader(story: Story) -> None:
+    story.elect(1, 1, "2")
+    story.send(1, "23")
+    story.send(2, "1", "lose")
+    story.send(3, "1", "lose")
+    story.do("timeout", 3)
+    story.say(
+        "deaf",
+        "The heartbeats of S1 arrive, and all answers are lost. Can S3 replace it?",
+        "Not while S1 sends: S2 is in contact, and ignores candidates. S1 must step down.",
+    )
+    story.send(3, "2")
+    story.do("quorum-check", 1)
+    story.say("stepped down", "No quorum has answered S1, so it is a follower in its own term.")
+    story.do("contact-lost", 2)
+    story.elect(3, 3, "2")
+    story.say("replaced", "Without heartbeats, S2 has lost contact, and has voted.")
+
+
+@scenario("Leadership transfer", "pre_vote=on&sticky=on&transfer=on")
+def _transfer(story: Story) -> None:
+    story.do("timeout", 1)
+    story.exchange(1, "22")
+    story.request(1)
+    story.exchange(1, "2")
+    story.transfer(1, 3)
+    story.say(
+        "asked",
+        "S1 is to hand over to S3. Why has it not sent TimeoutNow?",
+        "S3 lacks an entry, and would get no vote. S1 refuses clients until S3 has caught up.",
+    )
+    other = story.fork()
+    story.exchange(1, "3")
+    story.send(1, "3")
+    story.exchange(3, "2")
+    story.say("handed over", "S3 skipped the pre-vote, and S2 voted although it was in contact.")
+    other.do("transfer-timeout", 1)
+    other.request(1)
+    other.say("abandoned", "Instead, S3 has not answered in time. S1 serves clients again.")

@@ -52,6 +52,10 @@ class Story:
             number = 1 + sum(move.word == "request" for move in self.moves)
             self.moves += (Move("request", server, f"v{number}"),)
 
+    def transfer(self, leader: NodeId, target: NodeId) -> None:
+        """An operator asks for a transfer of leadership."""
+        self.moves += (Move("transfer", leader, str(target)),)
+
     def send(self, source: NodeId, to: str, fate: str = "deliver") -> None:
         """The latest message of ``source`` to each server meets its fate."""
         for receiver in map(int, to):

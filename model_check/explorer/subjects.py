@@ -59,7 +59,8 @@ def core_subject(setup: Setup) -> ExploredSubject:
         return _checking(replace(setup, bounds=bounds).system(), bounds, properties)
 
     kind: ServersKind = "mutant" if setup.mutant else "core"
-    return ExploredSubject(kind, setup.mutant or "the reference core", setup, system)
+    name = setup.mutant or "the reference core"
+    return ExploredSubject(kind, name, setup, system, checker=setup.bounds.checker)
 
 
 @lru_cache(maxsize=8)

@@ -32,6 +32,11 @@ def choices(query: str) -> Iterator[Choice]:
         (f"run={ELECTED}.deliver-2", "ELECT-CANDIDATE"),
         (f"run={ELECTED}.timeout-2", "FOLLOWER-CURRENT-TERM"),
         (f"servers=5&run={ELECTED_OF_5}.request-1-v1.deliver-11", "COMMIT-QUORUM"),
+        (str(PAGES.opened("pre-vote")), "PREVOTE-CONTACT"),
+        ("servers=5&pre_vote=on&run=timeout-1.deliver-1", "PREVOTE-QUORUM"),
+        (str(PAGES.opened("deaf-leader")), "CONTACT-VOTE"),
+        (f"check_quorum=on&run={ELECTED}", "QUORUM-CHECK"),
+        (f"transfer=on&run={ELECTED}.transfer-1-2", "TRANSFER-TARGET"),
         ("", "APPEND-LEADER"),
         ("", "LOG-SOURCE"),
     ],
@@ -48,7 +53,7 @@ def test_figure_8_is_explained() -> None:
     assert "COMMIT-CURRENT-TERM" in {each.rule.id for each in reasons if each and each.rule}
 
 
-@pytest.mark.parametrize("scenario", ["figure-7", "figure-8", "split-vote"])
+@pytest.mark.parametrize("scenario", ["figure-7", "figure-8", "split-vote", "pre-vote", "transfer"])
 def test_the_core_refuses_nothing_without_a_reason(scenario: str) -> None:
     for each in choices(f"{PAGES.opened(scenario)}&at="):
         refuses = all("refused" in text or "rejection" in text for _, text in each.steps)

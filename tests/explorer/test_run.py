@@ -18,6 +18,8 @@ from model_check.explorer.scenarios import SCENARIOS
 from model_check.explorer.search import nearest
 from model_check.raft.check import ENGINE_NAMES
 from model_check.raft.mutants import MUTANTS
+from raft_ref import Leader
+from spec.rules import FEATURE_RULES
 from tests.core.test_paper_figures import FOLLOWERS, LEADER
 from tests.support.explorer import PAGES, position_of
 from tests.support.paths import PEERS
@@ -59,6 +61,38 @@ def test_only_the_scenario_of_a_mutant_violates_something(name: str) -> None:
     address = PAGES.opened(name)
     for run in (address.run, *address.branches):
         assert bool(alarms(PAGES.page(replace(address, run=run)))) == bool(address.cluster.mutant)
+
+
+@pytest.mark.parametrize(
+    ("name", "label", "leaders", "terms", "committed"),
+    [
+        ("no-op", "committed", [2], [2, 2, 0], 3),
+        ("livelock", "term 3", [1], [3, 3, 3], 0),
+        ("pre-vote", "refused", [1], [1, 1, 1], 0),
+        ("pre-vote", "granted", [1, 3], [1, 2, 2], 0),
+        ("deaf-leader", "stepped down", [], [1, 1, 2], 0),
+        ("deaf-leader", "replaced", [3], [1, 3, 3], 0),
+        ("transfer", "handed over", [1, 3], [1, 2, 2], 1),
+    ],
+)
+def test_a_scenario_of_a_feature_does_what_it_says(
+    name: str, label: str, leaders: list[int], terms: list[int], committed: int
+) -> None:
+    (moves,) = (moves for moves, each in SCENARIOS[name].captions.items() if each.label == label)
+    query = f"{SCENARIOS[name].cluster}&run={write_moves(moves)}"
+    servers = position_of(query).servers
+    assert [at for at, each in enumerate(servers, 1) if isinstance(each.role, Leader)] == leaders
+    assert [each.current_term for each in servers] == terms
+    assert max(each.commit_index for each in servers) == committed
+    for form in ("pytest", "scripted+test"):
+        assert PAGES.answer(f"{query}&copy={form}", is_part=True).status == 200
+
+
+def test_the_rules_of_features_are_checked() -> None:
+    address = PAGES.opened("QUORUM-CHECK")
+    run = "timeout-1.deliver-1.deliver-2.deliver-3.deliver-4.quorum-check-1.quorum-check-1"
+    assert [each.name for each in position_of(f"{address}&run={run}").alarms] == ["QUORUM-CHECK"]
+    assert all(PAGES.opened(rule.id).cluster.mutant for rule in FEATURE_RULES)
 
 
 @pytest.mark.parametrize(

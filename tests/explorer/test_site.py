@@ -37,6 +37,8 @@ KINDS = {
     "rules": "gallery/rules.html",
     "rule": "gallery/rule-COMMIT-CLAIMED.html",
     "proof": "gallery/proof.html",
+    "liveness": "liveness/index.html",
+    "lasso": "liveness/deaf.html",
     "source": "source/raft_ref/commit.py.html",
     "explorer": f"explorer/index.html?{PAGES.opened('figure-8-bug')}&at=38&do=lose-1&copy=command",
     "exercise": "explorer/index.html?open=figure-7",
