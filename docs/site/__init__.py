@@ -18,6 +18,8 @@ from docs.site import transforms
 from docs.site.browser import write_explorer
 from docs.site.links import broken_links
 from docs.site.source_pages import write_sources
+from model_check.explorer.address import cluster_of
+from model_check.explorer.answers import ExplorerPages
 from model_check.present.html.liveness import write_liveness_study
 from model_check.present.html.pages import write_gallery
 
@@ -29,7 +31,8 @@ def _finish(app: Sphinx, error: Exception | None) -> None:
     root, site = Path(app.srcdir), Path(app.outdir)
     try:
         write_gallery(site)
-        write_liveness_study(site)
+        explorer = ExplorerPages()
+        write_liveness_study(site, lambda setup, run: explorer.address_of(cluster_of(setup), run))
     except LookupError as stale:
         _fail(app, str(stale))
         return

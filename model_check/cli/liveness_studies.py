@@ -121,7 +121,10 @@ def show_study(table: Table, cells: Iterable[LivenessCell], deadline: Deadline) 
 @options_from(
     Bounds,
     *("servers", "max_term", "max_log", "values", "restarts", *ELECTION_FEATURES),
-    servers=2, max_term=2, max_log=2, values=1,
+    servers=2,
+    max_term=2,
+    max_log=2,
+    values=1,
 )
 @options_from(Setup, "network", "max_in_flight", "loss")
 @click.option(

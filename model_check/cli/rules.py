@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 from rich.table import Table
 
+from model_check.cli.liveness_studies import run_liveness_bugs, show_study
 from model_check.cli.options import (
     deadline_of,
     id_option,
@@ -21,7 +22,6 @@ from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.describe import changes, describe_action
 from model_check.present.json.rules import (
-    NecessityReport,
     SufficiencyReport,
     departures_report,
     necessity_report,
@@ -29,10 +29,12 @@ from model_check.present.json.rules import (
     rules_report,
     sufficiency_report,
 )
+from model_check.present.text.liveness import needs_table
 from model_check.present.text.summary import describe_exercised, without_guard
 from model_check.present.text.tables import show_table
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.studies.departures import ExploredProfile, explore_departures, scopes_for
+from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.studies.necessity import (
     NECESSITY,
     SUFFICIENT,
@@ -204,28 +206,39 @@ def necessary_command(
 ) -> int:
     """Take away one rule at a time: what breaks? With --id, also show the run.
 
+    Safety needs no rule of a feature such as pre-vote. For these, a mutant that breaks only that
+    rule must have a fair cycle without a stable leader, where the core has none.
+
     Exit codes: 0 the same breaks as raft-ref rules says; 1 something else; 2 usage; 4 inconclusive:
     a budget ran out.
     """
     require_writable(json_path)
     chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
-    runs = list(in_turn(chosen, "without {.id}", find_need, deadline))
-    report = necessity_report(runs, deadline.ended)
-    _show(necessity_table(runs), report, json_path, f"{len(runs)} of {len(chosen)} rules")
-    if ids and str(json_path) != "-":
-        for run in runs:
+    bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.features}
+    of_safety = [each for each in chosen if not each.features]
+    runs = list(in_turn(of_safety, "without {.id}", find_need, deadline))
+    found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], deadline)
+    cycles = dict(zip(bugs, found, strict=False))
+    if write_json(necessity_report(runs, deadline.ended, cycles), json_path):
+        if of_safety:
+            show_table(necessity_table(runs))
+        for run in runs if ids else ():
             title = f"Without {run.rule.id}: {run.rule.statement}"
             for line in _run_lines(run.explored[-1], title):
                 click.echo(line)
-    needs = {run.need for run in runs if not run.is_as_known}
+        if cycles:
+            show_study(needs_table(cycles.items()), [each.cell for each in found if ids], deadline)
+        if deadline.ended:
+            begun = len(runs) + len(cycles)
+            click.echo(f"stopped by {deadline.ended}: {begun} of {len(chosen)} rules begun")
+    needs: set[str] = {run.need for run in runs if not run.is_as_known}
+    needs |= {each.verdict for name, each in cycles.items() if not each.shows_need_of(name)}
     if needs - {"inconclusive"}:
         return 1
     return 4 if needs or deadline.ended else 0
 
 
-def _show(
-    table: Table, report: SufficiencyReport | NecessityReport, json_path: Path | None, begun: str
-) -> None:
+def _show(table: Table, report: SufficiencyReport, json_path: Path | None, begun: str) -> None:
     if write_json(report, json_path):
         show_table(table)
         if report.stopped_by is not None:

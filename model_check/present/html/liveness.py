@@ -2,24 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations
 from math import cos, dist, sin, tau
 from pathlib import Path
+from sys import maxsize
 
 from jinja2 import Environment
 
+from model_check.kernel.actions import Lose, Occur
 from model_check.present.html.diagram import Diagram, diagram
 from model_check.present.html.environment import environment
 from model_check.present.html.routes import Point
 from model_check.present.text import liveness as text
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.lasso import Lasso
 from model_check.raft.liveness.marks import FAILURES
+from model_check.raft.liveness.servers import TimedMoment, bounds_with
 from model_check.raft.liveness.topology import chosen_topologies
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.own_core import mutant_named
+from model_check.raft.system import RaftAction, extension_events
 from model_check.studies.liveness.known import KNOWN_CASES
 from model_check.studies.liveness.mutants import LIVENESS_BUGS
 from model_check.studies.liveness.table import (
@@ -27,8 +33,11 @@ from model_check.studies.liveness.table import (
     LivenessCell,
     LivenessTable,
     core_column,
+    features_in,
     table_rows,
 )
+from raft_ref import NodeState
+from raft_ref.events import ExtensionEvent
 
 RING, CLEARANCE = 44, 15
 """In the picture of a topology: the radius of the ring, and how far from a server a link ends."""
@@ -45,8 +54,12 @@ def write_liveness(table: LivenessTable, directory: Path) -> None:
     _write_tables(_templates(directory, None), directory, [table], known=(), bugs=())
 
 
-def write_liveness_study(site: Path) -> None:
+def write_liveness_study(
+    site: Path, address_of: Callable[[Setup, list[RaftAction]], object]
+) -> None:
     """Check the known cases, the mutants and the topologies, and write their pages into a site.
+
+    ``address_of`` gives the address of a run in the explorer.
 
     Raises:
         LookupError: if a failure that a page explains is no longer found.
@@ -54,6 +67,7 @@ def write_liveness_study(site: Path) -> None:
     """
     directory = site / "liveness"
     pages = _templates(directory, "../")
+    pages.globals |= {"address_of": lambda *shown: address_of(*_explorable(*shown))}
     known = [(case, case.check()) for case in KNOWN_CASES.values()]
     for case, cell in known:
         if not case.is_reproduced_by(cell):
@@ -124,6 +138,28 @@ def _diagrams(lasso: Lasso) -> Iterator[tuple[str, Diagram]]:
     for name, initial, steps in parts:
         if moments := tuple(each for step in steps for each in step.moments):
             yield name, diagram(replace(lasso.run, initial=initial, moments=moments))
+
+
+def _explorable(
+    cell: LivenessCell, mutant: Mutant | None, lasso: Lasso
+) -> tuple[Setup, list[RaftAction]]:
+    """The stem and one lap, without losses and without the timers that were not running."""
+    bounds = bounds_with(cell.result.assumptions.servers, features_in(cell.column))
+    actions: list[RaftAction] = [
+        each.action
+        for step in (*lasso.stem, *lasso.cycle)
+        for each in step.moments
+        if not isinstance(each.action, Lose) and _is_offered(bounds, each)
+    ]
+    return Setup(bounds=bounds, mutant=None if mutant is None else mutant.id), actions
+
+
+def _is_offered(bounds: Bounds, moment: TimedMoment) -> bool:
+    match moment.action, moment.before:
+        case Occur(server, event), NodeState() as state if isinstance(event, ExtensionEvent):
+            return event in extension_events(replace(bounds, max_term=maxsize), server, state)
+        case _:
+            return True
 
 
 def _places(servers: int) -> list[Point]:

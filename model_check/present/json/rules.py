@@ -9,9 +9,11 @@ from msgspec import Meta
 
 from model_check.kernel.explore import Verdict
 from model_check.oracle.describe import describe_action
+from model_check.present.json.liveness import LivenessBugPart, bug_part
 from model_check.present.json.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.studies.departures import DepartureVerdict, ExploredProfile
+from model_check.studies.liveness.mutants import LivenessBugRun
 from model_check.studies.necessity import NECESSITY, Explored, Need, RuleRun, SearchScope
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import Profile
@@ -171,6 +173,15 @@ class RuleNeedPart(ReportPart, frozen=True, kw_only=True):
     run: RunPart | None
 
 
+class LivenessNeedPart(ReportPart, frozen=True, kw_only=True):
+    """Whether liveness is lost without a rule of a feature."""
+
+    id: str
+    needed: bool
+    """Whether the mutant has a fair cycle that breaks only this rule, and the core has none."""
+    mutant: LivenessBugPart
+
+
 class NecessityReport(Report, frozen=True, kw_only=True):
     """Whether each rule is needed."""
 
@@ -178,6 +189,7 @@ class NecessityReport(Report, frozen=True, kw_only=True):
     stopped_by: str | None
     """The reason why the command stopped before all searches were complete."""
     rules: Sequence[RuleNeedPart]
+    liveness: Sequence[LivenessNeedPart]
 
 
 class DeparturesReport(Report, frozen=True, kw_only=True):
@@ -210,7 +222,9 @@ def sufficiency_report(explored: Iterable[Explored], stopped_by: str | None) -> 
     )
 
 
-def necessity_report(runs: Iterable[RuleRun], stopped_by: str | None) -> NecessityReport:
+def necessity_report(
+    runs: Iterable[RuleRun], stopped_by: str | None, cycles: Mapping[str, LivenessBugRun]
+) -> NecessityReport:
     """The report of searches without one rule at a time."""
     return NecessityReport(
         stopped_by=stopped_by,
@@ -224,6 +238,10 @@ def necessity_report(runs: Iterable[RuleRun], stopped_by: str | None) -> Necessi
                 run=_run_part(run.explored[-1]),
             )
             for run in runs
+        ],
+        liveness=[
+            LivenessNeedPart(id=name, needed=run.shows_need_of(name), mutant=bug_part(run))
+            for name, run in cycles.items()
         ],
     )
 

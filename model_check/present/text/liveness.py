@@ -243,10 +243,11 @@ def describe_dead_ends(found: DeadEnds) -> str:
         "inconclusive": f"stopped by {found.stopped_by}",
     }
     size = f"{found.states:,} states, {found.edges:,} edges (limit {found.max_edges:,})"
+    judged = f"{found.judged:,} states, whose terms and logs are all below the bounds"
     rows = (
         ("mutant", found.setup.mutant or ""),
         ("bounds", describe_bounds(found.setup)),
         ("explored", f"{size}, in {found.seconds:.1f} s"),
-        ("judged", f"{found.judged:,} states, whose terms and logs are all below the bounds"),
+        ("judged", judged if found.judged else ""),
     )
     return "\n".join([f"{found.verdict}: {why[found.verdict]}", *as_rows(rows)])

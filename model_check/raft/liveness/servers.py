@@ -117,12 +117,17 @@ class TimedServers(ABC):
         return self.states.number(outcome.state), tuple(caused), self.resets_timer(moment)
 
 
+def bounds_with(servers: int, features: Iterable[str]) -> Bounds:
+    """Bounds that configure the core with these features."""
+    switches: dict[str, Any] = dict.fromkeys(features, True)
+    return Bounds(servers=servers, **switches)
+
+
 class TimedCore(TimedServers):
     """The core with some of `ELECTION_FEATURES`, or a mutant of it."""
 
     def __init__(self, servers: int, features: Iterable[str], mutant: Mutant | None = None) -> None:
-        switches: dict[str, Any] = dict.fromkeys(features, True)
-        bounds = Bounds(servers=servers, **switches)
+        bounds = bounds_with(servers, features)
         timers: dict[ExtensionTimer, bool] = {
             ContactLost(): bounds.pre_vote or bounds.sticky,
             QuorumCheck(): bounds.check_quorum,

@@ -167,10 +167,12 @@ class TimingNetwork:
         ]
 
     def _settle(self, state: QuietState, inputs: list[ServerInput]) -> dict[QuietState, Trail]:
+        # In order first: messages that multiply are noticed here before they fill the memory.
+        handled = list(inputs)
+        after = self._in_order(state, handled, self._dead[state.has_changed])
         if self.assumptions.order == "any" or state.losses_left or self._flaky[state.has_changed]:
             return self._in_every_way(state, inputs)
-        after = self._in_order(state, inputs, self._dead[state.has_changed])
-        return {after: [(each, False) for each in inputs]}
+        return {after: [(each, False) for each in handled]}
 
     def _in_order(
         self, state: QuietState, queue: list[ServerInput], dead: frozenset[DirectedLink]

@@ -42,7 +42,7 @@ _of_stickiness = partial(_safe, rule="dissertation §4.2.3", bounds=_CONTACT)
 _of_check_quorum = partial(_safe, rule="dissertation §6.2", bounds=_ALL)
 _of_transfer = partial(_safe, rule="dissertation §3.10", bounds=replace(_ALL, transfer=True))
 
-_HANDLE_ELECTION_TIMEOUT = prevote.handle_election_timeout
+_START_PRE_VOTE = prevote.start_pre_vote
 _HANDLE_PRE_VOTE = prevote.handle_pre_vote
 _MAY_GRANT = prevote.may_grant
 _HANDLE_APPEND_ENTRIES = replication.handle_append_entries
@@ -80,7 +80,7 @@ def lower_term_prevote_dropped_silently(
 
 
 @_of_pre_vote(
-    prevote.handle_election_timeout,
+    prevote.start_pre_vote,
     breaks="PREVOTE-QUORUM",
     seen_in="etcd before 8edd37a",
     bounds=Bounds(servers=4, max_log=0, pre_vote=True, only_timeout=(1,)),
@@ -90,7 +90,7 @@ def prevote_keeps_old_vote_set(config: Config, state: NodeState) -> Transition:
 
     It can start an election that no quorum wanted at any one time. That takes four servers.
     """
-    asking = _HANDLE_ELECTION_TIMEOUT(config, state)
+    asking = _START_PRE_VOTE(config, state)
     if isinstance(state.role, PreCandidate | Candidate):
         return replace(asking, state=replace(state, role=PreCandidate(state.role.votes_granted)))
     return asking
@@ -109,6 +109,18 @@ def prevote_writes_voted_for(
         return answered
     voted = replace(state.persistent, current_term=request.term, voted_for=request.source)
     return replace(answered, state=replace(state, persistent=voted, role=Follower()))
+
+
+@_of_pre_vote(prevote.handle_pre_vote, breaks="PREVOTE-NO-EFFECT")
+def prevote_enters_term(
+    config: Config, state: NodeState, request: PreVote, is_up_to_date: bool
+) -> Transition:
+    """A server adopts the term of a PreVote, as it does that of any other message.
+
+    So the question alone deposes the leader.
+    """
+    answered = _HANDLE_PRE_VOTE(config, state, request, is_up_to_date)
+    return election.adopt_term(state, request.term).then(*answered.outputs)
 
 
 @_of_pre_vote(prevote.may_grant, breaks="PREVOTE-CONTACT", seen_in="daos-stack/raft#70")
@@ -143,7 +155,7 @@ def candidate_prevote_deadlock(state: NodeState, request: PreVote, is_up_to_date
 
 
 @_of_pre_vote(
-    prevote.handle_election_timeout,
+    prevote.start_pre_vote,
     breaks="PREVOTE-QUORUM",
     seen_in="Cloudflare's outage of 2020, as analysed by Howard and Abraham",
     bounds=_PRE_VOTE,
@@ -228,7 +240,7 @@ def transfer_uses_prevote(config: Config, state: NodeState, request: TimeoutNow)
     """
     if not transfer.obeys(config, state, request):
         return Transition(state)
-    return prevote.handle_election_timeout(config, state)
+    return prevote.start_pre_vote(config, state)
 
 
 @_of_transfer(transfer.handle_transfer_timeout, breaks="TRANSFER-TARGET", seen_in="openraft#2088")

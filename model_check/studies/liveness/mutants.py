@@ -9,8 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Literal, TypeAlias
 
+from model_check.kernel.actions import Occur
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.raft.check import CheckResult, Means, Setup, check
 from model_check.raft.liveness.assumptions import Assumptions
@@ -20,7 +22,13 @@ from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.own_core import mutant_named
 from model_check.studies.liveness.known import CHAIN, HALF_DEAF, TWO_LEAVES
-from model_check.studies.liveness.table import LivenessCell, core_column, features_in
+from model_check.studies.liveness.table import (
+    LivenessCell,
+    LivenessColumn,
+    core_column,
+    features_in,
+)
+from raft_ref import ClientRequest
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 
@@ -42,10 +50,13 @@ class LivenessBug:
         """The change of the core."""
         return mutant_named(self.id)
 
+    def column(self) -> LivenessColumn:
+        """Servers that run the mutant."""
+        return core_column(self.assumptions.servers, self.features, self.id)
+
     def check(self, budget: Budget = UNLIMITED) -> LivenessCell:
         """Search for fair cycles of the mutant."""
-        column = core_column(self.assumptions.servers, self.features, self.id)
-        return column.check(self.assumptions, budget)
+        return self.column().check(self.assumptions, budget)
 
 
 _HEALTHY = Assumptions(max_log=0)
@@ -74,6 +85,7 @@ _BUGS = (
     LivenessBug(
         "prevote-writes-voted-for", "all", Assumptions(servers=4, dead="1>2,1>3"), "starvation"
     ),
+    LivenessBug("prevote-enters-term", "all", CHAIN, "livelock"),
     LivenessBug("leader-grants-prevote", "all", _FLAKY, "livelock"),
     LivenessBug("prevote-by-logs-alone", "all", _FLAKY, "livelock"),
     LivenessBug("candidate-prevote-deadlock", "all", replace(_CRASH, max_losses=1), "starvation"),
@@ -102,6 +114,7 @@ _BUGS = (
 LIVENESS_BUGS: Mapping[str, LivenessBug] = {each.id: each for each in _BUGS}
 
 NEEDED_FOR_LIVENESS: Mapping[str, LivenessBug] = {
+    "PREVOTE-NO-EFFECT": LIVENESS_BUGS["prevote-enters-term"],
     "PREVOTE-TRUTHFUL": LIVENESS_BUGS["prevote-reply-carries-local-term"],
     "PREVOTE-QUORUM": LIVENESS_BUGS["partial-connectivity-term-race"],
     "PREVOTE-CONTACT": LIVENESS_BUGS["prevote-by-logs-alone"],
@@ -109,12 +122,13 @@ NEEDED_FOR_LIVENESS: Mapping[str, LivenessBug] = {
     "CONTACT-VOTE": LIVENESS_BUGS["votes-while-in-contact"],
     "QUORUM-CHECK": LIVENESS_BUGS["quorumless-leader-keeps-lease"],
     "REJOIN": LIVENESS_BUGS["stale-leader-not-answered"],
+    "TRANSFER-TARGET": LIVENESS_BUGS["transfer-blocks-forever"],
     "TRANSFER-STANDS": LIVENESS_BUGS["transfer-uses-prevote"],
 }
 """By rule: a mutant with a lasso that breaks this rule, and no other."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class LivenessBugRun:
     """The result of checking a mutant."""
 
@@ -130,14 +144,17 @@ class LivenessBugRun:
         """The first failure of the mutant."""
         return next(iter(self.cell.result.failures), None)
 
-    @property
+    @cached_property
     def broken(self) -> tuple[str, ...]:
-        """The rules that its counterexample breaks; for a lasso, in any lap."""
+        """The rules that its counterexample breaks; for a lasso, in any lap, or when a client
+        asks a server after the last one."""
         if self.failure is None:
             violation = self.by_rules and self.by_rules.exploration.violation
             return (violation.property,) if violation else ()
         run, checker = self.failure.lasso.run, RuleChecker(features=features_in(self.bug.features))
-        found = rule_violations(run.initial, core_steps(run.moments), checker)
+        moment, last = self.bug.column().servers.moment, enumerate(run.last, start=1)
+        asked = (moment(state, Occur(server, ClientRequest("v1"))) for server, state in last)
+        found = rule_violations(run.initial, core_steps((*run.moments, *asked)), checker)
         return tuple(dict.fromkeys(each.rule.id for each in found))
 
     @property

@@ -1,0 +1,206 @@
+"""Liveness of the core: the quotient loses no run, and every lasso is a true, fair, bad run."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import reduce
+from itertools import combinations
+from operator import or_
+from random import Random
+
+import pytest
+
+from model_check.kernel.explore import Budget
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.liveness import marks, search
+from model_check.raft.liveness.assumptions import Assumptions
+from model_check.raft.liveness.dead_ends import find_dead_ends
+from model_check.raft.liveness.lasso import LAPS
+from model_check.raft.liveness.quotient import TermQuotient
+from model_check.raft.liveness.timing import TimingNetwork
+from model_check.raft.liveness.topology import (
+    Topology,
+    chosen_topologies,
+    directed_topologies,
+    symmetric_topologies,
+    topologies_with_quorum,
+)
+from model_check.raft.mutants.catalogue import ALL_MUTANTS, MUTANTS
+from model_check.studies.liveness.known import CHAIN, DEAF_SERVER, KNOWN_CASES
+from model_check.studies.liveness.mutants import (
+    LIVENESS_BUGS,
+    NEEDED_FOR_LIVENESS,
+    run_liveness_bug,
+)
+from model_check.studies.liveness.table import FEATURE_SETS, core_column, table_rows
+from spec.observation.observed_step import becomes_leader
+from spec.rules import FEATURE_RULES
+
+SLOW = pytest.mark.slow
+
+
+def checked(features: str, assumed: Assumptions) -> search.LivenessResult:
+    return core_column(assumed.servers, features).check(assumed).result
+
+
+def test_topologies_are_as_many_as_unlabelled_graphs() -> None:
+    assert [len(directed_topologies(each)) for each in range(1, 5)] == [1, 3, 16, 218]
+    assert [len(symmetric_topologies(each)) for each in range(1, 6)] == [1, 2, 4, 11, 34]
+    everything = directed_topologies(4)
+    assert topologies_with_quorum(4) == [each for each in everything if each.has_connected_quorum]
+    assert all(Topology.parse(4, str(each)) == each for each in everything)
+
+
+@pytest.mark.parametrize("features", ["transfer", "sticky,check-quorum,transfer", "all,transfer"])
+def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) -> None:
+    choice, servers = Random(0).choice, core_column(3, features).servers  # noqa: S311
+    for topology in directed_topologies(3):
+        assumed = Assumptions(dead=str(topology), max_log=2, max_losses=1, max_transfers=2)
+        network = TimingNetwork(servers, assumed)
+        quotient, state = TermQuotient(network), network.initial()
+        for _ in range(80):
+            stimulus = choice([*network.stimuli(state)])
+            after = choice([*network.take(state, stimulus)])
+            true = marks.state_marks(network, state)
+            true |= marks.step_marks(network, state, stimulus, after)
+            edges = search.edges_from(quotient, quotient.representative(state))
+            assert (true, quotient.representative(after)) in edges
+            state = after
+
+
+def test_every_unstable_cycle_is_of_some_kind() -> None:
+    bits = marks.COMMITS, marks.WRONG_LEADER, marks.STALLED, marks.DEAF, marks.LEADERLESS
+    cycles = (reduce(or_, each) for count in range(1, 6) for each in combinations(bits, count))
+    for cycle in (each | elects for each in cycles for elects in (0, marks.ELECTS)):
+        is_named = any(
+            not cycle & each.never and all(cycle & needed for needed in each.recurring)
+            for each in marks.FAILURES.values()
+        )
+        # Without elections the leaders of a cycle are the same, so none is deaf only at times.
+        assert is_named == (cycle not in (marks.COMMITS, marks.STALLED | marks.DEAF))
+
+
+@pytest.mark.parametrize("name", KNOWN_CASES)
+def test_a_known_case_is_reproduced(name: str) -> None:
+    assert KNOWN_CASES[name].is_reproduced_by(KNOWN_CASES[name].check())
+
+
+def test_a_livelock_is_replayed_with_rising_terms() -> None:
+    (failure,) = checked("none", CHAIN).failures
+    lasso = failure.lasso
+    assert (failure.fairness, failure.is_permanent, len(lasso.cycle)) == ("strong", True, 6)
+    assert max(lasso.terms[-1]) - max(lasso.terms[0]) == 2 * (LAPS - 1)
+    steps = [(each.before, each.outcome) for each in lasso.run.moments]
+    assert sum(becomes_leader(old, new.state) for old, new in steps if old and new) >= 2 * LAPS
+
+
+def test_strong_fairness_ends_the_starvation_by_a_deaf_candidate() -> None:
+    (failure,) = checked("check-quorum,sticky", DEAF_SERVER).failures
+    assert (failure.fairness, failure.is_permanent) == ("weak", False)
+    assert checked("check-quorum,sticky", replace(DEAF_SERVER, fairness="strong")).verdict == "live"
+
+
+def test_a_cycle_that_only_the_quotient_has_is_not_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+    true_edges = search.edges_from
+    loop = (1 << 62) - (1 << 8) | marks.TICK | marks.LEADERLESS
+    monkeypatch.setattr(search, "edges_from", lambda of, at: [*true_edges(of, at), (loop, at)])
+    result = checked("all", CHAIN)
+    assert result.verdict == "inconclusive"
+    assert "could not be replayed" in str(result.stopped_by)
+
+
+def test_no_feature_helps_without_a_quorum() -> None:
+    assert checked("all", Assumptions(dead="1,2")).verdict == "violated"
+
+
+def test_an_incomplete_search_is_never_live() -> None:
+    assert core_column(3, "all").check(CHAIN, Budget(max_states=9)).result.verdict == "inconclusive"
+    assert checked("noop", Assumptions(dead="3")).verdict == "inconclusive"
+    assert checked("all,noop", Assumptions(dead="3")).verdict == "live"
+
+
+@pytest.mark.parametrize(
+    ("assumed", "live"),
+    [
+        (Assumptions(), [4, 6, 6, 9]),
+        pytest.param(Assumptions(order="any"), [4, 6, 6, 9], marks=SLOW),
+        pytest.param(Assumptions(servers=4), [5, 7, 7, 19], marks=SLOW),
+        pytest.param(Assumptions(servers=4, order="any"), [5, 7, 7, 19], marks=SLOW),
+        pytest.param(Assumptions(servers=5, max_log=0), [6, 25, 15, 40], marks=SLOW),
+    ],
+)
+def test_only_all_features_are_live_in_all_topologies(
+    assumed: Assumptions, live: list[int]
+) -> None:
+    columns = [core_column(assumed.servers, each) for each in FEATURE_SETS]
+    rows = table_rows(chosen_topologies(assumed.servers, 20, 0)[0], columns, assumed)
+    verdicts = [[cell.result.verdict for cell in each] for each in zip(*rows, strict=True)]
+    assert [each.count("live") for each in verdicts] == live
+    assert live[-1] == len(rows)
+    assert not any("inconclusive" in each for each in verdicts)
+
+
+# --- mutants and rules ---------------------------------------------------------------------------
+
+QUICK = ("next-index-not-advanced", "prevote-keeps-old-vote-set", "transfer-uses-prevote")
+OF_FEATURES = sorted(ALL_MUTANTS.keys() - MUTANTS.keys())
+
+
+def test_no_mutant_and_no_rule_of_a_feature_is_left_out() -> None:
+    assert set(OF_FEATURES) <= LIVENESS_BUGS.keys()
+    assert NEEDED_FOR_LIVENESS.keys() == {rule.id for rule in FEATURE_RULES}
+
+
+@pytest.mark.parametrize(
+    "name", [each if each in QUICK else pytest.param(each, marks=SLOW) for each in LIVENESS_BUGS]
+)
+def test_a_mutant_fails_as_expected(name: str) -> None:
+    bug = LIVENESS_BUGS[name]
+    run = run_liveness_bug(bug)
+    assert run.verdict == ("recovers" if bug.expected == "recovers" else "killed")
+    assert bug.expected in ((run.failure.kind,) if run.failure else ("rule", "recovers"))
+    assert all(run.shows_need_of(rule) for rule, of in NEEDED_FOR_LIVENESS.items() if of is bug)
+
+
+def test_a_mutant_is_not_killed_where_the_core_fails_too_or_neither_does() -> None:
+    bug = LIVENESS_BUGS["votes-while-in-contact"]
+    assert run_liveness_bug(replace(bug, features="none")).verdict == "inconclusive"
+    assert run_liveness_bug(replace(bug, assumptions=Assumptions())).verdict == "survived"
+
+
+@SLOW
+@pytest.mark.parametrize("name", [each for each in OF_FEATURES if ALL_MUTANTS[each].breaks])
+def test_a_mutant_breaks_its_rule_within_its_bounds(name: str) -> None:
+    mutant = ALL_MUTANTS[name]
+    others = frozenset(each.id for each in mutant.bounds.checker.rules if each.id != mutant.breaks)
+    setup = Setup(bounds=mutant.bounds, mutant=name, rules=True, ignored=others)
+    violation = check(setup, means=Means(engine="reference")).exploration.violation
+    assert violation is not None
+    assert violation.property == mutant.breaks
+
+
+# --- dead ends -----------------------------------------------------------------------------------
+
+TWO = Bounds(servers=2, max_term=2, max_log=2, values=1, restarts=True)
+
+
+@pytest.mark.parametrize(
+    ("mutant", "bounds"),
+    [
+        ("prevote-reply-carries-local-term", replace(TWO, max_log=1, pre_vote=True)),
+        pytest.param("commit-scan-stops-at-old-term", TWO, marks=SLOW),
+    ],
+)
+def test_a_mutant_has_a_dead_end_and_the_core_has_none(mutant: str, bounds: Bounds) -> None:
+    setup = Setup(bounds=bounds, network="fifo", max_in_flight=1)
+    assert find_dead_ends(setup).verdict == "holds"
+    found = find_dead_ends(replace(setup, mutant=mutant))
+    assert found.verdict == "violated"
+    assert found.run is not None
+    assert found.run.not_enabled is None
+
+
+def test_dead_ends_need_the_whole_graph_and_a_state_with_room() -> None:
+    assert find_dead_ends(Setup(bounds=TWO), max_edges=50).verdict == "inconclusive"
+    assert find_dead_ends(Setup(bounds=replace(TWO, max_term=0))).verdict == "inconclusive"

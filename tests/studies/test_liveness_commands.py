@@ -1,0 +1,135 @@
+"""The commands about liveness: exit codes, reports, pages, and adapters."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import pytest
+
+from docs.site.links import broken_links
+from model_check.cli.main import run
+from model_check.studies.mutant_adapter import COMMAND
+from spec import formats
+from tests.support.paths import ROOT
+
+Captured = pytest.CaptureFixture[str]
+ALL = "--option pre_vote=true --option sticky=true --option check_quorum=true"
+
+
+def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, Any]]:
+    code = run([*line.split(), "--json", "-", *(("--", *adapter) if adapter else ())])
+    found = json.loads(capsys.readouterr().out)
+    schema = formats.schema("claims_report" if line.startswith("rules") else "liveness_report")
+    jsonschema.Draft202012Validator(schema).validate(found)
+    return code, found
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("liveness --dead 1-3 --features all", 0),
+        ("liveness --servers 1", 0),
+        ("liveness --dead 1-3 --max-log 0", 1),
+        ("liveness --max-states 3", 4),
+        ("liveness --budget 1e-9", 4),
+        ("liveness known --id deaf-pre-vote", 0),
+        ("liveness known --budget 1e-9", 4),
+        ("mutants liveness --id next-index-not-advanced", 0),
+        ("mutants liveness --budget 1e-9", 4),
+        ("rules necessary --id TRANSFER-TARGET", 0),
+        ("liveness dead-ends --max-term 1", 0),
+        ("liveness dead-ends --max-term 1 --sticky --mutant lease-check-without-known-leader", 1),
+        ("liveness dead-ends --max-edges 5", 4),
+    ],
+)
+def test_a_verdict_has_its_code_and_its_assumptions(capsys: Captured, line: str, code: int) -> None:
+    assert report(capsys, line)[0] == run(line.split()) == code
+    shown = capsys.readouterr().out
+    needed = ("bounds", "edges") if "dead-ends" in line else ("dead", "timing", "fairness")
+    assert all(each in shown for each in needed)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        *("--dead 1-4", "--dead 1-1", "--dead x", "--flaky 1-2", "--dead 1 --flaky 9"),
+        *("--servers 6", "--servers 8 --dead 1", "--features votes", "--mutant x", "--seed 1"),
+        *("--max-transfers 1", "--dead 1 --features transfer --transfer-to 4", "--terms-after 9"),
+        *("known --id x", "dead-ends --mutant x"),
+    ],
+)
+def test_bad_input_is_one_line(capsys: Captured, options: str) -> None:
+    assert run(["liveness", *options.split()]) == 2
+    assert len(capsys.readouterr().err.splitlines()) == 1
+
+
+@pytest.mark.parametrize(
+    ("body", "reason"),
+    [
+        ("raise KeyError(1)", "a failed step of S1"),
+        ("return replication.handle_heartbeat_timeout(config, state)", "without a pause"),
+    ],
+)
+def test_servers_outside_the_model_are_not_live(
+    capsys: Captured, tmp_path: Path, body: str, reason: str
+) -> None:
+    path = tmp_path / "mine.py"
+    path.write_text(
+        f"from raft_ref import replication\ndef record_match(config, state, *_): {body}"
+    )
+    for order in ("sent", "any"):
+        line = f"liveness --dead none --features none --order {order} --mutant {path}:record_match"
+        code, found = report(capsys, line)
+        assert code == 4
+        assert reason in found["cells"][0]["stopped_by"]
+
+
+def test_each_failure_of_a_table_has_a_page(tmp_path: Path) -> None:
+    assert run(["liveness", "--dead", "1-3", "--max-log", "0", "--html", str(tmp_path)]) == 1
+    assert broken_links(tmp_path) == []
+    (page,) = tmp_path.glob("case-*.html")
+    assert "a cycle of 6" in page.read_text("utf-8")
+
+
+# --- adapters ------------------------------------------------------------------------------------
+
+
+def kinds(found: dict[str, Any]) -> list[list[str]]:
+    return [[each["kind"] for each in cell["failures"]] for cell in found["cells"]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("features", "options"),
+    [
+        ("none", ""),
+        ("pre-vote", "--option pre_vote=true"),
+        ("check-quorum,sticky", "--option sticky=true --option check_quorum=true"),
+        ("all", ALL),
+        ("all", f"{ALL} --option disk=async"),
+    ],
+)
+def test_the_core_fails_alike_behind_an_adapter(
+    capsys: Captured, features: str, options: str
+) -> None:
+    code, direct = report(capsys, f"liveness --features {features}")
+    other, learnt = report(capsys, f"conform liveness {options}", *COMMAND)
+    assert (other, kinds(learnt)) == (code, kinds(direct))
+
+
+def test_the_toy_has_the_livelock_of_figure_2(capsys: Captured) -> None:
+    toy = sys.executable, str(ROOT / "tests/peers/toy/adapter.py")
+    code, found = report(capsys, "conform liveness --dead none --dead 1-3 --max-log 0", *toy)
+    assert (code, kinds(found)) == (1, [[], ["livelock"]])
+    assert found["cells"][0]["verdict"] == "live"
+    code, found = report(capsys, "conform liveness --dead none --max-transfers 1", *toy)
+    assert code == 4
+    assert "does not provide transfer" in found["cells"][0]["stopped_by"]
+
+
+def test_an_adapter_that_ends_has_failed(capsys: Captured) -> None:
+    assert report(capsys, "conform liveness", sys.executable, "-c", "")[0] == 3
