@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
+from model_check.cli import main
 from model_check.explorer.recordings import finding_files
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.learn.exploration import Conformance, conform
@@ -375,3 +376,18 @@ def test_raftos_counts_votes_of_old_terms_and_fails_on_its_own_refusal(
     assert "ELECT-QUORUM" in [violated for violated, _ in found(result)]
     explanations = [finding.violation.explanation for finding in result.findings]
     assert "KeyError: 'request_id'" in explanations
+
+
+# --- liveness --------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("peer", "options", "code"),
+    [
+        ("etcd", "--option pre_vote=true --option check_quorum=true", 0),
+        ("etcd", "--option pre_vote=true", 1),
+        ("canonical_raft", "--option pre_vote=true", 0),  # it always checks its quorum
+    ],
+)
+def test_liveness_needs_check_quorum(build: Build, peer: str, options: str, code: int) -> None:
+    assert main.run(["conform", "liveness", *options.split(), "--", *build(peer)]) == code

@@ -29,6 +29,7 @@ from model_check.raft.liveness.servers import ExtensionTimer, OutsideModel, Time
 from raft_ref import (
     AppendEntries,
     ContactLost,
+    ElectionTimeout,
     Leader,
     NodeId,
     QuorumCheck,
@@ -85,6 +86,18 @@ class TimedAdapter(TimedServers):
         needed += ["transfer", "transfer_timeout"] if assumptions.has_transfers else []
         if missing := [name for name in needed if name not in init.provided]:
             raise OutsideModel(f"an adapter that does not provide {', '.join(missing)}")
+
+    def timer_event(self, server: NodeId, state: int, timer: ExtensionTimer) -> Hashable | None:
+        """Without ``quorum_check``, a leader gets an election timeout, on which many check their
+        quorum. If it would campaign or fail instead, it is taken to have no such timer."""
+        if timer != QuorumCheck() or timer in self.timers:
+            return super().timer_event(server, state, timer)
+        before = self.states[state]
+        tried = self.node.step(server, before, ElectionTimeout())
+        campaigns = tried.messages and not isinstance(tried.state.role, Leader)
+        if tried.failure or campaigns or tried.state.current_term != before.current_term:
+            return None
+        return ElectionTimeout()
 
     def resets_timer(self, moment: ForeignMoment) -> bool:
         """The server leads, votes, or hears from the leader of its term."""

@@ -75,6 +75,10 @@ class TimedServers(ABC):
     def resets_timer(self, moment: TimedMoment) -> bool:
         """Whether a step resets the election timer of its server."""
 
+    def timer_event(self, server: NodeId, state: int, timer: ExtensionTimer) -> Hashable | None:
+        """The event by which ``timer`` fires at a server; None if it has no such timer."""
+        return timer if timer in self.timers else None
+
     def require(self, assumptions: Assumptions) -> None:  # noqa: B027 - the core lacks nothing
         """Raise `OutsideModel` if the servers lack something that the check needs."""
 

@@ -160,10 +160,10 @@ class TimingNetwork:
         leaders = self.leaders[state.nodes]
         due = (ContactLost(), expired), (TransferTimeout(), leaders), (QuorumCheck(), leaders)
         return [
-            self.servers.events[server, timer]
+            self.servers.events[server, event]
             for timer, servers in due
-            if timer in self.servers.timers
             for server in servers
+            if (event := self.servers.timer_event(server, state.nodes[server - 1], timer))
         ]
 
     def _settle(self, state: QuietState, inputs: list[ServerInput]) -> dict[QuietState, Trail]:

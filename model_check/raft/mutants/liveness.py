@@ -120,7 +120,9 @@ def prevote_enters_term(
     So the question alone deposes the leader.
     """
     answered = _HANDLE_PRE_VOTE(config, state, request, is_up_to_date)
-    return election.adopt_term(state, request.term).then(*answered.outputs)
+    adopted = election.adopt_term(state, request.term).then(*answered.outputs)
+    term = adopted.state.current_term
+    return with_messages(adopted, PreVoteReply, lambda reply: replace(reply, term=term))
 
 
 @_of_pre_vote(prevote.may_grant, breaks="PREVOTE-CONTACT", seen_in="daos-stack/raft#70")
