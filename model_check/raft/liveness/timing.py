@@ -164,6 +164,7 @@ class TimingNetwork:
             for timer, servers in due
             for server in servers
             if (event := self.servers.timer_event(server, state.nodes[server - 1], timer))
+            is not None
         ]
 
     def _settle(self, state: QuietState, inputs: list[ServerInput]) -> dict[QuietState, Trail]:
