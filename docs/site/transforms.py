@@ -18,9 +18,11 @@ from model_check.explorer.recordings import finding_files
 from model_check.explorer.scenarios import SCENARIOS
 from model_check.present.html.environment import environment, rule_page
 from model_check.raft.mutants import MUTANTS
+from model_check.studies.liveness.mutants import LIVENESS_BUGS
 from spec.rules import RULES_BY_ID
 
-_PAGES = {name: rule_page(name) for name in RULES_BY_ID} | {
+_PAGES = {name: f"liveness/{name}.html" for name in LIVENESS_BUGS}
+_PAGES |= {name: rule_page(name) for name in RULES_BY_ID} | {
     name: f"gallery/{name}.html" for name in MUTANTS
 }
 _NAME = re.compile(r"(\w+(?:-\w+)+)")

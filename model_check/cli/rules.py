@@ -29,14 +29,13 @@ from model_check.present.json.rules import (
     rules_report,
     sufficiency_report,
 )
-from model_check.present.text.liveness import needs_table
+from model_check.present.text.liveness import describe_need, needs_table
 from model_check.present.text.summary import describe_exercised, without_guard
 from model_check.present.text.tables import show_table
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.studies.departures import ExploredProfile, explore_departures, scopes_for
 from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.studies.necessity import (
-    NECESSITY,
     SUFFICIENT,
     Explored,
     RuleRun,
@@ -105,7 +104,7 @@ def _table(chosen: Iterable[Rule]) -> Table:
     table = Table(*about, *found, show_lines=True)
     for rule in chosen:
         mutants = ", ".join(breaking(rule))
-        where, need = name_of(rule.implemented_by), str(NECESSITY[rule.id])
+        where, need = name_of(rule.implemented_by), describe_need(rule)
         needs = describe_exercised(rule)
         table.add_row(rule.id, rule.statement, rule.citation, where, needs, mutants, need)
     return table

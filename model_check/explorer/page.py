@@ -172,10 +172,10 @@ def _evidence(position: LivePosition, server: NodeId) -> Iterator[str]:
     """The variables of the monitor that are no longer as at first."""
     for name in VARIABLES:
         value = getattr(position.monitor.evidence(server), name)
-        if value == getattr(NO_EVIDENCE, name):
+        if value is False or value in (getattr(NO_EVIDENCE, name), frozenset()):
             continue
         if isinstance(value, frozenset):
             value = ", ".join(map(server_name, sorted(value)))
         elif isinstance(value, Mapping):
             value = ", ".join(f"{server_name(peer)} {index}" for peer, index in value.items())
-        yield f"{name.replace('_', ' ')}: {value}"
+        yield name.replace("_", " ") + ("" if value is True else f": {value}")

@@ -88,6 +88,12 @@ def test_servers_outside_the_model_are_not_live(
         assert reason in found["cells"][0]["stopped_by"]
 
 
+def test_the_list_of_rules_says_what_liveness_needs(capsys: Captured) -> None:
+    assert run(["rules", "--id", "QUORUM-CHECK", "--json", "-"]) == 0
+    (rule,) = json.loads(capsys.readouterr().out)["rules"]
+    assert (rule["necessity"], rule["liveness"]["failure"]) == (None, "deaf leader")
+
+
 def test_each_failure_of_a_table_has_a_page(tmp_path: Path) -> None:
     assert run(["liveness", "--dead", "1-3", "--max-log", "0", "--html", str(tmp_path)]) == 1
     assert broken_links(tmp_path) == []

@@ -11,6 +11,7 @@ from jinja2 import Environment
 from model_check.present.html.diagram import alarms_of, diagram
 from model_check.present.html.environment import environment, rule_page
 from model_check.present.html.proof import proof_drawing
+from model_check.present.text.liveness import describe_need
 from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
@@ -23,7 +24,7 @@ from model_check.studies.necessity import NECESSITY
 from spec.monitor.run import rule_violations
 from spec.proof.guards import WITHOUT_GUARD
 from spec.properties import PROPERTIES
-from spec.rules import RULES
+from spec.rules import ALL_RULES
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,8 +94,8 @@ def write_gallery(site: Path) -> None:
     _write_mutants(pages, [*map(kept_page, MUTANTS.values())], directory)
     _write(pages, "rules", directory / "rules.html")
     _write(pages, "proof_page", directory / "proof.html")
-    for rule in RULES:
-        run, breach = run_without(rule), None
+    for rule in ALL_RULES:
+        run, breach = None if rule.features else run_without(rule), None
         if run is not None:
             broken = rule_violations(run.initial, most_general_steps(run.moments))
             breach = next((each for each in broken if each.rule is rule), None)
@@ -108,6 +109,7 @@ def _templates(directory: Path, site: str | None = None) -> Environment:
         "alarms_of": alarms_of,
         "breaking": breaking,
         "describe_exercised": describe_exercised,
+        "describe_need": describe_need,
         "diagram": diagram,
         "has_page": lambda mutant: (directory / f"{mutant}.html").is_file(),
         "necessity": NECESSITY,

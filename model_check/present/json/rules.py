@@ -13,7 +13,7 @@ from model_check.present.json.liveness import LivenessBugPart, bug_part
 from model_check.present.json.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.studies.departures import DepartureVerdict, ExploredProfile
-from model_check.studies.liveness.mutants import LivenessBugRun
+from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.studies.necessity import NECESSITY, Explored, Need, RuleRun, SearchScope
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import Profile
@@ -39,6 +39,13 @@ class NecessityPart(ReportPart, frozen=True, kw_only=True):
     searched: Annotated[Sequence[SearchScope], Meta(min_length=1)]
 
 
+class LivenessNecessityPart(ReportPart, frozen=True, kw_only=True):
+    """The need for a rule of a feature: the failure of a mutant that breaks only this rule."""
+
+    failure: str
+    mutant: str
+
+
 class RulePart(ReportPart, frozen=True, kw_only=True):
     """A rule: what a server owes in each of its steps."""
 
@@ -59,7 +66,10 @@ class RulePart(ReportPart, frozen=True, kw_only=True):
     """The function of the core that obeys the rule."""
     mutants: Sequence[str]
     """The mutants that break this rule before any other."""
-    necessity: NecessityPart
+    necessity: NecessityPart | None
+    """Null for a rule of a feature, which safety does not need."""
+    liveness: LivenessNecessityPart | None
+    """Null for the other rules."""
 
 
 class RulesReport(Report, frozen=True, kw_only=True):
@@ -105,7 +115,7 @@ def profiles_report(profiles: Iterable[Profile]) -> ProfilesReport:
 
 
 def _rule_part(rule: Rule) -> RulePart:
-    known = NECESSITY[rule.id]
+    known, bug = NECESSITY.get(rule.id), NEEDED_FOR_LIVENESS.get(rule.id)
     return part_from(
         RulePart,
         rule,
@@ -114,7 +124,9 @@ def _rule_part(rule: Rule) -> RulePart:
         not_assumed=WITHOUT_GUARD.get(rule.id),
         implemented_by=name_of(rule.implemented_by),
         mutants=breaking(rule),
-        necessity=NecessityPart(
+        liveness=bug and LivenessNecessityPart(failure=bug.expected, mutant=bug.id),
+        necessity=known
+        and NecessityPart(
             need="needed" if known.breaks else "redundant",
             property=known.breaks,
             steps=known.steps,

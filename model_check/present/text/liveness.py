@@ -16,9 +16,11 @@ from model_check.raft.liveness.lasso import Lasso, LassoStep
 from model_check.raft.liveness.marks import FAILURES
 from model_check.raft.liveness.search import LivenessFailure, LivenessResult
 from model_check.studies.liveness.known import KnownCase
-from model_check.studies.liveness.mutants import LivenessBugRun
+from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.studies.liveness.table import LivenessCell, LivenessTable
+from model_check.studies.necessity import NECESSITY
 from raft_ref import NodeState, role_name
+from spec.rules.rule import Rule
 
 TIMING = "messages on working links arrive before any timer fires; one election timeout at a time"
 FAIRNESS = {
@@ -219,6 +221,13 @@ def bugs_table(runs: Iterable[LivenessBugRun]) -> Table:
     for run in runs:
         table.add_row(run.bug.id, run.verdict, *_compared(run))
     return table
+
+
+def describe_need(rule: Rule) -> str:
+    """The known result of ``raft-ref rules necessary``, for a rule of any kind."""
+    if rule.id not in NEEDED_FOR_LIVENESS:
+        return str(NECESSITY[rule.id])
+    return f"needed for liveness: {NEEDED_FOR_LIVENESS[rule.id].expected}"
 
 
 def needs_table(runs: Iterable[tuple[str, LivenessBugRun]]) -> Table:

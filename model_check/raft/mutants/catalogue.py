@@ -48,7 +48,7 @@ ALL_MUTANTS: Mapping[str, Mutant] = MappingProxyType(
 
 def breaking(rule: Rule) -> list[str]:
     """The ids of the mutants whose counterexamples break ``rule`` before any other rule."""
-    return [each.id for each in MUTANTS.values() if each.breaks == rule.id]
+    return [each.id for each in ALL_MUTANTS.values() if each.breaks == rule.id]
 
 
 def name_of(function: CoreFunction) -> str:
