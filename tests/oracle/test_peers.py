@@ -5,78 +5,16 @@ Each is installed and built once. If that is not possible, its tests are skipped
 
 from __future__ import annotations
 
-import subprocess
-from collections.abc import Callable
-
 import pytest
 
 from model_check.cli import main
 from model_check.explorer.recordings import finding_files
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.learn.exploration import Conformance, conform
-from model_check.oracle.play.campaign import Campaign, run_campaign
-from model_check.oracle.play.plan import Plan, ScheduleKind
-from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.learn.exploration import Conformance
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, NetworkName, Setup
-from spec.monitor.profiles import PROFILES
-from spec.properties import PROPERTY_NAMES
-from tests.support.paths import PEERS
+from tests.support.peers import ASYNC_DISK, PRE_VOTE, Build, explore, play
 from tests.support.write_findings import peer_of, recording_of
 
 pytestmark = pytest.mark.peers
-
-
-Build = Callable[..., tuple[str, ...]]
-
-
-@pytest.fixture(scope="session")
-def build(tmp_path_factory: pytest.TempPathFactory) -> Build:
-    """A function that installs and builds a peer once, and returns the command of its adapter."""
-    built: dict[tuple[str, ...], tuple[str, ...]] = {}
-
-    def build_peer(*peer: str) -> tuple[str, ...]:
-        if peer not in built:
-            target = tmp_path_factory.mktemp("-".join(peer))
-            script = [str(PEERS / peer[0] / "build"), str(target), *peer[1:]]
-            done = subprocess.run(script, capture_output=True, text=True, check=False)  # noqa: S603
-            if done.returncode == 77:
-                pytest.skip(done.stdout.strip())
-            assert done.returncode == 0, done.stderr
-            built[peer] = (str(target / "adapter"),)
-        return built[peer]
-
-    return build_peer
-
-
-def explore(
-    command: tuple[str, ...],
-    bounds: Bounds,
-    *,
-    network: NetworkName = "replayable",
-    properties: tuple[str, ...] = PROPERTY_NAMES,
-    eager: bool = False,
-    max_in_flight: int = 2,
-    loss: bool = True,
-    options: tuple[tuple[str, str], ...] = (),
-    profile: str = "paper",
-) -> Conformance:
-    space = Setup(
-        bounds=bounds,
-        network=network,
-        max_in_flight=max_in_flight,
-        loss=loss,
-        properties=properties,
-        rules=True,
-    )
-    adapter = Adapter(
-        command=command,
-        servers=bounds.servers,
-        options=options,
-        step_timeout=10.0,
-    )
-    setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES[profile])
-    return conform(setup, means=Means(eager=eager))
 
 
 def broken(result: Conformance) -> tuple[str, str]:
@@ -159,20 +97,6 @@ def test_etcd_without_a_rule_is_caught(
     assert len(result.findings[0].run.moments) <= 20
 
 
-def play(
-    command: tuple[str, ...],
-    *kinds: ScheduleKind,
-    walks: int = 100,
-    network: NetworkName = "replayable",
-    profile: str = "paper",
-    options: tuple[tuple[str, str], ...] = (),
-) -> Campaign:
-    space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True)
-    adapter = Adapter(command=command, servers=3, options=options, step_timeout=10.0)
-    setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES[profile])
-    return run_campaign(setup, Plan(kinds=kinds, walks=walks))
-
-
 def test_etcd_conforms_in_a_campaign(build: Build) -> None:
     result = play(build("etcd"), "mutants", "random")
     assert result.verdict == "conforms"
@@ -186,13 +110,10 @@ def test_etcd_conforms_in_a_million_steps(build: Build) -> None:
     assert result.progress.steps >= 1_000_000
 
 
-PRE_VOTE = (("pre_vote", "true"),)
-
-
 @pytest.mark.parametrize(
     ("mutant", "rule"),
     [
-        ("vote-without-log-check", "VOTE-UP-TO-DATE"),
+        ("vote-without-log-check", "PREVOTE-UP-TO-DATE"),
         ("vote-not-persisted", "RESTART-VOTE"),
         ("prev-term-not-checked", "FOLLOWER-PREV-MATCH"),
         ("conflict-keeps-old-entry", "ACK-CONFIRMED"),
@@ -217,12 +138,9 @@ def test_etcd_with_pre_votes_conforms_without_shortfalls(
 ) -> None:
     result = play(build("etcd"), "mutants", "random", profile="etcd", options=options)
     assert (result.verdict, result.shortfalls) == ("conforms", ())
-    assert result.progress.unknown == ("MsgPreVote", "MsgPreVoteResp")
+    assert result.progress.unknown == ()
     wanted = {"contested_election", "leader_change", "follower_commit", "truncation"}
     assert wanted <= result.progress.reached.keys()
-
-
-ASYNC_DISK = ("async_disk", "true")
 
 
 def test_etcd_with_a_disk_that_lags_conforms(build: Build) -> None:

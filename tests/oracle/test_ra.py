@@ -38,7 +38,17 @@ def test_its_bug_needs_a_whole_batch(ra: str) -> None:
     assert played(text.replace("x127", "x126").replace("129", "128"), (ra,)).verdict == "played"
 
 
+def test_its_pre_votes_are_judged(ra: str, capsys: pytest.CaptureFixture[str]) -> None:
+    options = "--network fifo --max-in-flight 9 --profile ra --schedules elections --walks 50"
+    assert run(["conform", "play", *options.split(), "--json", "-", "--", ra]) == 0
+    report = json.loads(capsys.readouterr().out)
+    assert (report["features"], report["unknown_kinds"]) == (["noop", "pre_vote"], {})
+    assert not any("PREVOTE" in rule for rule in (*report["unjudged"], *report["vacuous"]))
+
+
 DEPARTING = {
+    "REJOIN": "manual raft.PreVote; timeout 1; settle; request 1; timeout 2; settle 2 3; "
+    "timeout 3; deliver AppendEntries 1 -> 3",
     "VOTE-ONCE": "timeout 1; timeout 2; settle 1 3; deliver AppendEntries 1 -> 2",
     "FOLLOWER-SPLICE-CONFLICT": "timeout 1; settle; request 1; lose all 1 -> 2; timeout 2; "
     "settle 2 3; deliver AppendEntries 2 -> 1",

@@ -250,10 +250,10 @@ KNOWN: dict[str, tuple[str, int, int | None]] = {
     "interaction_campaign": ("", 20, None),
     "interaction_checkquorum": ("", 60, None),
     "interaction_confchange_v1_add_single": ("membership changes", 3, 11),
-    "interaction_forget_leader_prevote_checkquorum": ("", 52, None),
+    "interaction_forget_leader_prevote_checkquorum": ("", 53, None),
     "interaction_heartbeat_resp_recovers_from_probing": ("", 27, None),
     "interaction_lagging_commit": ("", 39, None),
-    "interaction_prevote": ("", 47, None),
+    "interaction_prevote": ("", 48, None),
     "interaction_probe_and_replicate": ("", 327, None),
     "interaction_single_node": ("", 4, None),
     "interaction_snapshot_succeed_via_app_resp": ("snapshots", 17, 48),
@@ -281,7 +281,8 @@ def test_only_a_pre_candidate_learns_a_term_without_a_line(server: str, verdict:
     ready = json.loads(lines[-1])["event"] | {"nid": "2", "role": "StateFollower"}
     beat = ready | {"name": "Commit"}  # its start is over
     added = [json.dumps(each).encode() for each in (beat, ready, event)]
-    assert verdict_on([*lines, *added]).verdict == verdict
+    found = verdict_on([*lines, *added])
+    assert found.verdict == verdict, found.reason
 
 
 def test_any_line_may_be_missing_if_the_user_says_so() -> None:

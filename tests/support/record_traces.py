@@ -9,7 +9,7 @@ It conforms, or breaks a rule that a finding in ``tests/peers/findings/`` descri
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from model_check.oracle.adapter.cluster import Adapter
@@ -37,7 +37,14 @@ def record(command: tuple[str, ...], actions: list[RaftAction]) -> Iterator[byte
         hidden = player.table.hidden
     finally:
         player.close()
-    return recorded(run.initial, _steps(run), hidden)
+    return trace_of(run, hidden, player.table.init.features)
+
+
+def trace_of(
+    run: ForeignReplay, hidden: frozenset[str], features: Iterable[str]
+) -> Iterator[bytes]:
+    """The lines of the trace of a run behind an adapter."""
+    return recorded(run.initial, _steps(run), hidden, sorted(features))
 
 
 def _steps(run: ForeignReplay) -> Iterator[AnyStep]:

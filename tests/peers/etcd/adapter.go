@@ -146,7 +146,11 @@ func (c *cluster) event(r request) (reply interface{}, err error) {
 		handed = append(handed, applied{e.Index, encodeEntry(e)})
 	}
 	state := c.observe(s)
-	return eventOk{r.Type + "_ok", r.MsgID, encodeMessages(out.sent), handed, state, s.fingerprint(state)}, nil
+	var redirect json.RawMessage
+	if r.Type == "propose" {
+		redirect = serverOrNull(s.knownLeader())
+	}
+	return eventOk{r.Type + "_ok", r.MsgID, encodeMessages(out.sent), handed, redirect, state, s.fingerprint(state)}, nil
 }
 
 func (c *cluster) init(r request) (interface{}, error) {
@@ -162,7 +166,7 @@ func (c *cluster) init(r request) (interface{}, error) {
 		state := c.observe(c.servers[id])
 		states = append(states, initialState{id, state, c.servers[id].fingerprint(state)})
 	}
-	reports := []string{"applied"}
+	reports := []string{"applied", "redirect"}
 	if c.lags {
 		reports = append(reports, "disk")
 	}

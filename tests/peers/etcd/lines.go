@@ -80,12 +80,13 @@ type initOk struct {
 }
 
 type eventOk struct {
-	Type        string    `json:"type"`
-	InReplyTo   uint64    `json:"in_reply_to"`
-	Messages    []message `json:"messages"`
-	Applied     []applied `json:"applied"`
-	State       state     `json:"state"`
-	Fingerprint string    `json:"fingerprint"`
+	Type        string          `json:"type"`
+	InReplyTo   uint64          `json:"in_reply_to"`
+	Messages    []message       `json:"messages"`
+	Applied     []applied       `json:"applied"`
+	Redirect    json.RawMessage `json:"redirect,omitempty"`
+	State       state           `json:"state"`
+	Fingerprint string          `json:"fingerprint"`
 }
 
 type crashOk struct {

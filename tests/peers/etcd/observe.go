@@ -28,15 +28,27 @@ func (c *cluster) observe(s *server) state {
 		observed.InContact = &inContact
 	}
 	if c.transfers {
-		observed.Transferee = json.RawMessage("null")
-		if status.LeadTransferee != raft.None {
-			observed.Transferee = json.RawMessage(fmt.Sprint(status.LeadTransferee))
-		}
+		observed.Transferee = serverOrNull(status.LeadTransferee)
 	}
 	if c.lags {
 		observed.Disk = s.observeDisk(inMemory)
 	}
 	return observed
+}
+
+// knownLeader returns the server to which a non-leader sends clients, or their commands.
+func (s *server) knownLeader() uint64 {
+	if s.leads() {
+		return raft.None
+	}
+	return s.node.BasicStatus().Lead
+}
+
+func serverOrNull(id uint64) json.RawMessage {
+	if id == raft.None {
+		return json.RawMessage("null")
+	}
+	return json.RawMessage(fmt.Sprint(id))
 }
 
 // ignored are the fields of etcd's raft struct without influence on its behaviour here. These are

@@ -23,8 +23,7 @@ func (s *server) heartbeatTimeout() {
 
 // inContact tells whether a follower has heard from its leader within the minimum election timeout.
 func (s *server) inContact() bool {
-	hasLeader := !s.leads() && s.node.BasicStatus().Lead != raft.None
-	return hasLeader && s.field("electionElapsed").Int() < electionTicks
+	return s.knownLeader() != raft.None && s.field("electionElapsed").Int() < electionTicks
 }
 
 // loseContact lets the minimum election timeout pass, but not the randomized one.

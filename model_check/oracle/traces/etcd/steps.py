@@ -73,7 +73,7 @@ class StepAssembler:
             self._begin(place, UnmodelledEvent(feature))
         elif event.name == "InitState":
             self._start(place)
-        elif self.is_starting and event.name not in _BOOTSTRAP:
+        elif self.is_starting and (event.name not in _BOOTSTRAP or event.role == _PRE_CANDIDATE):
             self.is_starting = False
             self._continue(place, event)
         elif not self.is_starting:

@@ -1,0 +1,5 @@
+"""Fixtures of the tests of the oracle."""
+
+from tests.support.peers import build
+
+__all__ = ["build"]
