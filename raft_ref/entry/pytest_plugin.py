@@ -26,7 +26,7 @@ import pytest
 from raft_ref.entry.cli import EXIT_INTERNAL, this_version
 from raft_ref.entry.judge import command
 
-KINDS = ("mutants", "cover", "random", "partitions")
+KINDS = ("mutants", "cover", "random", "partitions", "elections")
 PASSED_ON = ("servers", "network", "profile", "walks", "seed")
 """The options that ``raft-ref conform`` has, too, without ``--raft-``."""
 VERDICT = "raft_ref_verdict"

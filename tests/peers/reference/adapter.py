@@ -23,6 +23,7 @@ from raft_ref import (
     Send,
     TransferRequest,
     TransferTimeout,
+    Transition,
     role_name,
     step,
 )
@@ -111,8 +112,11 @@ class ReferenceServer(AdapterServer):
     def redirect(self) -> int | None:
         return self._redirect
 
+    def _transition(self, event: Event) -> Transition:
+        return step(self._config, self._state, event)
+
     def _step(self, event: Event) -> list[Json]:
-        transition = step(self._config, self._state, event)
+        transition = self._transition(event)
         self._state = transition.state
         self._redirect = None
         messages = []
