@@ -257,6 +257,6 @@ def test_a_learnt_step_is_checked_once_for_each_group_of_rules() -> None:
         assert check_rules(node, learner.table, RuleChecker()).steps == 0
         node.step(1, node.initial(1), next(iter(node.events(1, node.initial(1)))))
         result = check_rules(node, learner.table, RuleChecker())
-        groups = {rule.allowed_by for rule in RULES_BY_ID.values()}
+        groups = {rule.allowed_by for rule in RuleChecker().rules}
         assert result.steps == len(groups)
         assert (result.violations, result.undecided) == ([], {})
