@@ -79,7 +79,7 @@ MESSAGES: Mapping[type, tuple[Any, ...]] = {
     ),
     PreVote: (PreVote(**WAY, last_log_index=2, last_log_term=2),),
     PreVoteReply: tuple(
-        PreVoteReply(source=2, destination=1, term=term, vote_granted=True) for term in (3, 4)
+        PreVoteReply(source=2, destination=1, term=term, vote_granted=True) for term in (2, 3, 4)
     ),
     TimeoutNow: (TimeoutNow(**WAY),),
 }
