@@ -32,6 +32,7 @@ from raft_ref.events import (
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
+    CommitClaim,
     ConflictHint,
     Message,
     PreVote,
@@ -73,6 +74,7 @@ __all__ = [
     "Candidate",
     "ClientRequest",
     "Command",
+    "CommitClaim",
     "Config",
     "ConflictHint",
     "ContactLost",

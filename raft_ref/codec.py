@@ -25,7 +25,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, NoReturn, TypeAlias, TypeVar, assert_never, cast, get_args
 
 from raft_ref.events import Event, Output, Transition
-from raft_ref.messages import ConflictHint, Message
+from raft_ref.messages import CommitClaim, ConflictHint, Message
 from raft_ref.schema import (
     Array,
     Field,
@@ -66,6 +66,7 @@ Encodable: TypeAlias = (
     | Output
     | Transition
     | Window
+    | CommitClaim
     | ConflictHint
 )
 

@@ -14,6 +14,17 @@ from raft_ref.schema import EXTENSION, AtLeast
 from raft_ref.types import Entry, Index, NodeId, Term
 
 
+@dataclass(frozen=True, slots=True)
+class CommitClaim:
+    """The last entry that the sender of a vote message has committed, as raft-rs sends it.
+
+    The core neither sends nor reads one; see ``spec/profiles/raft-rs.toml``.
+    """
+
+    index: Annotated[Index, AtLeast(1)]
+    term: Annotated[Term, AtLeast(1)]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestVote:
     """Figure 2, RequestVote RPC: a candidate asks for a vote (§5.2)."""
@@ -25,6 +36,7 @@ class RequestVote:
     last_log_term: Term
     by_transfer: bool = field(default=False, metadata=EXTENSION)
     """Whether the previous leader asked for this election; see `extensions.transfer`."""
+    committed: CommitClaim | None = field(default=None, metadata=EXTENSION)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,6 +48,7 @@ class RequestVoteReply:
     term: Term
     """The voter's current term, for the candidate to update itself."""
     vote_granted: bool
+    committed: CommitClaim | None = field(default=None, metadata=EXTENSION)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,3 +137,8 @@ def proposes_term(message: Message) -> bool:
     return isinstance(message, PreVote) or (
         isinstance(message, PreVoteReply) and message.vote_granted
     )
+
+
+def claim_in(message: Message) -> CommitClaim | None:
+    """The entry that a vote message calls committed, if it does."""
+    return message.committed if isinstance(message, RequestVote | RequestVoteReply) else None

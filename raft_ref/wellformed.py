@@ -26,6 +26,7 @@ from raft_ref.messages import (
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
+    claim_in,
 )
 from raft_ref.types import Index, NodeId, Term
 
@@ -86,6 +87,10 @@ def check_contents(message: Message) -> None:
             _check_append_entries_reply(message)
         case _:
             assert_never(message)
+    if (claim := claim_in(message)) is not None:
+        _require(claim.index >= 1, "committed.index", "at least 1", claim.index)
+        allowed = f"from 1 to the message's term {message.term}"
+        _require(1 <= claim.term <= message.term, "committed.term", allowed, claim.term)
 
 
 def _check_append_entries(message: AppendEntries) -> None:

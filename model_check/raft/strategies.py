@@ -310,7 +310,7 @@ def _messages(
     term = draw(terms)
     common = {"source": draw(sources), "destination": draw(destinations), "term": term}
     if kind is RequestVoteReply:
-        return RequestVoteReply(**common, vote_granted=draw(st.booleans()))
+        return RequestVoteReply(**common, vote_granted=draw(st.booleans()), committed=None)
     if kind is PreVoteReply:
         return PreVoteReply(**common, vote_granted=draw(st.booleans()))
     if kind is TimeoutNow:
@@ -324,7 +324,11 @@ def _messages(
     if kind is RequestVote:
         marked = config.transfer and draw(st.booleans())
         return RequestVote(
-            **common, last_log_index=index, last_log_term=index_term, by_transfer=marked
+            **common,
+            last_log_index=index,
+            last_log_term=index_term,
+            by_transfer=marked,
+            committed=None,
         )
     if kind is PreVote:
         return PreVote(**common, last_log_index=index, last_log_term=index_term)

@@ -57,17 +57,19 @@ ARROW = "an arrow is drawn from the one to the other"
 ONE_SERVER = "they are messages to one server"
 EITHER = "either value may stand in any message"
 LIVENESS = "no rule of safety reads it"
+DEPARTURE = "only a departure reads it, in the step in which it arrives"
 REFUSED = "what refuses lets its receiver do nothing that it may not do anyway"
 
 LEFT_OUT: Mapping[str, Reasons] = {
     "drawing": {"*.source": ARROW, "*.destination": ARROW},
-    "generated": {"*.destination": ONE_SERVER},
+    "generated": {"*.destination": ONE_SERVER, "*.committed": DEPARTURE},
     "malformed": {
         "RequestVote.by_transfer": EITHER,
         "*.vote_granted": EITHER,
         "AppendEntriesReply.success": EITHER,
     },
     "monitor": {
+        "*.committed": DEPARTURE,
         "RequestVote": "that a server asks for votes says nothing of who has given one",
         "PreVote": "rules read it only in the step in which it arrives",
         "TimeoutNow": "rules read it only in the step in which it arrives",
@@ -75,6 +77,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "AppendEntriesReply.hint": "a rejection is no evidence",
     },
     "most_general": {
+        "*.committed": DEPARTURE,
         "*.vote_granted": REFUSED,
         "PreVote.last_log_index": "it may claim any log, and the longest subsumes the others",
         "RequestVote.by_transfer": LIVENESS,
@@ -82,9 +85,11 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "AppendEntriesReply.hint": REFUSED,
     },
     "proof": {
+        "*.committed": DEPARTURE,
         "AppendEntriesReply.hint": "no rule says anything of hints",
         "RequestVote.by_transfer": LIVENESS,
     },
+    "tla": {"*.committed": DEPARTURE},
     "wellformed": {"*.vote_granted": EITHER, "RequestVote.by_transfer": EITHER},
 }
 """By consumer: the kinds, or fields of any (``*``) or one kind, that it leaves out, and why."""

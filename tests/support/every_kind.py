@@ -17,6 +17,7 @@ from raft_ref import (
     Apply,
     Candidate,
     ClientRequest,
+    CommitClaim,
     Config,
     ConflictHint,
     ContactLost,
@@ -64,12 +65,13 @@ from raft_ref.schema import (
 from tests.support.random_steps import Way
 
 WAY = Way(source=2, destination=1, term=3)
+CLAIM = CommitClaim(2, 2)
 ENTRY = Entry(2, "a")
 PERSISTENT = PersistentState(3, 2, Log((Entry(1, "a"), ENTRY)))
 
 MESSAGES: Mapping[type, tuple[Any, ...]] = {
-    RequestVote: (RequestVote(**WAY, last_log_index=2, last_log_term=2),),
-    RequestVoteReply: (RequestVoteReply(**WAY, vote_granted=True),),
+    RequestVote: (RequestVote(**WAY, last_log_index=2, last_log_term=2, committed=CLAIM),),
+    RequestVoteReply: (RequestVoteReply(**WAY, vote_granted=True, committed=CLAIM),),
     AppendEntries: (
         AppendEntries(**WAY, prev_log_index=1, prev_log_term=1, entries=(ENTRY,), leader_commit=1),
     ),
@@ -109,6 +111,7 @@ OUTPUTS: Mapping[type, tuple[Any, ...]] = {
 }
 STATES: Mapping[type, tuple[Any, ...]] = {
     Entry: (ENTRY,),
+    CommitClaim: (CLAIM,),
     ConflictHint: (ConflictHint(2, 2),),
     Log: (Log((ENTRY,), 1, 1),),
     PersistentState: (PERSISTENT,),

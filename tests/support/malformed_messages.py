@@ -11,6 +11,7 @@ from model_check.raft.strategies import MAX_LENGTH, commands, messages
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    CommitClaim,
     Config,
     ConflictHint,
     Entry,
@@ -54,6 +55,9 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
         {"destination": st.sampled_from(config.peers) | outsiders},
         {"term": st.integers(max_value=0)},
     ]
+    if isinstance(message, RequestVote | RequestVoteReply):
+        claims = CommitClaim(0, 1), CommitClaim(1, 0), CommitClaim(1, message.term + 1)
+        faults.append({"committed": st.sampled_from(claims)})
     match message:
         case RequestVote(term=term) | PreVote(term=term):
             faults += _bad_positions("last_log", term)

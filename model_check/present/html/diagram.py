@@ -223,9 +223,9 @@ def _brief(message: Message) -> str:
     match message:
         case RequestVote(term=term, by_transfer=by_transfer):
             cause = ", by transfer" if by_transfer else ""
-            return f"RequestVote of term {term}, {_last_entry(message)}{cause}"
+            return f"RequestVote of term {term}, {_last_entry(message)}{cause}{_claim(message)}"
         case RequestVoteReply(term=term, vote_granted=granted):
-            return f"vote {'granted' if granted else 'refused'} in term {term}"
+            return f"vote {'granted' if granted else 'refused'} in term {term}{_claim(message)}"
         case PreVote(term=term):
             return f"PreVote for term {term}, {_last_entry(message)}"
         case PreVoteReply(term=term, vote_granted=granted):
@@ -249,6 +249,11 @@ def _brief(message: Message) -> str:
 def _last_entry(request: RequestVote | PreVote) -> str:
     index, term = request.last_log_index, request.last_log_term
     return f"last entry {index} of term {term}" if index else "log empty"
+
+
+def _claim(vote: RequestVote | RequestVoteReply) -> str:
+    claim = vote.committed
+    return "" if claim is None else f", committed {claim.index} of term {claim.term}"
 
 
 def _conflict(hint: ConflictHint | None) -> str:
