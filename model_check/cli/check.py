@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import click
@@ -23,11 +24,13 @@ from model_check.cli.options import (
     json_option,
     means_from,
     options_from,
+    refuse,
     refuse_to_share_stdout,
     setup_from,
     show_option,
 )
 from model_check.cli.output import STARTING, live_progress, require_writable, usable, write_json
+from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError, Verdict
@@ -57,6 +60,7 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.option import options_of
 from model_check.raft.system import AnyDiskAction
 from model_check.studies.ladder.core import CoreSubject
+from spec.monitor.profiles import PAPER, Profile
 
 EXIT_CODES: dict[Verdict, int] = {"holds": 0, "violated": 1, "inconclusive": 4}
 
@@ -112,6 +116,7 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
     "name (raft-ref rules names the function that obeys each rule).",
 )
 @options_from(Setup, "properties", "rules")
+@profile_option(PAPER_OR_HARMLESS)
 @options_from(Bounds)
 @options_from(Setup, "network", "max_in_flight", "loss")
 @options_from(Means)
@@ -143,6 +148,7 @@ def check_command(
     json_path: Path | None,
     graph_path: Path | None,
     schedule_path: Path | None,
+    profile: Profile | None,
     **_: object,
 ) -> int:
     """Explore the reference core exhaustively within bounds.
@@ -166,7 +172,13 @@ def check_command(
     )
     if is_ladder(context, _BY_HAND) and not has_own_bounds:
         workers = means.workers if given(context, ["workers"]) else None
-        return _check_ladder(context, CoreSubject(setup.core, setup.mutant, workers))
+        return _check_ladder(
+            context, CoreSubject(setup.core, setup.mutant, workers, profile or PAPER)
+        )
+    if not setup.rules:
+        refuse(given(context, ["profile"]), "is about the rules: add --rules")
+    elif profile is not None:
+        setup = replace(setup, profile=profile.name)
     if graph_path is not None:
         _write_graph(setup, graph_path, budget)
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
@@ -178,10 +190,15 @@ def check_command(
             raise click.UsageError(f"--forget is not possible: {error}") from None
     if write_json(report(result), json_path):
         _show(result, show)
-    if schedule_path is not None and result.counterexample is not None:
-        with usable(schedule_path):
-            schedule_path.write_text(core_schedule_text(setup, result.counterexample), "utf-8")
+    _save(result, schedule_path)
     return EXIT_CODES[result.exploration.verdict]
+
+
+def _save(result: CheckResult, path: Path | None) -> None:
+    """Write the counterexample as a schedule, if there is one."""
+    if path is not None and result.counterexample is not None:
+        with usable(path):
+            path.write_text(core_schedule_text(result.setup, result.counterexample), "utf-8")
 
 
 def _check_ladder(context: click.Context, subject: CoreSubject) -> int:
@@ -194,6 +211,8 @@ def _check_ladder(context: click.Context, subject: CoreSubject) -> int:
             click.echo("\n".join(["", describe_core_finding(finding), *rows]), err=show != "table")
             if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
                 _show_run(finding.setup, finding.counterexample, show)
+    if result.faults:
+        _save(result.faults[0].finding, context.params["schedule_path"])
     return EXIT_CODES[CORE_VERDICTS[result.outcome]]
 
 

@@ -31,7 +31,7 @@ from model_check.cli.options import (
     with_options,
 )
 from model_check.cli.output import STARTING, live_progress, live_status, require_writable, usable
-from model_check.cli.profile_option import ProfileOption
+from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
 from model_check.oracle.adapter.process import AdapterFailed
@@ -87,13 +87,7 @@ def common_options(command: _F) -> _F:
     return with_options(
         command,
         options_from(Setup, "properties", "rules", rules=True),
-        click.option(
-            "--profile",
-            type=ProfileOption(),
-            default=PAPER.name,
-            help="Allow what this implementation does differently on purpose: one of raft-ref "
-            "rules profiles, or a file of departures such as raft-ref.toml.",
-        ),
+        profile_option(PAPER_OR_HARMLESS),
         adapter_options,
         sink_options,
     )
@@ -257,7 +251,7 @@ def foreign_setup(context: click.Context) -> ForeignSetup:
     """The implementation that the options name, and what to check of it."""
     params, space = context.params, setup_from(context)
     adapter = adapter_from(context, space.bounds.servers)
-    return ForeignSetup(adapter=adapter, space=space, profile=params["profile"])
+    return ForeignSetup(adapter=adapter, space=space, profile=params["profile"] or PAPER)
 
 
 def _judge(

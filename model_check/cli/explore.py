@@ -15,7 +15,7 @@ from click.core import ParameterSource
 from model_check.cli.adapter_options import option_pairs
 from model_check.cli.check import read_report
 from model_check.cli.conform import EXIT_CODES
-from model_check.cli.profile_option import ProfileOption
+from model_check.cli.profile_option import profile_option
 from model_check.cli.schedule import read_schedule
 from model_check.cli.trace import PROFILE_OF
 from model_check.explorer.address import (
@@ -87,11 +87,7 @@ _LINK = 99
     default="raft-ref",
     help="Format of the trace.",
 )
-@click.option(
-    "--profile",
-    type=ProfileOption(),
-    help="Allow what the implementation does differently on purpose.",
-)
+@profile_option("paper, which allows nothing")
 @click.option(
     "--option",
     metavar="NAME=VALUE",
@@ -167,7 +163,7 @@ def _arguments(params: dict[str, Any], given: set[str]) -> Iterator[str]:
     )
     yield from (f"--trace={path}" for path in params["trace"])
     yield from (f"--option={name}={value}" for name, value in params["option"])
-    if params["profile"]:
+    if "profile" in given:
         yield f"--profile={params['profile'].name}"
     if params["command"]:
         yield from ("--", *params["command"])

@@ -78,6 +78,8 @@ def ladder_deadline(context: click.Context) -> Deadline:
 
 def run_ladder(context: click.Context, subject: Subject[F], deadline: Deadline) -> Climb[F]:
     """Run the ladder, with a line on standard error after each rung."""
+    if context.params["profile"] is not None:
+        subject.fallbacks = ()
     return climb(
         subject,
         ladder(subject.kind, deadline.seconds or 0),

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-import shlex
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any, TypeVar
 
 import click
 
-from spec.monitor.profiles import PROFILES, Profile, ProfileError, read_profile
+from spec.monitor.profiles import Profile, ProfileError, profile_named
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+OWN_FILE = "raft-ref.toml"
+PAPER_OR_HARMLESS = "paper, which allows nothing; but a ladder notes known harmless departures"
 
 
 class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only in later versions
@@ -23,15 +29,21 @@ class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only i
         Raises:
             click.BadParameter: if there is none, or it was not explored.
         """
-        if value in PROFILES:
-            return PROFILES[value]
-        if not Path(value).exists():
-            self.fail(f"{value!r} is not one of {', '.join(PROFILES)}, nor a file", param, ctx)
         try:
-            profile = read_profile(Path(value))
+            return profile_named(value)
         except ProfileError as error:
             self.fail(str(error), param, ctx)
-        if not profile.is_explored:
-            command = f"raft-ref rules sufficient --departure {shlex.quote(value)}"
-            self.fail(f"these departures were not shown to be safe: run {command}", param, ctx)
-        return profile
+
+
+def profile_option(otherwise: str) -> Callable[[_F], _F]:
+    """``--profile``, whose value is None without it and without `OWN_FILE`; ``otherwise`` says
+    what applies then."""
+    return click.option(
+        "--profile",
+        type=ProfileOption(),
+        default=lambda: OWN_FILE if Path(OWN_FILE).exists() else None,
+        show_default=False,
+        help="Allow what the implementation does differently on purpose: one of raft-ref rules "
+        f"profiles, or a file of departures. By default {OWN_FILE}, if the current directory has "
+        f"one; otherwise {otherwise}.",
+    )

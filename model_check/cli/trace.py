@@ -13,7 +13,7 @@ import click
 
 from model_check.cli.options import deadline_of, files_argument, json_option, max_seconds_option
 from model_check.cli.output import live_status, require_writable, write_json
-from model_check.cli.profile_option import ProfileOption
+from model_check.cli.profile_option import profile_option
 from model_check.kernel.deadline import enforced
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import Claims
@@ -49,12 +49,7 @@ PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
     help="Format of the files. raft-ref: see spec/formats/trace_format.md. etcd: as written by "
     "etcd's Raft library, built with the tag with_tla.",
 )
-@click.option(
-    "--profile",
-    type=ProfileOption(),
-    help="Allow what this implementation does differently on purpose (see raft-ref "
-    "rules profiles). By default, etcd for the format etcd, otherwise paper: nothing.",
-)
+@profile_option("etcd for the format etcd, and paper, which allows nothing, for others")
 @click.option(
     "--incomplete",
     is_flag=True,

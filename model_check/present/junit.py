@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
+from model_check.present.text.ladder import notes_on_profile
 from model_check.studies.ladder.climb import Climb, F
 
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
@@ -35,7 +36,9 @@ def as_junit(result: Climb[F], describe: Callable[[F], str], error: str | None =
         verdict = case("verdict")
         if (reason := error or result.doubt) is not None:
             SubElement(verdict, "error", message=reason)
-        SubElement(verdict, "system-out").text = str(result.detection)
+        SubElement(verdict, "system-out").text = "\n".join(
+            [str(result.detection), *notes_on_profile(result)]
+        )
     counted = {"tests": "testcase", "failures": "failure", "errors": "error", "skipped": "skipped"}
     suite.attrib |= {name: str(len(list(suite.iter(tag)))) for name, tag in counted.items()}
     indent(suite)

@@ -33,6 +33,7 @@ from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
 from raft_ref import Message, NodeState, Output
 from raft_ref.disk import ServerEvent
+from spec.monitor.profiles import PAPER, profile_named
 from spec.properties import PROPERTIES, PROPERTY_NAMES, WITHOUT_REDIRECTS
 from spec.property_forms import E, O, Property, S
 
@@ -49,8 +50,8 @@ class Setup:
     """Everything that defines a check, so that it can be repeated.
 
     Raises:
-        ValueError: if there is no such property, core or mutant, if a core and a mutant are given,
-            or if ``max_in_flight`` is below 1.
+        ValueError: if there is no such property, profile, core or mutant, if a core and a mutant
+            are given, or if ``max_in_flight`` is below 1.
     """
 
     bounds: Bounds
@@ -78,6 +79,8 @@ class Setup:
     """See `model_check.raft.monitored`."""
     ignored: frozenset[str] = frozenset()
     """Properties and rules to leave out, so that a known violation does not hide the next."""
+    profile: str = PAPER.name
+    """The departures from ``rules`` that the core is allowed; see `profile_named`."""
     core: str | None = None
     """The function that takes the place of `raft_ref.step`; see `model_check.raft.own_core`."""
     mutant: str | None = None
@@ -91,11 +94,14 @@ class Setup:
         if self.core is not None and self.mutant is not None:
             raise ValueError("choose a core or a mutant: mutants change the reference core")
         self._node()
+        profile_named(self.profile)
 
     @property
     def chosen_properties(self) -> tuple[Property, ...]:
         """The properties to check, in the order of the specification."""
         names = {*self.properties} - self.ignored
+        if self.rules:
+            names -= profile_named(self.profile).replaced_properties
         return tuple(item for item in PROPERTIES if item.name in names)
 
     def network_object(self) -> RaftNetwork:
@@ -113,13 +119,14 @@ class Setup:
         node = self._node()
         if not self.rules:
             return disk_system(node, self.network_object(), self.chosen_properties)
+        checker = replace(self.bounds.checker, profile=profile_named(self.profile))
         rules = (
             each
-            for each in rule_properties(self.bounds.servers, self.bounds.checker)
+            for each in rule_properties(self.bounds.servers, checker)
             if each.name not in self.ignored
         )
         properties = (*self.chosen_properties, *rules)
-        return monitored_system(node, self.network_object(), properties)
+        return monitored_system(node, self.network_object(), properties, checker)
 
     def _node(self) -> RaftNode:
         """The servers."""

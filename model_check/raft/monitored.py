@@ -211,15 +211,18 @@ def rule_properties(servers: int, checker: RuleChecker = STRICT) -> tuple[RulePr
 
 
 def monitored_system(
-    node: RaftNode, network: Network[Message, Q], properties: Iterable[Property]
+    node: RaftNode,
+    network: Network[Message, Q],
+    properties: Iterable[Property],
+    checker: RuleChecker = STRICT,
 ) -> System[NodeState, ServerEvent, Output, Message, Q, Memory]:
-    """The servers of ``node`` with monitors, within their bounds, on ``network``."""
+    """The servers of ``node`` with monitors for ``checker``, within their bounds."""
     # Only redirects depend on the known leaders.
     unused = frozenset() if node.bounds.redirects else frozenset({"leaders"})
     judged_node = MonitoredNode(
         with_disks(node, network),
         lambda event: event,
-        (MESSAGE_EVIDENCE | APPLY_EVIDENCE | node.bounds.checker.evidence) - unused,
+        (MESSAGE_EVIDENCE | APPLY_EVIDENCE | checker.evidence) - unused,
     )
     return System(judged_node, network, monitor_of(node.bounds, properties))
 

@@ -30,6 +30,8 @@ _FOR_EVERY_PROFILE = (
     SearchScope(max_log=2, restarts=False, candidates=(1, 2), participants=((1, 3),)),
     SearchScope(max_term=3, restarts=False, candidates=(1, 2, 3), participants=((1, 3), (2, 3))),
     SearchScope(servers=5, max_term=1, max_log=0, restarts=False),
+    # A candidate that returns: something that a server keeps from its first term may matter again.
+    SearchScope(max_term=3, restarts=False, candidates=(1, 2, 1), participants=((1, 3),)),
 )
 
 
@@ -38,7 +40,16 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
     of_rules = (
         scope for each in profile.safety_departures for scope in NECESSITY[each.rule.id].searches
     )
-    scopes = (replace(each, reduced=True) for each in (*of_rules, *_FOR_EVERY_PROFILE))
+    needs = {name for each in profile.departures for name in each.keeps.needs | each.promises.needs}
+    scopes = (
+        replace(
+            each,
+            reduced=True,
+            direct_replies="direct_replies" in needs,
+            commit_claims="commit_claims" in needs,
+        )
+        for each in (*of_rules, *_FOR_EVERY_PROFILE)
+    )
     return tuple(dict.fromkeys(scopes))
 
 

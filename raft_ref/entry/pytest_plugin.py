@@ -52,9 +52,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     group.addoption(
         "--raft-profile",
-        default="paper",
         metavar="NAME",
-        help="One of raft-ref rules profiles, or a file of departures.",
+        help="One of raft-ref rules profiles, or a file of departures. By default raft-ref.toml, "
+        "if the current directory has one.",
     )
     group.addoption(
         "--raft-option",
@@ -133,7 +133,11 @@ class RaftRuns(pytest.Collector):
         judge = self.config.stash[_JUDGE] = JudgeProcess()
         option = self.config.getoption
         others = [
-            *(f"--{each}={option(f'raft_{each}')}" for each in PASSED_ON),
+            *(
+                f"--{each}={option(f'raft_{each}')}"
+                for each in PASSED_ON
+                if option(f"raft_{each}") is not None
+            ),
             *(f"--option={each}" for each in option("raft_option")),
             *(f"--schedules={each}" for each in option("raft_schedules")),
         ]

@@ -5,9 +5,13 @@ steps that others make redundant (`spec.most_general.server`). That is sound onl
 that cannot tell these steps apart:
 
 - Evidence is only ever an upper bound, so more of it never forbids anything.
-- Only a request of the current term can be read, and not its commit index. So old messages stay
+- Only a message of the current term can be read, and not its leaderCommit. So old messages stay
   dead, and stronger messages still subsume weaker ones.
-- A condition on messages reads only the state in which they are sent.
+- A condition on messages reads only the state in which they are sent, and the request that they
+  answer. So they may as well be sent when that request arrives again.
+- A claim in a vote message can only allow a commit, whatever the state before. So it may as well
+  arrive in a message of its own.
+- A truth can only be required, not denied.
 - The only number is 0, so no condition names a term or an index beyond the bounds of a search.
 """
 
@@ -15,26 +19,20 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property
 from itertools import product
-from typing import Any, NamedTuple, assert_never
+from typing import Any, Literal, NamedTuple, TypeAlias
 
 from raft_ref import role_name
-from raft_ref.events import Send
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
-    Message,
-    PreVote,
-    PreVoteReply,
     RequestVote,
     RequestVoteReply,
-    TimeoutNow,
 )
 from raft_ref.types import NodeState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
-from spec.rules.message import message_well_formed
 
 
 class Quantity(NamedTuple):
@@ -45,6 +43,8 @@ class Quantity(NamedTuple):
     """As in `spec.rules.rule.Rule`."""
     values: Callable[[ObservedStep], Iterable[object]]
     """One for each message that has it; a quantity of a state has exactly one."""
+    needs: Literal["direct_replies", "commit_claims"] | None = None
+    """The part of a `spec.most_general.scope.Scope` without which it is not explored."""
 
 
 def _inherited_index(state: NodeState) -> int:
@@ -80,26 +80,56 @@ def _empty_requests(step: ObservedStep) -> Iterator[int]:
             yield each.prev_log_index
 
 
-def _well_formed_but_for_term_0(step: ObservedStep) -> Iterator[bool]:
-    messages = (output.message for output in step.outputs if isinstance(output, Send))
-    outputs = tuple(Send(_in_term_1(message)) for message in messages)
-    yield message_well_formed.predicate(replace(step, outputs=outputs)) is None
+def _acknowledgements(step: ObservedStep) -> Iterator[AppendEntriesReply]:
+    return (each for each in step.sent(AppendEntriesReply) if each.success)
 
 
-def _in_term_1(message: Message) -> Message:
-    match message:
-        case RequestVote(last_log_index=index, last_log_term=0) if index > 0:
-            return replace(message, last_log_term=1)
-        case AppendEntries(prev_log_index=index):
-            entries = (replace(entry, term=max(entry.term, 1)) for entry in message.entries)
-            term = max(message.prev_log_term, 1) if index > 0 else message.prev_log_term
-            return replace(message, prev_log_term=term, entries=tuple(entries))
-        case RequestVote() | RequestVoteReply() | AppendEntriesReply():
-            return message
-        case PreVote() | PreVoteReply() | TimeoutNow():
-            return message
-        case _:
-            assert_never(message)
+def _acks_answer_request(step: ObservedStep) -> Iterator[bool]:
+    request, term = step.received(AppendEntries), step.after.state.current_term
+    for each in _acknowledgements(step):
+        yield request is not None and (request.source, request.term) == (each.destination, term)
+
+
+def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
+    request, state = step.received(RequestVote), step.after.state
+    own = state.log.last_term, state.log.last_index
+    for each in step.sent(RequestVoteReply):
+        if each.vote_granted:
+            yield (
+                request is not None
+                and (request.source, request.term) == (each.destination, state.current_term)
+                and (request.last_log_term, request.last_log_index) >= own
+            )
+
+
+_Vote: TypeAlias = RequestVote | RequestVoteReply
+
+
+def _received_votes(step: ObservedStep) -> Iterable[_Vote]:
+    vote = step.received(RequestVote) or step.received(RequestVoteReply)
+    return [vote] if vote is not None and vote.term == step.after.state.current_term else []
+
+
+def _sent_votes(step: ObservedStep) -> Iterable[_Vote]:
+    return [*step.sent(RequestVote), *step.sent(RequestVoteReply)]
+
+
+def _of_claims(
+    group: str, observes: str, votes: Callable[[ObservedStep], Iterable[_Vote]]
+) -> dict[str, Quantity]:
+    def indexes(step: ObservedStep) -> Iterator[int]:
+        return (each.committed.index for each in votes(step) if each.committed)
+
+    def are_in_log(step: ObservedStep) -> Iterator[bool]:
+        claims = (each.committed for each in votes(step) if each.committed)
+        return (step.after.state.log.term_at(each.index) == each.term for each in claims)
+
+    return {
+        f"{group}.commit_index": Quantity("index", observes, indexes, "commit_claims"),
+        f"{group}.commit_is_in_log": Quantity(
+            "truth", f"{observes} log", are_in_log, "commit_claims"
+        ),
+    }
 
 
 QUANTITIES: Mapping[str, Quantity] = {
@@ -125,13 +155,32 @@ QUANTITIES: Mapping[str, Quantity] = {
     "sent.match_index": Quantity(
         "index",
         "outputs",
-        lambda step: (each.match_index for each in step.sent(AppendEntriesReply) if each.success),
+        lambda step: (each.match_index for each in _acknowledgements(step)),
+    ),
+    "sent.ack_term": Quantity(
+        "term", "outputs", lambda step: (each.term for each in _acknowledgements(step))
+    ),
+    "sent.ack_answers_request": Quantity(
+        "truth", "current_term outputs", _acks_answer_request, "direct_replies"
+    ),
+    "sent.grant_is_due": Quantity(
+        "truth", "current_term log outputs", _grants_are_due, "direct_replies"
+    ),
+    "sent.candidate": Quantity(
+        "server", "outputs", lambda step: (each.source for each in step.sent(RequestVote))
     ),
     "sent.leader_commit": Quantity(
         "index", "outputs", lambda step: (each.leader_commit for each in step.sent(AppendEntries))
     ),
     "sent.empty_request_index": Quantity("index", "current_term outputs", _empty_requests),
-    "sent.well_formed_but_for_term_0": Quantity("truth", "outputs", _well_formed_but_for_term_0),
+    **_of_claims("vote", "current_term", _received_votes),
+    **_of_claims("sent", "outputs", _sent_votes),
+    "sent.commit_message_term": Quantity(
+        "term",
+        "outputs",
+        lambda step: (each.term for each in _sent_votes(step) if each.committed),
+        "commit_claims",
+    ),
     "self": Quantity("server", "", lambda step: [step.after.id]),
     "none": _constant("server", None),
     "true": _constant("truth", True),
@@ -193,6 +242,16 @@ class StepConditions:
         return frozenset(name for group, _, name in named if group == "evidence")
 
     @property
+    def needs(self) -> frozenset[str]:
+        """See `Quantity.needs`."""
+        return frozenset(filter(None, (QUANTITIES[name].needs for name in self._names)))
+
+    def without(self, unobserved: frozenset[str]) -> StepConditions:
+        """The parts that can be decided without these observations."""
+        parts = (each for each in self.parts if not StepConditions((each,)).observes & unobserved)
+        return StepConditions(tuple(parts))
+
+    @property
     def _names(self) -> Iterator[str]:
         return (name for each in self.parts for name in (each.left, each.right))
 
@@ -216,6 +275,8 @@ def parse_condition(text: str, groups: tuple[str, ...]) -> StepCondition:
     if left.startswith("sent.") and right.startswith("sent."):
         raise ValueError(f"{text!r} compares two messages; compare each with the state")
     sorts = {QUANTITIES[left].sort, QUANTITIES[right].sort}
+    if "truth" in sorts and (compared, right) != ("==", "true"):
+        raise ValueError(f"{text!r}: a truth can only be required, by == true")
     is_numeric = sorts <= {"number", "term"} or sorts <= {"number", "index"}
     if not is_numeric and (len(sorts) > 1 or compared not in ("==", "!=")):
         raise ValueError(

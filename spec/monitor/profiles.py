@@ -8,8 +8,10 @@ Election Safety, whatever is tolerated. The built-in profiles are in ``spec/prof
 from __future__ import annotations
 
 import hashlib
+import shlex
 import tomllib
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -43,14 +45,18 @@ class Departure:
         """`tolerates`, as far as it is stated in conditions."""
         return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
 
+    @property
+    def observes(self) -> frozenset[str]:
+        """The observations that its conditions need."""
+        return self.keeps.observes | self.promises.observes
+
     def broken_promise(self, step: ObservedStep) -> Mismatch | None:
         """How a message of ``step`` breaks a promise."""
         for promise in self.promises.parts:
             for left, right in promise.pairs(step):
                 if not promise.accepts((left, right)):
-                    return Mismatch(
-                        f"the promise of {self.id}", str(promise), f"{left} and {right}"
-                    )
+                    seen = "false" if left is False else f"{left} and {right}".lower()
+                    return Mismatch(f"the promise of {self.id}", str(promise), seen)
         return None
 
 
@@ -61,8 +67,6 @@ class Profile:
     name: str
     """The name of a built-in profile, or the path of a file."""
     departures: tuple[Departure, ...] = ()
-    is_explored: bool = False
-    """Whether its lock file says that servers with these departures kept the properties."""
 
     def departing_from(self, rule: Rule) -> Iterator[Departure]:
         """The departures from ``rule``."""
@@ -77,8 +81,9 @@ class Profile:
     ) -> Mismatch | NotDecidable | None:
         """The ``verdict`` of ``rule`` on a step, with the departures and their promises."""
         for each in self.departing_from(rule):
-            if hidden := (each.keeps.observes | each.promises.observes) & unobserved:
-                verdict = verdict and NotDecidable(tuple(sorted(hidden)))
+            if hidden := each.observes & unobserved:
+                if verdict is not None and each.keeps.without(hidden)(step):
+                    verdict = NotDecidable(tuple(sorted(hidden)))
             elif broken := each.broken_promise(step):
                 return broken
             elif isinstance(verdict, Mismatch) and each.tolerates(step):
@@ -106,6 +111,11 @@ class Profile:
         return tuple(each for each in self.departures if not each.rule.features)
 
     @property
+    def weakened(self) -> frozenset[str]:
+        """The ids of the rules that it departs from, and the `replaced_properties`."""
+        return self.replaced_properties.union(each.rule.id for each in self.departures)
+
+    @property
     def digest(self) -> str:
         """A hash of the `safety_departures`, without ids and reasons."""
         meaning = sorted(
@@ -125,19 +135,34 @@ def lock_of(path: Path) -> Path:
 
 
 def read_profile(path: Path) -> Profile:
-    """The profile in a file.
+    """The profile in a file, whether or not it was explored.
 
     Raises:
         ProfileError: if it cannot be read, or is not valid.
     """
     try:
-        profile = parse_profile(str(path), path.read_text("utf-8"))
-        lock = lock_of(path).read_text("utf-8") if lock_of(path).exists() else ""
+        return parse_profile(str(path), path.read_text("utf-8"))
     except OSError as error:
         raise ProfileError(f"cannot read {error.filename}: {error.strerror}") from None
     except ValueError as error:
         raise ProfileError(f"{path}: {error}") from None
-    return replace(profile, is_explored=not profile.safety_departures or profile.digest in lock)
+
+
+def profile_named(name: str) -> Profile:
+    """A built-in profile, or the one in the file ``name``.
+
+    Raises:
+        ProfileError: if there is none, or if its departures were not explored as they now are.
+    """
+    path = BUILT_IN / f"{name}.toml" if name in PROFILES else Path(name)
+    if name not in PROFILES and not path.exists():
+        raise ProfileError(f"{name!r} is not one of {', '.join(PROFILES)}, nor a file")
+    profile = PROFILES.get(name) or read_profile(path)
+    with suppress(OSError):
+        if not profile.safety_departures or profile.digest.encode() in lock_of(path).read_bytes():
+            return profile
+    command = f"raft-ref rules sufficient --departure {shlex.quote(str(path))}"
+    raise ProfileError(f"the departures of {name} were not shown to be safe: run {command}")
 
 
 def parse_profile(name: str, text: str) -> Profile:
@@ -170,6 +195,10 @@ def _departure(key: str, table: object) -> Departure:
                 raise ValueError(f"there is no rule {name!r}: see raft-ref rules")
             rule = RULES_BY_ID[name]
             keeps = _conditions(rest.get("keeps", []), _readable_by(rule))
+            if "commit_claims" in keeps.needs and any(
+                "before." in str(each) for each in keeps.parts
+            ):
+                raise ValueError("conditions on a vote message cannot go with those on before")
             promises = _conditions(rest.get("promises", []), ("after", "sent"))
             if not all("sent." in str(each) for each in promises.parts):
                 raise ValueError("a promise must be about a message that is sent")
@@ -184,7 +213,7 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         return "after", "sent"
     if rule.observes & {"applied", "redirect"}:
         return ("after",)
-    return "before", "after", "request", "evidence"
+    return "before", "after", "request", "evidence", *(("vote",) if rule.group == "commit" else ())
 
 
 def _conditions(texts: object, groups: tuple[str, ...]) -> StepConditions:
@@ -194,7 +223,7 @@ def _conditions(texts: object, groups: tuple[str, ...]) -> StepConditions:
 
 
 BUILT_IN = Path(__file__).parents[1] / "profiles"
-PAPER = Profile("paper", is_explored=True)
+PAPER = Profile("paper")
 PROFILES = {PAPER.name: PAPER} | {
     path.stem: replace(read_profile(path), name=path.stem)
     for path in sorted(BUILT_IN.glob("*.toml"))

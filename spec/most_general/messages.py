@@ -12,10 +12,11 @@ from functools import cache
 from itertools import product
 from typing import assert_never
 
-from raft_ref.events import HeartbeatTimeout, Send
+from raft_ref.events import HeartbeatTimeout, Receive, Send
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
+    CommitClaim,
     Message,
     PreVote,
     PreVoteReply,
@@ -50,6 +51,16 @@ class AllowedMessages:
         confirmed = Evidence(confirmed_index=after.evidence.confirmed_index)
         return self._strongest(replace(after, evidence=confirmed))
 
+    def replies(self, after: MonitorState, arrival: Receive) -> Iterator[Message]:
+        """The replies that only the arrival of a request allows."""
+        request, peer = arrival.message, arrival.message.source
+        if self._scope.direct_replies and isinstance(request, RequestVote | AppendEntries):
+            replies = self._grants if isinstance(request, RequestVote) else self._acknowledgements
+            for source in self._sources(after, peer):
+                for each in replies(after, source, peer):
+                    if self._is_allowed(after, each, arrival) and not self._is_allowed(after, each):
+                        yield each
+
     def _find_strongest(self, after: MonitorState) -> tuple[Message, ...]:
         allowed = [
             message
@@ -64,9 +75,11 @@ class AllowedMessages:
             if not any(_is_subsumed_by(message, other) for other in allowed)
         )
 
-    def _is_allowed(self, after: MonitorState, message: Message) -> bool:
+    def _is_allowed(
+        self, after: MonitorState, message: Message, arrival: Receive | None = None
+    ) -> bool:
         """Whether a server in this state may send a message, however it reached the state."""
-        step = ObservedStep(after, HeartbeatTimeout(), after, (Send(message),))
+        step = ObservedStep(after, arrival or HeartbeatTimeout(), after, (Send(message),))
         return all(rule.predicate(step) is None for rule in self._guards)
 
     # --- candidates --------------------------------------------------------------------------
@@ -78,6 +91,17 @@ class AllowedMessages:
         yield from self._appends(after, source, peer)
         if self._scope.election_extensions:
             yield from self._of_extensions(source, peer)
+        if self._scope.commit_claims:
+            yield from self._claims(source, peer)
+
+    def _claims(self, source: NodeId, peer: NodeId) -> Iterator[RequestVoteReply]:
+        """Every claim, in a refusal of any term: no rule restricts those. Another vote message with
+        a claim allows no more than that message without it, followed by such a refusal."""
+        for term, position in product(self._scope.terms[1:], self._positions[1:]):
+            claim = CommitClaim(*position)
+            yield RequestVoteReply(
+                source=source, destination=peer, term=term, vote_granted=False, committed=claim
+            )
 
     def _of_extensions(self, source: NodeId, peer: NodeId) -> Iterator[Message]:
         """Of any term, and with any log: no rule of safety restricts them."""
@@ -173,7 +197,7 @@ def _is_subsumed_by(message: Message, other: Message) -> bool:
                 other.last_log_index,
             )
         case RequestVoteReply() | PreVoteReply() | TimeoutNow():
-            return False  # all of a kind are alike, since no refusals are sent
+            return False  # none says more than another of its kind
         case AppendEntries():
             return (
                 isinstance(other, AppendEntries)

@@ -31,6 +31,10 @@ class Scope:
     election_extensions: bool = False
     """Whether there are also pre-candidates, no-op entries, and the messages of pre-vote and
     leadership transfer."""
+    direct_replies: bool = False
+    """Whether a reply may depend on the request that has just arrived, as in some departures."""
+    commit_claims: bool = False
+    """Whether vote messages may name a committed entry, which only departures read."""
     candidates: tuple[NodeId, ...] = ()
     """The only server that may stand for election in term 1, in term 2, ...; in later terms, all
     may."""

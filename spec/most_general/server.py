@@ -14,11 +14,12 @@ checked all the same.
 Seven simplifications lose nothing:
 
 - *Silence.* A message that may be sent in a state is sent when the state is entered. On a network
-  that keeps all messages and delivers any of them at any time, a message need not arrive.
+  that keeps all messages and delivers any of them at any time, a message need not arrive. A reply
+  that needs its request (`Scope.direct_replies`) is sent when that arrives again.
 - *Weaker messages.* If two messages differ only in how much of a log, or of what is committed, they
   claim, only the stronger one is sent: it allows its receiver everything that the weaker one does.
 - *Rejections.* A refused vote or append carries no information but a term, and a server may enter a
-  later term at any `ElectionTimeout`.
+  later term at any `ElectionTimeout`. (With `Scope.commit_claims`, refused votes are sent.)
 - *Simultaneous steps.* On a message, a server either records it as evidence or does what only the
   message allows. What the new evidence allows, it does in a later step.
 - *Delayed application.* A server applies an entry in the step in which it commits it; after a
@@ -66,6 +67,7 @@ from raft_ref.messages import (
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
+    claim_in,
 )
 from raft_ref.types import (
     NOOP,
@@ -165,13 +167,22 @@ class MostGeneralServer:
             case RequestVote() | AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow():
                 allowed = self._states(before, event)
             case RequestVoteReply() | AppendEntriesReply():
-                allowed = ()  # a reply allows no state that an election timeout does not
+                # Without a claim, a reply allows no state that an election timeout does not.
+                allowed = self._states(before, event) if claim_in(event.message) else ()
             case _:
                 assert_never(event.message)
+        if self.scope.direct_replies and isinstance(event.message, RequestVote):
+            # Keep new votes: they may be the only steps that use a departure from VOTE-UP-TO-DATE.
+            spontaneous = frozenset(
+                each
+                for each in spontaneous
+                if not self._observe(before, event, each, ()).votes_for_another
+            )
         states = [state for state in allowed if state not in spontaneous]
         more = self._with_outputs(self._observe(before, event, state, ()) for state in states)
-        if noted.after == before:  # all messages were sent when the state was entered
-            return (AllowedStep(before, ()), *more)
+        if noted.after == before:  # all other messages were sent when the state was entered
+            replies = tuple(map(Send, self._messages.replies(before, event)))
+            return (AllowedStep(before, replies), *more)
         return (*self._with_outputs([noted]), *more)
 
     def _enabled_by(self, before: MonitorState, event: Event) -> tuple[AllowedStep, ...]:
@@ -252,9 +263,12 @@ class MostGeneralServer:
             return False
         if message.term < state.current_term:
             return True
+        if claim_in(message):
+            return False
         match message:
             case RequestVote():
-                return state.voted_for is not None and "VOTE-ONCE" in self._rules
+                is_final = "VOTE-ONCE" in self._rules and not self.scope.direct_replies
+                return is_final and state.voted_for is not None
             case RequestVoteReply() | AppendEntriesReply():
                 if self.scope.asynchronous_disks:
                     return False  # a crash may return the server to this term, without evidence
@@ -395,7 +409,6 @@ _RULES_ON_DEAD_MESSAGES = frozenset(
     {
         "TERM-MONOTONIC",
         "RESTART-TERM",
-        "VOTE-REQUESTED",
         "RESTART-VOTE",
         "VOTE-STORED-WITH-TERM",
         "LOG-SOURCE",

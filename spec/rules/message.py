@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from raft_ref import wellformed
 from raft_ref.events import Send
+from raft_ref.messages import AppendEntries, Message, PreVote, RequestVote
+from raft_ref.types import Index, Log, Term
 from raft_ref.wellformed import MalformedEvent, check_contents
 from spec.observation.observed_step import ObservedStep
 from spec.rules.rule import Mismatch, rule
@@ -29,8 +33,31 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
         if message.destination == own:
             return Mismatch("the destination of the message", "another server", f"S{own} itself")
         try:
-            check_contents(message)
+            check_contents(_without_term_0(message, step.after.state.log))
         except MalformedEvent as error:
             kind = type(message).__name__
             return Mismatch(f"{error.field} in the {kind}", error.allowed, error.found)
     return None
+
+
+def _without_term_0(message: Message, log: Log) -> Message:
+    """``message`` with term 1 where it names an entry of term 0 that the sender's ``log`` has.
+
+    No leader appends such an entry, but some implementations begin every log with one.
+    """
+    if log.term_at(1) != 0:
+        return message
+
+    def raised(index: Index, term: Term) -> Term:
+        return 1 if index > 0 and term == log.term_at(index) == 0 else term
+
+    if isinstance(message, RequestVote | PreVote):
+        return replace(message, last_log_term=raised(message.last_log_index, message.last_log_term))
+    if isinstance(message, AppendEntries):
+        first = message.prev_log_index
+        entries = tuple(
+            replace(entry, term=raised(index, entry.term))
+            for index, entry in enumerate(message.entries, start=first + 1)
+        )
+        return replace(message, prev_log_term=raised(first, message.prev_log_term), entries=entries)
+    return message

@@ -230,27 +230,23 @@ def test_pysyncobj_forgets_its_vote(build: Build) -> None:
         RESTART,
         network="fifo",
         properties=FIGURE_3,
-        profile="pysyncobj",
     )
     assert broken(result) == ("ElectionSafety", "RESTART-TERM")
 
 
 def test_pysyncobj_of_today_remembers_its_vote(build: Build) -> None:
-    result = explore(
-        build("pysyncobj"), RESTART, network="fifo", max_in_flight=1, profile="pysyncobj"
-    )
+    result = explore(build("pysyncobj"), RESTART, network="fifo", max_in_flight=1)
     assert result.verdict == "conforms"
 
 
 def test_pysyncobj_conforms_in_a_campaign(build: Build) -> None:
     build_of_today = build("pysyncobj")
-    result = play(build_of_today, "mutants", "random", network="fifo", profile="pysyncobj")
+    result = play(build_of_today, "mutants", "random", network="fifo")
     assert result.verdict == "conforms"
 
 
 def test_pysyncobj_sends_less_than_before(build: Build) -> None:
-    """On links without loss. The profile tolerates how the follower handles it, but not the
-    violated property."""
+    """On links without loss."""
     script = "timeout 1, request 1, request 1, heartbeat 1, request 1, heartbeat 1, heartbeat 1"
     result = explore(
         build("pysyncobj"),
@@ -260,7 +256,6 @@ def test_pysyncobj_sends_less_than_before(build: Build) -> None:
         loss=False,
         properties=("LeaderCompleteness",),
         options=(("appendEntriesBatchSizeBytes", "22"),),
-        profile="pysyncobj",
     )
     assert result.verdict == "violates"
     (finding,) = result.findings

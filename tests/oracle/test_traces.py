@@ -257,7 +257,7 @@ RECORDED = {
     "toy": ("paper", None),
     "etcd": ("paper", None),
     "canonical_raft": ("paper", None),
-    "pysyncobj": ("pysyncobj", None),
+    "pysyncobj": ("paper", None),
     "raftos": ("paper", "RESTART-VOTE"),
     "pyraftlog": ("paper", "RESTART-TERM"),
     "ovsdb": ("paper", None),

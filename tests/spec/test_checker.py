@@ -10,6 +10,7 @@ import pytest
 from raft_ref import (
     Apply,
     Candidate,
+    CommitClaim,
     ElectionTimeout,
     HeartbeatTimeout,
     IndexMap,
@@ -363,10 +364,6 @@ TOLERATED = {
             success(1, term=2, source=1),
         ),
     ),
-    "truncates-what-matches": (
-        step(server(log=(A, B)), append(A), server(log=(A,))),
-        step(server(log=(A, B)), append(A), server(log=())),
-    ),
     "keeps-a-claimed-commit-index": tuple(
         step(
             server(2, role=LEADER, log=(A,)),
@@ -384,9 +381,35 @@ TOLERATED = {
         step(server(2, log=(A,)), append(term=2), server(2)),
         step(server(2, log=(A,)), append(term=2, prev=(1, 1)), server(2)),
     ),
-    "starts-in-term-0": (
-        step(server(), HeartbeatTimeout(), server(), request_vote(last=(1, 0), source=1)),
-        step(server(), HeartbeatTimeout(), server(), request_vote(last=(0, 1), source=1)),
+    "loser-clears-its-vote": (
+        step(server(vote=1, role=CANDIDATE), append(), server()),
+        step(server(vote=2), append(), server()),
+    ),
+    "keeps-an-old-vote": tuple(
+        step(server(vote=3), append(term=2), server(2, vote=vote)) for vote in (3, 2)
+    ),
+    "keeps-an-old-vote-while-refusing": tuple(
+        step(server(vote=vote, log=(A,)), request_vote(term=2), server(2, vote=2, log=(A,)))
+        for vote in (2, 3)
+    ),
+    "candidate-that-does-not-ask": tuple(
+        step(server(vote=1, role=CANDIDATE), append(term=2), server(2, role=CANDIDATE), *sent)
+        for sent in ((), (request_vote(term=2, source=1),))
+    ),
+    "acknowledges-in-an-old-term": tuple(
+        step(server(2), append(term=term), server(2), success(0, term=1, source=1))
+        for term in (2, 1)
+    ),
+    **dict.fromkeys(
+        ("vote-confirms-the-log", "vote-claims-a-commit"),
+        tuple(
+            step(
+                server(3, log=(A,)),
+                replace(request_vote(term=3), committed=CommitClaim(1, term)),
+                server(3, log=(A,), commit=1),
+            )
+            for term in (1, 2)
+        ),
     ),
 }
 """By departure: a step that it tolerates, and one that breaks the same rule otherwise."""
@@ -405,8 +428,8 @@ def test_a_profile_tolerates_its_departures_and_nothing_else(profile: Profile) -
         rule = rules[name]
         assert isinstance(RuleChecker().check(rule, [tolerated]), Mismatch), name
         is_broken = isinstance(RuleChecker(profile).check(rule, [tolerated]), Mismatch)
-        is_wider = name == "empty-request-truncates" and "truncates-what-matches" in own
-        assert is_broken == (name not in own and not is_wider), name
+        is_shared = name.startswith("loser-") and rule in own.values()
+        assert is_broken == (name not in own and not is_shared), name
         assert isinstance(RuleChecker(profile).check(rule, [forbidden]), Mismatch), name
 
 

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import json
 import sys
+import tomllib
+from dataclasses import replace
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -11,24 +14,39 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli import rules
 from model_check.cli.main import run
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.mutants import commit_by_vote
 from model_check.studies import departures
-from model_check.studies.departures import explore_departures
+from model_check.studies.departures import explore_departures, scopes_for
 from model_check.studies.necessity import SearchScope
-from raft_ref import HeartbeatTimeout
+from raft_ref import Entry, Event, HeartbeatTimeout, Restart
 from spec import formats
 from spec.monitor.checker import RuleChecker
 from spec.monitor.conditions import QUANTITIES
-from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of, parse_profile, read_profile
+from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of, parse_profile, profile_named
+from spec.properties import VoteOncePerTerm
+from spec.property_forms import Step
 from spec.rules.log import follower_splice_conflict
-from spec.rules.rule import NotDecidable
+from spec.rules.message import message_well_formed
+from spec.rules.restart import restart_vote
+from spec.rules.rule import Mismatch, NotDecidable
 from spec.rules.vote import vote_once
 from tests.support.markdown import FENCED
-from tests.support.observed_steps import LEADER, A, append, server, step
+from tests.support.observed_steps import LEADER, A, append, request_vote, server, step
 from tests.support.paths import PEERS, TESTS
 from tests.support.schedules import played
 
 ((_, _, EXAMPLE),) = FENCED.findall(formats.page("departures"))
-RA = (BUILT_IN / "ra.toml").read_text("utf-8")
+RA, RAFT_RS, HARMLESS = (
+    (BUILT_IN / f"{name}.toml").read_text("utf-8") for name in ("ra", "raft-rs", "harmless")
+)
+PYSYNCOBJ = """
+[departure.truncates-what-matches]
+rule = "FOLLOWER-SPLICE-CONFLICT"
+reason = "A request replaces all that follows it, even entries that do not conflict."
+keeps = ["after.last_index == request.last_index"]
+"""
 TOY = (sys.executable, str(PEERS / "toy/adapter.py"))
 ONE_ELECTION = SearchScope(max_term=1, max_log=0, restarts=False, reduced=True)
 
@@ -47,11 +65,55 @@ ONE_ELECTION = SearchScope(max_term=1, max_log=0, restarts=False, reduced=True)
         ("== none", "== leader", "cannot be compared"),
         ("after.vote == none", "evidence.confirmed_index == 0", "upper bound"),
         ("keeps", 'promises = ["after.term > 0"]\nkeeps', "about a message"),
+        ("keeps", 'promises = ["sent.grant_is_due != true"]\nkeeps', "only be required"),
+        ("after.vote == none", "vote.commit_index > 0", "cannot be used here"),
     ],
 )
 def test_a_wrong_file_is_refused(old: str, new: str, words: str) -> None:
     with pytest.raises(ValueError, match=words):
         parse_profile("", EXAMPLE.replace(old, new))
+
+
+def test_a_claim_cannot_be_tied_to_the_state_before() -> None:
+    with pytest.raises(ValueError, match="cannot go with"):
+        parse_profile("", RAFT_RS.replace("keeps = [", 'keeps = ["before.vote == none", '))
+
+
+@pytest.mark.parametrize("name", [name for name in PROFILES if PROFILES[name].safety_departures])
+def test_every_built_in_profile_was_explored(name: str) -> None:
+    assert profile_named(name) is PROFILES[name]
+    lock = tomllib.loads(lock_of(BUILT_IN / f"{name}.toml").read_text())
+    assert lock["scopes"] == [*map(str, scopes_for(PROFILES[name]))]
+
+
+def test_the_file_in_the_current_directory_is_the_default(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    command = ["check", "--mutant", "candidate-clears-its-vote", "--rules", "--engine=reference"]
+    command += ["--max-term=1", "--max-log=0", "--max-election-timeouts=2", "--no-heartbeats"]
+    Path("raft-ref.toml").write_text(RA)
+    assert run(command) == 2
+    Path("raft-ref.toml.lock").write_text(lock_of(BUILT_IN / "ra.toml").read_text())
+    assert run(command) == 0
+    assert "note: VoteOncePerTerm is checked as" in capsys.readouterr().out
+    assert run([*command, "--profile", "paper"]) == 1
+
+
+def test_the_replaced_property_says_no_more_than_its_two_rules() -> None:
+    states = [server(term, vote=vote) for term, vote in product((1, 2), (None, 1, 2))]
+    events: tuple[Event, ...] = HeartbeatTimeout(), Restart()
+    for before, event, after in product(states, events, states):
+        if VoteOncePerTerm().violation(Step(1, before, event, after, ())):
+            seen = step(before, event, after)
+            assert vote_once.predicate(seen) or restart_vote.predicate(seen)
+
+
+def test_a_message_may_name_term_0_only_if_the_log_begins_with_it() -> None:
+    for first, is_allowed in ((Entry(0, ""), True), (A, False)):
+        for message in (request_vote(last=(1, 0), source=1), append(prev=(1, 0), source=1)):
+            sends = step(server(log=(first,)), HeartbeatTimeout(), server(log=(first,)), message)
+            assert (message_well_formed.predicate(sends) is None) == is_allowed
 
 
 def test_every_quantity_is_on_the_page() -> None:
@@ -100,6 +162,8 @@ def test_a_condition_on_a_hidden_field_accuses_nobody() -> None:
     checker = RuleChecker(PROFILES["ra"], frozenset({"role"}))
     forgets = step(server(vote=1), append(), server())
     assert checker.check(vote_once, [forgets]) == NotDecidable(("role",))
+    votes_again = step(server(vote=1), request_vote(), server(vote=2))
+    assert isinstance(checker.check(vote_once, [votes_again]), Mismatch)
 
 
 @pytest.mark.slow
@@ -115,24 +179,57 @@ def test_only_a_safe_departure_that_was_used_gets_a_lock(
     path, report = tmp_path / "raft-ref.toml", tmp_path / "report.json"
     path.write_text(EXAMPLE.replace("before.role == candidate", condition))
     assert run(["rules", "sufficient", "--departure", str(path), "--json", str(report)]) == code
-    assert read_profile(path).is_explored == (code == 0)
+    assert lock_of(path).exists() == (code == 0)
     Draft202012Validator(formats.schema("claims_report")).validate(json.loads(report.read_text()))
 
 
+WIDER = {
+    "no promise": RA.replace("promises", "# promises"),
+    "no order": RA.replace('"before.last_term', "# "),
+    "any commit": RA.replace("evidence.highest_commit", "after.last_index"),
+    "pysyncobj": PYSYNCOBJ,
+    "claim without a match": RAFT_RS.replace(
+        "vote.commit_is_in_log == true", "after.commit_index <= after.last_index"
+    ),
+    "claim that is not committed": RAFT_RS.replace("<= after.commit_index", "<= after.last_index"),
+    "claim of another term": RAFT_RS.replace('"sent.commit_is_in_log == true"', ""),
+    "old vote granted unasked": HARMLESS.replace('"sent.grant_is_due == true"', ""),
+    "old term to anybody": HARMLESS.replace(', "sent.ack_answers_request == true"', ""),
+    "candidate that asks": HARMLESS.replace('"sent.candidate == after.vote"', ""),
+    "candidate clears any vote": HARMLESS.replace('"before.vote == self",', ""),
+}
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "text",
-    [
-        RA.replace("promises", "# promises"),
-        RA.replace('"before.last_term', "# "),
-        RA.replace("evidence.highest_commit", "after.last_index"),
-        (BUILT_IN / "pysyncobj.toml").read_text("utf-8").partition("[departure.starts")[0],
-    ],
-    ids=["no promise", "no order", "any commit", "pysyncobj"],
-)
-def test_a_wider_departure_is_refuted(text: str) -> None:
-    scope = SearchScope(restarts=False, candidates=(1, 2), reduced=True)
-    assert explore_departures(parse_profile("", text), scope).exploration.verdict == "violated"
+@pytest.mark.parametrize("name", WIDER)
+def test_a_wider_departure_is_refuted(name: str) -> None:
+    profile = parse_profile("", WIDER[name])
+    scopes = scopes_for(profile)
+    # One of the scopes that judge it, or a part of the first.
+    scope = {
+        "claim that is not committed": scopes[1],
+        "old vote granted unasked": scopes[-1],
+        "candidate that asks": replace(scopes[0], max_term=1, max_log=0),
+        "candidate clears any vote": replace(scopes[0], max_term=1, max_log=0),
+    }.get(name, replace(scopes[0], candidates=(1, 2)))
+    assert explore_departures(profile, scope).exploration.verdict == "violated"
+
+
+@pytest.mark.slow
+def test_a_core_that_commits_by_vote(monkeypatch: pytest.MonkeyPatch) -> None:
+    script = "timeout 1", "request 1", "timeout 2", "request 2", "timeout 1"
+    bounds = Bounds(max_term=3, values=1, heartbeats=False, script=script)
+
+    def violated(profile: str | None) -> str | None:
+        setup = Setup(bounds=bounds, mutant="commits-by-vote")
+        setup = replace(setup, rules=True, profile=profile) if profile else setup
+        found = check(setup, means=Means(eager=True, workers=1)).exploration.violation
+        return None if found is None else found.property
+
+    assert [violated("paper"), violated("raft-rs")] == ["COMMIT-CLAIMED", None]
+    monkeypatch.setattr(commit_by_vote, "believes", lambda own, it: it.index <= own.log.last_index)
+    assert violated(None) == "StateMachineSafety"
+    assert violated("raft-rs") in ("StateMachineSafety", "COMMIT-CONFIRMED")
 
 
 @pytest.mark.slow

@@ -21,6 +21,7 @@ from model_check.kernel.engine.prepared import prepare
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.studies.ladder.climb import (
+    FALLBACKS,
     OUT_OF_TIME,
     Climb,
     RungFault,
@@ -34,17 +35,13 @@ from model_check.studies.ladder.measure import measure_cell, measure_matrix
 from model_check.studies.ladder.rungs import DEPTHS, RUNGS, Rung, SubjectKind
 from model_check.studies.mutant_adapter import COMMAND
 from spec import formats
+from spec.monitor.profiles import Profile
 from tests.support.paths import PEERS, SUPPORT
 
 KINDS = get_args(SubjectKind)
 PLAIN = ladder("core", 1)[:3]
 TOY = PEERS / "toy/adapter.py"
-BREAK_A_RULE = (
-    "vote-kept-in-higher-term",
-    "candidate-keeps-votes-in-new-term",
-    "acknowledges-in-old-term",
-)
-"""Controls that the ladder still accuses; see docs/reference/ladder.md."""
+CONTROLS = [each.id for each in MUTANTS.values() if each.kind == "control"]
 REACHED = {"election": 3, "commit": 6}
 
 
@@ -68,6 +65,9 @@ class Prepared(Subject[str]):
         if isinstance(fields, BaseException):
             raise fields
         return replace(RungResult[str](rung=rung, reached=REACHED), **fields)
+
+    def obeys(self, finding: str, profile: Profile) -> bool:
+        return finding == profile.name
 
 
 def climbed(*results: dict[str, Any] | BaseException) -> Climb[str]:
@@ -93,6 +93,23 @@ def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
 )
 def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
     assert climbed(fields, fields, fields).outcome == "inconclusive"
+
+
+def test_with_a_fallback_the_earlier_rungs_are_run_again() -> None:
+    harmless, promise = (RungFault(("VOTE-SELF",), 3, each) for each in ("harmless", ""))
+    result = climbed({}, {"faults": (harmless,)}, {}, {"faults": (promise,)})
+    assert [each.rung for each in result.results] == [PLAIN[1], PLAIN[0], PLAIN[2]]
+    assert (result.subject.tolerated, result.faults) == (harmless, (promise,))
+
+
+def test_a_fallback_hides_no_property_and_is_not_combined() -> None:
+    unsafe = RungFault(("ElectionSafety", "VOTE-SELF"), 6, "harmless")
+    assert climbed({"faults": (unsafe,)}).faults == (unsafe,)
+    first, other = (
+        RungFault(("ACK-TERM",), 3, "harmless"),
+        RungFault(("COMMIT-CLAIMED",), 9, "raft-rs"),
+    )
+    assert climbed({"faults": (first,)}, {}, {"faults": (other,)}).faults == (other,)
 
 
 def test_a_failure_that_cannot_be_ignored_is_listed_once() -> None:
@@ -165,6 +182,27 @@ def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None
     assert run(["check", "replay", "report.json"]) == 1
     assert run([*arguments, "--stop-at-first"]) == 1
     assert len(written("check_report")[0]["findings"]) == 1
+
+
+def test_a_harmless_departure_is_a_note(
+    only: Callable[..., None], capsys: pytest.CaptureFixture[str]
+) -> None:
+    only("restarts", "votes")
+    arguments = ["check", "--mutant", "candidate-clears-its-vote", "--budget", "2m", *FILES]
+    assert run(arguments) == 0
+    assert "with departures from VOTE-ONCE" in capsys.readouterr().out.splitlines()[0]
+    report = written("check_report")[0]
+    assert report["profile"] == "harmless"
+    assert "vote-cleared-by-append" in report["detection"]["missed"]
+    assert run([*arguments, "--profile", "paper"]) == 1
+
+
+def test_a_finding_of_the_core_has_a_shortest_run_and_is_saved(only: Callable[..., None]) -> None:
+    only("four-servers")
+    options = ["--mutant", "quorum-is-half", "--stop-at-first", "--save-schedule", "run.txt"]
+    assert run(["check", *FILES, *options]) == 1
+    assert written("check_report")[0]["findings"][0]["shortest"]
+    assert run(["schedule", "run.txt", "--mutant", "quorum-is-half"]) == 1
 
 
 def test_conforms_carries_its_detection_power_everywhere(
@@ -286,11 +324,22 @@ def test_a_sample_of_the_measurements_is_still_true(kind: SubjectKind) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "control", [each.id for each in MUTANTS.values() if each.kind == "control" and not each.breaks]
-)
-def test_a_harmless_change_is_not_accused(control: str, request: pytest.FixtureRequest) -> None:
-    if control in BREAK_A_RULE:
-        request.applymarker(pytest.mark.xfail(reason="the rules forbid this safe behaviour"))
+@pytest.mark.parametrize("control", CONTROLS)
+def test_a_harmless_change_is_not_accused(control: str) -> None:
     result = climb(CoreSubject(mutant=control, workers=1), ladder("core", 1), Deadline(300))
-    assert [each.names for each in result.faults] == []
+    assert ([each.names for each in result.faults], result.outcome) == ([], "passed")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("control", CONTROLS)
+def test_nor_is_it_accused_behind_an_adapter(control: str, only: Callable[..., None]) -> None:
+    only("known-runs", "known-runs-of-five", "episodes", "terms", "votes")
+    assert run(["conform", *FILES, "--option", f"mutant={control}", "--", *COMMAND]) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_no_known_bug_is_taken_for_harmless(kind: SubjectKind) -> None:
+    for cell in matrix(kind):
+        if cell.found_by and any(each.weakened.issuperset(cell.found_by) for each in FALLBACKS):
+            assert measure_cell(kind, rung_named(kind, cell.rung), cell.mutant).found_by, cell

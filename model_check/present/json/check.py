@@ -24,6 +24,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, NetworkName, RaftReplay, Setup
 from model_check.raft.json_actions import ReportError, decode_action, encode_action
 from model_check.raft.system import AnyDiskAction
+from spec.monitor.profiles import PAPER
 
 Encoded = Annotated[
     object,
@@ -91,8 +92,10 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     """The properties that were checked."""
     rules: bool = False
     """Whether every step was checked against the rules, too."""
+    profile: str = PAPER.name
+    """The profile whose departures from the rules were tolerated."""
     ignored: Sequence[str] = ()
-    """Properties and rules that were left out, since a ladder had already found them violated."""
+    """Properties and rules that were left out, since a ladder was looking for others."""
     vacuous: Names
     """Properties that nothing within the bounds could have violated, each with the milestones that
     were not reached."""
@@ -200,6 +203,7 @@ def _setup_of(found: CheckReport) -> Setup:
             core=found.core,
             mutant=found.mutant,
             rules=found.rules,
+            profile=found.profile,
             ignored=frozenset(found.ignored),
             **{name: value for name, value in of_fifo.items() if value is not UNSET},
         )

@@ -28,7 +28,7 @@ from model_check.present.json.report import (
     ReportPart,
     part_from,
 )
-from model_check.present.text.ladder import CORE_VERDICTS
+from model_check.present.text.ladder import CORE_VERDICTS, notes_on_profile
 from model_check.present.text.verdict_text import VerdictText
 from model_check.raft.check import CheckResult, NetworkName, Setup
 from model_check.studies.ladder.climb import Climb, F, RungResult
@@ -55,6 +55,8 @@ class LadderReport(Report, frozen=True, kw_only=True):
     """The fields of every ladder."""
 
     detection: Detection
+    profile: ProfileName
+    notes: Sequence[str]
     rungs: Sequence[RungPart]
     not_begun: Sequence[str]
     stopped_by: str | None
@@ -80,9 +82,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     options: AdapterOptions
     name: AdapterName
     network: NetworkName
-    profile: ProfileName
     unjudged: Unjudged
-    notes: Sequence[str]
     findings: Sequence[FindingPart]
     """One for each violated property or rule, repeated on a fresh process."""
 
@@ -95,6 +95,7 @@ def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
         None,
         **_common(result),
         verdict=CORE_VERDICTS[result.outcome],
+        notes=[*notes_on_profile(result)],
         findings=findings,
     )
 
@@ -108,7 +109,6 @@ def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignL
         adapter=text.setup.adapter.command,
         options=dict(text.setup.adapter.options),
         network=text.setup.space.network,
-        profile=text.setup.profile.name,
         findings=[finding_part(each) for each in text.findings],
     )
 
@@ -116,6 +116,7 @@ def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignL
 def _common(result: Climb[F]) -> dict[str, object]:
     return {
         "detection": result.detection,
+        "profile": result.subject.profile.name,
         "rungs": [_rung_part(each) for each in result.results],
         "not_begun": [each.name for each in result.planned[len(result.results) :]],
         "stopped_by": result.stopped_by,

@@ -17,5 +17,5 @@ def notes_on_departures(profile: Profile) -> Iterator[str]:
     """Each departure with its reason, whether or not a step has used it."""
     for each in profile.departures:
         yield f"note: tolerates {each.id}, a departure from {each.rule.id}: {each.statement}"
-    if profile.departures and not profile.is_explored:
-        yield f"warning: the departures of {profile.name} are not known to be safe"
+    for name in profile.replaced_properties:
+        yield f"note: {name} is checked as RESTART-VOTE and the weakened VOTE-ONCE"

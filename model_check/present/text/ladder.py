@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from model_check.kernel.explore import Verdict
 from model_check.oracle.learn.finding import Finding, verdict_on
 from model_check.oracle.setup import judged_vacuously
-from model_check.present.text.departures import notes_on_departures
+from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.summary import as_rows, count, describe_vacuous, describe_violation
 from model_check.present.text.verdict_text import VerdictText, describe_adapter, describe_rules
 from model_check.raft.check import CheckResult
@@ -35,6 +35,8 @@ def describe_last_rung(so_far: Climb[F]) -> str:
     line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
     known = len(found.found) + len(found.missed)
     power = f"; no violation so far (detection: {len(found.found)} of {known} known bugs)"
+    if so_far.subject.tolerated is not None:
+        line += f"; with the profile {so_far.subject.profile.name}"
     return line if so_far.faults else line + power
 
 
@@ -66,7 +68,21 @@ def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
     headline = f"{CORE_VERDICTS[result.outcome]}: {_otherwise(result)}"
     if result.faults:
         headline = describe_core_finding(result.faults[0].finding)
-    return "\n".join([headline, *as_rows(_rows(result))])
+    elif result.outcome == "passed":
+        headline += describe_departures(result.subject.profile)
+    return "\n".join([headline, *as_rows(_rows(result)), *notes_on_profile(result)])
+
+
+def notes_on_profile(result: Climb[F]) -> Iterator[str]:
+    """The tolerated departures, and why, if the user has not asked for them."""
+    profile, fault = result.subject.profile, result.subject.tolerated
+    if fault is not None:
+        yield (
+            f"note: a run of {count(fault.actions, 'action')} breaks {fault.names[-1]} in a way "
+            f"that exploration has shown to be safe, so the profile {profile.name} was used; "
+            "--profile paper shows that run as a finding"
+        )
+    yield from notes_on_departures(profile)
 
 
 def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> VerdictText:
@@ -93,7 +109,7 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
 
 def _notes(result: Climb[Finding], subject: ForeignSubject) -> Iterator[str]:
     yield from (f"warning: {each}" for each in subject.tested.warnings)
-    yield from notes_on_departures(subject.setup.profile)
+    yield from notes_on_profile(result)
     if subject.failure is not None:
         yield f"warning: the adapter has failed, too: {subject.failure.reason}"
     if result.outcome != "passed":

@@ -9,9 +9,11 @@ from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
+from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.own_core import mutant_named
 from spec.milestones import DESCRIPTIONS, MILESTONES, RaftMilestone
+from spec.monitor.profiles import profile_named
 from spec.proof.guards import WITHOUT_GUARD
 from spec.properties import PROPERTIES
 from spec.property_forms import AtMost, E
@@ -32,7 +34,10 @@ def summary(result: CheckResult) -> str:
         ("rules", f"all {len(result.setup.bounds.checker.rules)}" if result.setup.rules else ""),
         *reached_rows(found.reached, result.setup.bounds.milestones),
     ]
-    return "\n".join([_headline(result), *as_rows(rows), *warnings(found, result.vacuous)])
+    profile = profile_named(result.setup.profile)
+    tolerated = describe_departures(profile) if found.verdict == "holds" else ""
+    notes = *warnings(found, result.vacuous), *notes_on_departures(profile)
+    return "\n".join([_headline(result) + tolerated, *as_rows(rows), *notes])
 
 
 def _describe_mutant(setup: Setup) -> str:

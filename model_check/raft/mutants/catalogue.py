@@ -8,6 +8,7 @@ from types import MappingProxyType
 from model_check.raft.mutants import (
     apply,
     commit,
+    commit_by_vote,
     controls,
     disk,
     election,
@@ -33,6 +34,7 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
             disk,
             extensions,
             controls,
+            commit_by_vote,
         )
         for value in vars(module).values()
         if isinstance(value, Mutant)

@@ -7,14 +7,17 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from itertools import product
 from threading import Thread
 from typing import Generic, Literal, TypeVar
 
 from model_check.kernel.deadline import INTERRUPT, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
 from model_check.kernel.monitor import TOTALITY
+from model_check.raft.mutants import MUTANTS
 from model_check.studies.ladder.detection import Detection, detection
 from model_check.studies.ladder.rungs import Rung, SubjectKind
+from spec.monitor.profiles import PAPER, PROFILES, Profile
 
 F = TypeVar("F")
 """A finding, with its run."""
@@ -23,6 +26,10 @@ OUT_OF_TIME = "its share of the budget was used up"
 LEAST_SHARE = 10.0
 """A rung gets a third of the time that is left, so that a large one leaves time for the others; but
 at least so many seconds."""
+FALLBACKS = (PROFILES["harmless"], PROFILES["raft-rs"])
+"""Profiles that a ladder takes up by itself, where one tolerates a run that breaks a rule. Each was
+explored alone, so they are never combined. None is taken from the start: a server that follows the
+paper need not keep their promises."""
 
 
 @dataclass(frozen=True)
@@ -56,14 +63,39 @@ class Subject(ABC, Generic[F]):
     """A core or an implementation, on which rungs can be run."""
 
     kind: SubjectKind
+    profile: Profile = PAPER
+    fallbacks: Sequence[Profile] = FALLBACKS
+    tolerated: RungFault[F] | None = None
+    """The fault because of which `profile` is one of the fallbacks."""
 
     @abstractmethod
     def search(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
         """Run ``rung`` up to a fault, without the ``ignored`` properties and rules."""
 
+    @abstractmethod
+    def obeys(self, finding: F, profile: Profile) -> bool:
+        """Whether the run of ``finding`` is known to obey the rules as ``profile`` weakens them."""
+
+    def shortest(self, fault: RungFault[F], deadline: Deadline) -> RungFault[F]:
+        """``fault`` with the shortest run that a small search finds."""
+        return fault
+
+    def run(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
+        """`search`; and once more with a fallback, from now on, if one tolerates a fault."""
+        result = self.search(rung, ignored, deadline)
+        for fault, profile in product(
+            result.faults, self.fallbacks if self.profile is PAPER else ()
+        ):
+            if profile.weakened.issuperset(fault.names) and self.obeys(fault.finding, profile):
+                self.profile, self.tolerated = profile, fault
+                return self.search(rung, ignored, deadline)
+        return result
+
     def invisible(self) -> frozenset[str]:
-        """The known bugs that no rung could show in this subject."""
-        return frozenset()
+        """The known bugs that the rungs may not show in this subject: a departure may excuse the
+        step by which they were found."""
+        weakened = self.profile.weakened
+        return frozenset(each.id for each in MUTANTS.values() if each.breaks in weakened)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -137,12 +169,17 @@ def climb(
     so_far = Climb(subject=subject, planned=rungs)
     try:
         with _compiling(deadline) as wait_for_explorer:
-            for rung in rungs:
+            while len(so_far.results) < len(rungs):
+                rung, profile = so_far.planned[len(so_far.results)], subject.profile
                 deadline.check()
                 if rung.plan is None and rung.stage != "plain":
                     wait_for_explorer()
                 known = frozenset(name for each in so_far.faults for name in each.names)
                 result = _run_rung(subject, rung, known, deadline, stop_at_first=stop_at_first)
+                if subject.profile is not profile and not so_far.faults:
+                    # The earlier rungs have not checked the promises of the new profile.
+                    others = (each for each in rungs if each is not rung)
+                    so_far = Climb(subject=subject, planned=(rung, *others))
                 so_far = replace(so_far, results=(*so_far.results, result))
                 on_rung(so_far)
                 if stop_at_first and result.faults:
@@ -163,13 +200,14 @@ def _run_rung(
     try:
         with enforced(share):
             while True:
-                last = subject.search(rung, known, share)
+                last = subject.run(rung, known, share)
                 new = [each for each in last.faults if not known.issuperset(each.names)]
                 faults += new
                 known = known.union(*(each.names for each in new))
                 if stop_at_first or not new:
                     break
                 share.check()
+            faults = [subject.shortest(each, share) for each in faults]
     except KeyboardInterrupt as interrupt:
         share.interrupted(interrupt)
     incomplete = last.incomplete

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.raft.check import CheckResult, Means, Setup, check
+from model_check.raft.monitored import core_steps
 from model_check.raft.own_core import mutant_named
 from model_check.studies.ladder.climb import RungFault, RungResult, Subject
 from model_check.studies.ladder.rungs import Rung
 from raft_ref import disk
+from spec.monitor.profiles import PAPER, Profile
+from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
+
+SHORTEST_WITHIN = 500_000
+"""The states that the search for a shortest run may store."""
 
 
 @dataclass
@@ -21,6 +27,7 @@ class CoreSubject(Subject[CheckResult]):
     core: str | None = None
     mutant: str | None = None
     workers: int | None = None
+    profile: Profile = PAPER
     kind = "core"
 
     def search(
@@ -36,6 +43,7 @@ class CoreSubject(Subject[CheckResult]):
             properties=PROPERTY_NAMES,
             rules=True,
             ignored=ignored,
+            profile=self.profile.name,
             core=self.core,
             mutant=self.mutant,
         )
@@ -52,6 +60,29 @@ class CoreSubject(Subject[CheckResult]):
             size=found.states,
             reached=found.reached,
         )
+
+    def obeys(self, finding: CheckResult, profile: Profile) -> bool:
+        """Everything of a core is observed."""
+        run, checker = finding.counterexample, finding.setup.bounds.checker
+        assert run is not None
+        steps = core_steps(run.moments)
+        return not any(rule_violations(run.initial, steps, replace(checker, profile=profile)))
+
+    def shortest(self, fault: RungFault[CheckResult], deadline: Deadline) -> RungFault[CheckResult]:
+        """Search the same bounds breadth-first, without reductions, for this fault alone."""
+        if fault.finding.exploration.is_shortest:
+            return fault
+        setup = fault.finding.setup
+        names = frozenset(PROPERTY_NAMES).union(each.id for each in setup.bounds.checker.rules)
+        result = check(
+            replace(setup, ignored=names.difference(fault.names)),
+            Budget(max_states=SHORTEST_WITHIN, deadline=deadline),
+            Means(workers=self.workers),
+        )
+        found = result.exploration
+        if found.violation is None or found.violation.property not in fault.names:
+            return fault
+        return RungFault(fault.names, found.depth, result)
 
     def _is_made_for_disks(self) -> bool:
         """A correct core may keep its commit index in a restart, if it writes synchronously."""

@@ -15,7 +15,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import InitOk
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
 from model_check.oracle.learn.exploration import Conformance, conform
-from model_check.oracle.learn.finding import Finding
+from model_check.oracle.learn.finding import Finding, first_rule_violation
 from model_check.oracle.learn.table import Table
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.schedules.episodes import play_random_schedules
@@ -25,17 +25,18 @@ from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
-from model_check.raft.mutants import MUTANTS
 from model_check.studies.ladder.climb import RungFault, RungResult, Subject
 from model_check.studies.ladder.rungs import Rung
 from raft_ref import ClientRequest, Leader
+from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import Profile
 
 
 @dataclass
 class ForeignSubject(Subject[Finding]):
     """An implementation; see `foreign_subject`."""
 
-    setup: ForeignSetup
+    given: ForeignSetup
     init: InitOk
     tested: SelfTest
     tables: Path
@@ -45,16 +46,28 @@ class ForeignSubject(Subject[Finding]):
     """The first fault of the adapter. After it, runs are still played, but nothing is explored."""
     kind = "adapter"
 
+    def __post_init__(self) -> None:
+        self.profile = self.given.profile
+
+    @property
+    def setup(self) -> ForeignSetup:
+        """The given setup, with the profile that is now in force."""
+        return replace(self.given, profile=self.profile)
+
     def invisible(self) -> frozenset[str]:
-        """The bugs that need a field or an event that the adapter does not provide, and those
-        that a departure may excuse."""
-        return self._invisible
+        """Also the bugs that need a field or an event that the adapter does not provide."""
+        return super().invisible().union(self._unobservable)
 
     @cached_property
-    def _invisible(self) -> frozenset[str]:
-        weakened = {each.rule.id for each in self.setup.profile.departures}
-        tolerated = frozenset(each.id for each in MUTANTS.values() if each.breaks in weakened)
-        return tolerated.union(visibility(self.init.provided).invisible)
+    def _unobservable(self) -> tuple[str, ...]:
+        return visibility(self.init.provided).invisible
+
+    def obeys(self, finding: Finding, profile: Profile) -> bool:
+        """Not if the adapter hides something that a condition of ``profile`` reads."""
+        hidden = self.tested.hidden
+        if any(each.observes & hidden for each in profile.departures):
+            return False
+        return first_rule_violation(finding.run, RuleChecker(profile, hidden)) is None
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline

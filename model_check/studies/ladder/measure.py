@@ -39,7 +39,7 @@ def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCel
     """
     with _subject(kind, mutant) as subject:
         started, deadline = _processor_time(), Deadline(LIMIT)
-        faults = subject.search(rung, frozenset(), deadline).faults
+        faults = subject.run(rung, frozenset(), deadline).faults
         seconds = round(_processor_time() - started, 2)
     if deadline.ended == INTERRUPT:
         raise KeyboardInterrupt
