@@ -97,7 +97,7 @@ def test_a_frame_can_be_decoded(frame: Frame) -> None:
 
 def test_a_change_of_the_format_requires_a_new_version() -> None:
     digest = sha256(b"".join(map(encode_frame, FRAMES))).hexdigest()
-    assert (VERSION, digest[:16]) == (5, "e2066b22f6d837bd")
+    assert (VERSION, digest[:16]) == (6, "c3aea7521670e989")
 
 
 def test_entries_are_encoded_without_overhead() -> None:
@@ -143,7 +143,7 @@ GET = '["GET","k"]'
         (b"\xc1", "malformed"),
         (b"\x91" * 100_000, "Expected `int`"),
         (b"\x94\xfe\x01\x01" + b"\x91" * 100_000, "Expected `object"),
-        (packed(7), "Invalid value 7"),
+        (packed(99), "Invalid value 99"),
         (packed(True), "Expected `int`"),
         (content(FRAMES[0])[:-1], "truncated"),
         (content(FRAMES[0]) + b"\0", "trailing"),
@@ -163,7 +163,7 @@ GET = '["GET","k"]'
         (vote(term=True), "Expected `int`"),
         (vote(term=1.0), "Expected `int`"),
         (vote(term="1"), "Expected `int`"),
-        (changed(FRAMES[0], 1), "Expected `array` of at most length 5"),
+        (changed(FRAMES[0], 1), "Expected `array` of at most length 7"),
         (changed(FRAMES[1], vote_granted=1), "Expected `bool`"),
         (vote(term=2**64 - 1), "`int` <="),
         (vote(term=MAX_NUMBER, last_log_index=MAX_NUMBER + 1, last_log_term=1), "`int` <="),
