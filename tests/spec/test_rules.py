@@ -445,7 +445,7 @@ def test_the_milestones_before_a_rule_can_be_broken_are_described(
     assert run(["rules", "--json", "-"]) == 0
     rows = {row["id"]: row for row in json.loads(capsys.readouterr().out)["rules"]}
     assert {row["id"]: set(row["exercised_by"]) for row in rows.values()} == {
-        rule.id: set(rule.exercised_by) for rule in RULES
+        rule.id: set(rule.exercised_by) for rule in RULES_BY_ID.values()
     }
     words = "a follower rejected entries: its log did not match"
     assert rows["FOLLOWER-PREV-MATCH"]["exercised_by"] == {"rejection": words}
@@ -462,6 +462,7 @@ def test_rules_that_the_proof_does_not_assume_are_named_with_the_reason(
     assert run(["rules", "--json", "-"]) == 0
     rows = json.loads(capsys.readouterr().out)["rules"]
     reasons = {row["id"]: row["not_assumed"] for row in rows}
+    assert all(reasons.pop(rule.id) for rule in RULES_BY_ID.values() if rule.features)
     assert reasons == {rule.id: WITHOUT_GUARD.get(rule.id) for rule in RULES}
     assert run(["rules"]) == 0
     out = capsys.readouterr().out

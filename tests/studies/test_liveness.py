@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 from itertools import combinations
 from operator import or_
 from random import Random
@@ -11,6 +11,8 @@ from random import Random
 import pytest
 
 from model_check.kernel.explore import Budget
+from model_check.kernel.graphs.fair_cycles import Streett, fair_part
+from model_check.kernel.graphs.graph import explore_graph
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.liveness import marks, search
@@ -67,6 +69,16 @@ def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) ->
             edges = search.edges_from(quotient, quotient.representative(state))
             assert (true, quotient.representative(after)) in edges
             state = after
+
+
+def test_no_fair_run_approaches_a_constant_term_for_ever() -> None:
+    """In the quotient, the isolated S3 can time out for ever and stay behind the stable leader."""
+    assumed = Assumptions(dead="3", max_log=0)
+    quotient = TermQuotient(TimingNetwork(core_column(3, "none").servers, assumed))
+    graph = explore_graph(quotient.network.initial(), partial(search.edges_from, quotient)).graph
+    approaching = [Streett(response=marks.of_server(1, marks.APPROACHED))]
+    assert len(fair_part(graph, approaching))
+    assert not len(fair_part(graph, approaching + marks.fairness_conditions(assumed, "weak")))
 
 
 def test_every_unstable_cycle_is_of_some_kind() -> None:
@@ -127,6 +139,7 @@ def test_an_incomplete_search_is_never_live() -> None:
         pytest.param(Assumptions(order="any"), [4, 6, 6, 9], marks=SLOW),
         pytest.param(Assumptions(servers=4), [5, 7, 7, 19], marks=SLOW),
         pytest.param(Assumptions(servers=4, order="any"), [5, 7, 7, 19], marks=SLOW),
+        pytest.param(Assumptions(servers=5), [5, 25, 15, 40], marks=SLOW),
         pytest.param(Assumptions(servers=5, max_log=0), [6, 25, 15, 40], marks=SLOW),
     ],
 )
