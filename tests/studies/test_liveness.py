@@ -73,7 +73,7 @@ def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) ->
 
 def test_no_fair_run_approaches_a_constant_term_for_ever() -> None:
     """In the quotient, the isolated S3 can time out for ever and stay behind the stable leader."""
-    assumed = Assumptions(dead="3", max_log=0)
+    assumed = Assumptions(dead="3", dead_before="1,2", max_log=0)
     quotient = TermQuotient(TimingNetwork(core_column(3, "none").servers, assumed))
     graph = explore_graph(quotient.network.initial(), partial(search.edges_from, quotient)).graph
     approaching = [Streett(response=marks.of_server(1, marks.APPROACHED))]
