@@ -48,6 +48,11 @@ class Members:
 
 def members(config: Config, _state: NodeState) -> Members:
     """The members of the cluster, according to a server in this state."""
+    return initial_members(config)
+
+
+def initial_members(config: Config) -> Members:
+    """The members with which a cluster starts: all its servers, each with a vote."""
     return _all_voting(config.servers)
 
 

@@ -30,6 +30,7 @@ from model_check.present.json.liveness import (
     bug_part,
     dead_ends_report,
     known_report,
+    step_bug_part,
 )
 from model_check.present.text import liveness as text
 from model_check.present.text.runs import as_table
@@ -46,6 +47,7 @@ from model_check.studies.liveness.mutants import (
     LivenessBugRun,
     run_liveness_bug,
 )
+from model_check.studies.liveness.step_bugs import STEP_BUGS, StepBug, run_step_bug
 from model_check.studies.liveness.table import LivenessCell
 
 
@@ -80,22 +82,34 @@ def known_command(
 def liveness_mutants_command(
     *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
 ) -> int:
-    """Check the known bugs that keep safety and cost liveness. With --id, show the lassos.
+    """Check the known bugs that keep safety and cost liveness. With --id, show the runs.
 
-    A mutant is killed by a fair cycle where the unchanged core has none, or else by a rule. A few
-    are known only to cost time: the cluster recovers.
+    A mutant is killed by a fair cycle where the unchanged core has none, or else by a single step
+    that breaks a rule or a progress property.
 
-    Exit codes: 0 each is killed, or recovers as known; 1 one survived; 2 usage; 4 inconclusive.
+    Exit codes: 0 each is killed; 1 one survived; 2 usage; 4 inconclusive.
     """
-    chosen = with_ids(ids, LIVENESS_BUGS, "mutant", "mutants liveness")
+    known: dict[str, LivenessBug | StepBug] = {**LIVENESS_BUGS, **STEP_BUGS}
+    chosen = with_ids(ids, known, "mutant", "mutants liveness")
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
-    runs = run_liveness_bugs(chosen, deadline)
-    counts = Counter(run.verdict for run in runs)
-    report = LivenessBugsReport(stopped_by=deadline.ended, mutants=[*map(bug_part, runs)])
+    runs = run_liveness_bugs([each for each in chosen if isinstance(each, LivenessBug)], deadline)
+    others = [each for each in chosen if isinstance(each, StepBug)]
+    by_step = [*in_turn(others, "{.id}", lambda bug, left, _: run_step_bug(bug, left), deadline)]
+    counts = Counter([run.verdict for run in runs] + [run.verdict for run in by_step])
+    report = LivenessBugsReport(
+        stopped_by=deadline.ended,
+        mutants=[*map(bug_part, runs)],
+        by_step=[*map(step_bug_part, by_step)],
+    )
     if write_json(report, json_path):
         click.echo(", ".join(f"{name}: {count}" for name, count in counts.most_common()))
-        show_study(text.bugs_table(runs), [run.cell for run in runs if ids], deadline)
+        if by_step:
+            show_table(text.step_bugs_table(by_step))
+        for run in by_step if ids else ():
+            click.echo("\n".join(text.step_bug_lines(run)))
+        if runs or deadline.ended:
+            show_study(text.bugs_table(runs), [run.cell for run in runs if ids], deadline)
     if counts["survived"]:
         return 1
     return 4 if counts["inconclusive"] or deadline.ended else 0

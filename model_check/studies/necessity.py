@@ -184,7 +184,7 @@ SUFFICIENT: tuple[SearchScope, ...] = (
     SearchScope(servers=4, reduced=True),
     SearchScope(max_log=2, reduced=True),
     SearchScope(redirects=True, reduced=True),
-    SearchScope(election_extensions=True, reduced=True),
+    SearchScope(restarts=False, election_extensions=True, reduced=True),
     SearchScope(max_term=1, asynchronous_disks=True, reduced=True),
     SearchScope(max_log=0, asynchronous_disks=True, reduced=True),
     SearchScope(servers=2, asynchronous_disks=True, reduced=True),

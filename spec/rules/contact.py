@@ -14,6 +14,7 @@ from raft_ref.messages import (
     PreVoteReply,
     RequestVote,
 )
+from raft_ref.types import Candidate, PreCandidate
 from spec.observation.observed_step import ObservedStep
 from spec.rules.rule import Mismatch, rule
 from spec.rules.text import contact_text, majority_text, voters_text
@@ -78,7 +79,12 @@ def rejoin(step: ObservedStep) -> Mismatch | None:
     # stickiness stop that election, so that the server would be left out for ever.
     request = step.received(AppendEntries) or step.received(PreVote)
     term = step.before.state.current_term
-    if request is None or request.term >= term:
+    # A PreVote that proposes the server's term is from an earlier one, too. A server that may have
+    # a leader can leave the answer to that leader's next heartbeat.
+    is_rival = isinstance(request, PreVote) and isinstance(
+        step.before.state.role, Candidate | PreCandidate
+    )
+    if request is None or request.term > term or (request.term == term and not is_rival):
         return None
     if step.after.disk is not None and step.after.disk.writes:
         return None  # the answer may be made when a write is completed, or wait for one already

@@ -40,7 +40,8 @@ def current_term_text(state: NodeState) -> str:
 
 def majority_text(server: MonitorState) -> str:
     """The servers of which a majority is needed."""
-    return f"a majority of {servers_text(server.members.voters)}"
+    halves = filter(None, (server.members.voters, server.members.outgoing))
+    return " and ".join(f"a majority of {servers_text(half)}" for half in halves)
 
 
 def voters_text(server: MonitorState, servers: frozenset[NodeId]) -> str:

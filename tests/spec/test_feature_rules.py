@@ -119,6 +119,7 @@ BREACHES: list[tuple[str, History]] = [
     ("REJOIN", (server(2), append())),
     ("REJOIN", (server(2), append(), [replace(REJECTION, term=1)])),
     ("REJOIN", (server(2), pre_vote(1))),
+    ("REJOIN", (ASKING, pre_vote(1))),
     ("TRANSFER-TARGET", (server(), TransferRequest(2), [ORDER])),
     ("TRANSFER-TARGET", (LED, TransferRequest(2), [ORDER])),
     (
@@ -137,6 +138,7 @@ LEGAL: dict[str, History] = {
     "stands on TimeoutNow": (server(), ORDERED, STANDING),
     "learns the term from TimeoutNow": (server(0), ORDERED, STANDING),
     "ignores TimeoutNow": (server(), ORDERED),
+    "ignores a PreVote for its term as a follower": (server(), pre_vote(1)),
     "ignores a PreVote": (server(), pre_vote()),
     "refuses after a restart": (server(), Restart(), pre_vote(length=1), [REFUSAL]),
     "refuses a rival with an equal log": (ASKING, pre_vote(), [REFUSAL]),

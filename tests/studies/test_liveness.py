@@ -35,6 +35,7 @@ from model_check.studies.liveness.mutants import (
     NEEDED_FOR_LIVENESS,
     run_liveness_bug,
 )
+from model_check.studies.liveness.step_bugs import STEP_BUGS, run_step_bug
 from model_check.studies.liveness.table import FEATURE_SETS, core_column, table_rows
 from spec.observation.observed_step import becomes_leader
 from spec.rules import FEATURE_RULES
@@ -156,12 +157,12 @@ def test_only_all_features_are_live_in_all_topologies(
 
 # --- mutants and rules ---------------------------------------------------------------------------
 
-QUICK = ("next-index-not-advanced", "prevote-keeps-old-vote-set", "transfer-uses-prevote")
+QUICK = ("next-index-not-advanced", "repeated-request-refused", "transfer-uses-prevote")
 OF_FEATURES = sorted(ALL_MUTANTS.keys() - MUTANTS.keys())
 
 
 def test_no_mutant_and_no_rule_of_a_feature_is_left_out() -> None:
-    assert set(OF_FEATURES) <= LIVENESS_BUGS.keys()
+    assert set(OF_FEATURES) <= LIVENESS_BUGS.keys() | STEP_BUGS.keys()
     assert NEEDED_FOR_LIVENESS.keys() == {rule.id for rule in FEATURE_RULES}
 
 
@@ -171,9 +172,23 @@ def test_no_mutant_and_no_rule_of_a_feature_is_left_out() -> None:
 def test_a_mutant_fails_as_expected(name: str) -> None:
     bug = LIVENESS_BUGS[name]
     run = run_liveness_bug(bug)
-    assert run.verdict == ("recovers" if bug.expected == "recovers" else "killed")
-    assert bug.expected in ((run.failure.kind,) if run.failure else ("rule", "recovers"))
+    assert run.verdict == "killed"
+    assert run.failure is not None
+    assert run.failure.kind == bug.expected
     assert all(run.shows_need_of(rule) for rule, of in NEEDED_FOR_LIVENESS.items() if of is bug)
+
+
+@pytest.mark.parametrize(
+    "name", [each if each in QUICK else pytest.param(each, marks=SLOW) for each in STEP_BUGS]
+)
+def test_a_mutant_without_a_cycle_is_killed_by_a_step(name: str) -> None:
+    run = run_step_bug(STEP_BUGS[name])
+    assert (run.verdict, run.broken) == ("killed", run.bug.breaks)
+
+
+def test_a_bug_of_joint_configurations_survives_among_plain_voters() -> None:
+    bug = replace(STEP_BUGS["checkquorum-any-config"], members=None)
+    assert run_step_bug(bug).verdict == "survived"
 
 
 def test_a_mutant_is_not_killed_where_the_core_fails_too_or_neither_does() -> None:

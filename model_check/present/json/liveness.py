@@ -26,6 +26,7 @@ from model_check.raft.liveness.search import LivenessVerdict
 from model_check.raft.liveness.timing import StimulusKind
 from model_check.studies.liveness.known import KnownCase
 from model_check.studies.liveness.mutants import LivenessBugRun, LivenessBugVerdict
+from model_check.studies.liveness.step_bugs import StepBugRun
 from model_check.studies.liveness.table import LivenessCell, LivenessTable
 from raft_ref.types import RoleName, role_name
 
@@ -117,12 +118,21 @@ class LivenessBugPart(ReportPart, frozen=True, kw_only=True):
     of_core: LivenessCellPart
 
 
+class StepBugPart(ReportPart, frozen=True, kw_only=True):
+    """A mutant that a single step shows, and the rule or property that this step breaks."""
+
+    id: str
+    verdict: LivenessBugVerdict
+    broken: str | None
+
+
 class LivenessBugsReport(Report, frozen=True, kw_only=True):
     """The bugs that cost liveness."""
 
     command: Literal["mutants liveness"] = "mutants liveness"
     stopped_by: str | None
     mutants: Sequence[LivenessBugPart]
+    by_step: Sequence[StepBugPart]
 
 
 class DeadEndsReport(Report, frozen=True, kw_only=True):
@@ -159,6 +169,11 @@ def known_report(
         for case, cell in found
     ]
     return KnownCasesReport(stopped_by=stopped_by, cases=cases)
+
+
+def step_bug_part(run: StepBugRun) -> StepBugPart:
+    """A mutant that a single step shows, as a part of a report."""
+    return part_from(StepBugPart, run, id=run.bug.id)
 
 
 def bug_part(run: LivenessBugRun) -> LivenessBugPart:

@@ -9,7 +9,9 @@ from typing import assert_never
 from rich.table import Table
 
 from model_check.kernel.actions import Lose
+from model_check.oracle.describe import describe_action
 from model_check.present.text.summary import as_rows, describe_bounds
+from model_check.raft.check import Setup
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.dead_ends import DeadEnds
 from model_check.raft.liveness.lasso import Lasso, LassoStep
@@ -17,6 +19,7 @@ from model_check.raft.liveness.marks import FAILURES
 from model_check.raft.liveness.search import LivenessFailure, LivenessResult
 from model_check.studies.liveness.known import KnownCase
 from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
+from model_check.studies.liveness.step_bugs import StepBugRun
 from model_check.studies.liveness.table import LivenessCell, LivenessTable
 from model_check.studies.necessity import NECESSITY
 from raft_ref import NodeState, role_name
@@ -221,6 +224,24 @@ def bugs_table(runs: Iterable[LivenessBugRun]) -> Table:
     for run in runs:
         table.add_row(run.bug.id, run.verdict, *_compared(run))
     return table
+
+
+def step_bugs_table(runs: Iterable[StepBugRun]) -> Table:
+    """A row for each mutant that a single step shows."""
+    table = Table("id", "verdict", "a step breaks", "core", "bounds")
+    for run in runs:
+        broken = f"{run.broken} after {run.found.depth} actions" if run.broken else ""
+        bounds = describe_bounds(Setup(bounds=run.bug.bounds))
+        table.add_row(run.bug.id, run.verdict, broken, run.of_core.verdict, bounds)
+    return table
+
+
+def step_bug_lines(run: StepBugRun) -> Iterator[str]:
+    """The actions that lead to the violation, and its explanation."""
+    if run.counterexample is not None and run.found.violation is not None:
+        yield f"\n{run.bug.id}: {run.found.violation.explanation}"
+        for number, moment in enumerate(run.counterexample.moments, start=1):
+            yield f"{number:4}  {describe_action(moment.action)}"
 
 
 def describe_need(rule: Rule) -> str:

@@ -1,7 +1,7 @@
-"""Bugs of pre-vote, stickiness, check-quorum and transfer, as mutants.
+"""Reported bugs of liveness in extensions of Figure 2, as mutants.
 
-None of them loses safety, so they are not among the `MUTANTS` by which safety checks are measured.
-`model_check.studies.liveness.mutants` says under which assumptions each loses liveness.
+They are not among the `MUTANTS` by which safety checks are measured.
+`model_check.studies.liveness` says how each is killed.
 """
 
 from __future__ import annotations
@@ -17,8 +17,11 @@ from raft_ref import (
     Config,
     Follower,
     Leader,
+    Log,
     Message,
+    NodeId,
     NodeState,
+    PersistentState,
     PreCandidate,
     PreVote,
     PreVoteReply,
@@ -30,6 +33,7 @@ from raft_ref import (
     replication,
 )
 from raft_ref.extensions import contact, prevote, transfer
+from raft_ref.members import Members, members
 
 _SMALL = Bounds(servers=2, max_term=2, values=1)
 _PRE_VOTE = replace(_SMALL, pre_vote=True)
@@ -44,6 +48,8 @@ _of_transfer = partial(_safe, rule="dissertation §3.10", bounds=replace(_ALL, t
 
 _START_PRE_VOTE = prevote.start_pre_vote
 _HANDLE_PRE_VOTE = prevote.handle_pre_vote
+_HANDLE_QUORUM_CHECK = contact.handle_quorum_check
+_RESTART = node.restart
 _MAY_GRANT = prevote.may_grant
 _HANDLE_APPEND_ENTRIES = replication.handle_append_entries
 
@@ -231,6 +237,20 @@ def quorumless_leader_keeps_lease(config: Config, state: NodeState) -> Transitio
     return Transition(state)
 
 
+@_of_check_quorum(contact.handle_quorum_check, seen_in="microsoft/CCF#7375")
+def checkquorum_any_config(config: Config, state: NodeState) -> Transition:
+    """In a joint configuration, a leader stays if a majority of either half has answered.
+
+    It needs both halves to commit.
+    """
+    leader, joint = state.role, members(config, state)
+    if isinstance(leader, Leader):
+        heard = leader.active | {config.id}
+        if any(Members(half).is_quorum(heard) for half in (joint.voters, joint.outgoing)):
+            return Transition(replace(state, role=replace(leader, active=frozenset())))
+    return _HANDLE_QUORUM_CHECK(config, state)
+
+
 # --- transfer ------------------------------------------------------------------------------------
 
 
@@ -252,3 +272,35 @@ def transfer_blocks_forever(state: NodeState) -> Transition:
     If the target cannot be reached, the leader stays, and refuses all requests.
     """
     return Transition(state)
+
+
+@_of_transfer(transfer.is_eligible, seen_in=("etcd before 8b0d0e9", "hashicorp/raft#398"))
+def transfer_to_non_voter(config: Config, state: NodeState, target: NodeId) -> bool:
+    """A leader hands over to a server without a vote.
+
+    That server cannot be elected, and the leader refuses clients until the transfer times out.
+    """
+    return target != config.id
+
+
+# --- snapshots -----------------------------------------------------------------------------------
+
+_AFTER_SNAPSHOT = NodeState(PersistentState(1, log=Log((), 1, 1)), commit_index=1, last_applied=1)
+
+
+@mutant(
+    node.restart,
+    rule="§7",
+    bounds=replace(_SMALL, restarts=True),
+    seen_in="camunda#4900",
+    initial=_AFTER_SNAPSHOT,
+)
+def snapshot_written_log_not_truncated(state: NodeState) -> NodeState:
+    """A server that crashes just after installing a snapshot restarts with its old log.
+
+    The log then ends before the commit index. Here, all servers begin with such a snapshot.
+    """
+    restarted = _RESTART(state)
+    if state.log.entries:
+        return restarted
+    return replace(restarted, persistent=replace(state.persistent, log=Log()))

@@ -1,8 +1,7 @@
 """Bugs that keep safety and cost liveness, and the assumptions under which each shows.
 
 A mutant is killed by a fair cycle only if the unchanged core is live under the same assumptions.
-Without a cycle, it is killed if it breaks a rule within its bounds. Some reported bugs do neither:
-they cost messages or one more timeout, and the cluster recovers.
+Bugs without such a cycle are in `model_check.studies.liveness.step_bugs`.
 """
 
 from __future__ import annotations
@@ -14,7 +13,6 @@ from typing import Literal, TypeAlias
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.explore import UNLIMITED, Budget
-from model_check.raft.check import CheckResult, Means, Setup, check
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.marks import FailureKind
 from model_check.raft.liveness.search import LivenessFailure
@@ -32,8 +30,7 @@ from raft_ref import ClientRequest
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 
-LivenessBugVerdict: TypeAlias = Literal["killed", "recovers", "survived", "inconclusive"]
-"""`recovers`: it is live under its assumptions, as expected. `survived`: so, but unexpectedly."""
+LivenessBugVerdict: TypeAlias = Literal["killed", "survived", "inconclusive"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +40,7 @@ class LivenessBug:
     id: str
     features: str
     assumptions: Assumptions
-    expected: FailureKind | Literal["rule", "recovers"]
+    expected: FailureKind
 
     @property
     def mutant(self) -> Mutant:
@@ -61,17 +58,12 @@ class LivenessBug:
 
 _HEALTHY = Assumptions(max_log=0)
 _CRASH = Assumptions(dead="3")
-_LOSSY = Assumptions(dead="3", max_losses=1, order="any")
 _FLAKY = Assumptions(flaky="1-3", max_log=0)
 _CONTACT = "check-quorum,sticky"
 
 _BUGS = (
-    LivenessBug("vote-reply-of-higher-term-ignored", "none", _LOSSY, "recovers"),
-    LivenessBug("repeated-request-refused", "none", _LOSSY, "recovers"),
-    LivenessBug("acknowledges-in-old-term", "none", _LOSSY, "rule"),
     LivenessBug("candidate-does-not-step-down", _CONTACT, Assumptions(max_losses=1), "livelock"),
     LivenessBug("next-index-not-advanced", "none", Assumptions(), "stalled leader"),
-    LivenessBug("stale-rejection-rewinds", "none", _LOSSY, "recovers"),
     LivenessBug("commit-scan-stops-at-old-term", "none", _CRASH, "stalled leader"),
     LivenessBug("sends-to-first-peer-only", "none", _HEALTHY, "livelock"),
     LivenessBug("prevote-reply-carries-local-term", "all", _CRASH, "starvation"),
@@ -81,7 +73,6 @@ _BUGS = (
         Assumptions(dead="3", dead_before="1-2", max_losses=3),
         "starvation",
     ),
-    LivenessBug("prevote-keeps-old-vote-set", "all", Assumptions(servers=4, dead="1-2"), "rule"),
     LivenessBug(
         "prevote-writes-voted-for", "all", Assumptions(servers=4, dead="1>2,1>3"), "starvation"
     ),
@@ -96,7 +87,6 @@ _BUGS = (
         Assumptions(dead="2", dead_before="1-2", max_log=0, max_losses=1),
         "stalled leader",
     ),
-    LivenessBug("recovery-append-does-not-reset-timer", "all", _LOSSY, "recovers"),
     LivenessBug("lease-check-without-known-leader", _CONTACT, _HEALTHY, "starvation"),
     LivenessBug("votes-while-in-contact", _CONTACT, CHAIN, "livelock"),
     LivenessBug("quorumless-leader-keeps-lease", "all", HALF_DEAF, "deaf leader"),
@@ -136,8 +126,6 @@ class LivenessBugRun:
     cell: LivenessCell
     of_core: LivenessCell
     """The unchanged core under the same assumptions."""
-    by_rules: CheckResult | None
-    """The search for a broken rule, if that is expected to kill it."""
 
     @property
     def failure(self) -> LivenessFailure | None:
@@ -146,11 +134,10 @@ class LivenessBugRun:
 
     @cached_property
     def broken(self) -> tuple[str, ...]:
-        """The rules that its counterexample breaks; for a lasso, in any lap, or when a client
+        """The rules that its lasso breaks in any lap, or when a client
         asks a server after the last one."""
         if self.failure is None:
-            violation = self.by_rules and self.by_rules.exploration.violation
-            return (violation.property,) if violation else ()
+            return ()
         run, checker = self.failure.lasso.run, RuleChecker(features=features_in(self.bug.features))
         moment, last = self.bug.column().servers.moment, enumerate(run.last, start=1)
         asked = (moment(state, Occur(server, ClientRequest("v1"))) for server, state in last)
@@ -162,22 +149,14 @@ class LivenessBugRun:
         """A failure says nothing about the mutant unless the core is live."""
         if self.failure is not None:
             return "killed" if self.of_core.result.verdict == "live" else "inconclusive"
-        if self.broken:
-            return "killed"
-        if self.cell.result.stopped_by or (self.by_rules and self.by_rules.exploration.stopped_by):
-            return "inconclusive"
-        return "recovers" if self.bug.expected == "recovers" else "survived"
+        return "survived" if self.cell.result.verdict == "live" else "inconclusive"
 
     def shows_need_of(self, rule_id: str) -> bool:
         """Whether breaking this rule alone has cost liveness."""
-        return self.verdict == "killed" and self.failure is not None and self.broken == (rule_id,)
+        return self.verdict == "killed" and self.broken == (rule_id,)
 
 
 def run_liveness_bug(bug: LivenessBug, budget: Budget = UNLIMITED) -> LivenessBugRun:
     """Check the mutant, and the unchanged core."""
     of_core = core_column(bug.assumptions.servers, bug.features).check(bug.assumptions, budget)
-    by_rules = None
-    if bug.expected == "rule":
-        setup = Setup(bounds=bug.mutant.bounds, properties=(), rules=True, mutant=bug.id)
-        by_rules = check(setup, budget, Means(engine="reference"))
-    return LivenessBugRun(bug, bug.check(budget), of_core, by_rules)
+    return LivenessBugRun(bug, bug.check(budget), of_core)
