@@ -38,6 +38,7 @@ from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import GRAPH_LIMIT, WRITERS, GraphTooLarge, write_graph
 from model_check.present.json.check import parse_report, replay_report, report
 from model_check.present.json.ladder import core_ladder_report
+from model_check.present.junit import as_junit
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.ladder import (
     CORE_VERDICTS,
@@ -203,7 +204,7 @@ def _save(result: CheckResult, path: Path | None) -> None:
 
 def _check_ladder(context: click.Context, subject: CoreSubject) -> int:
     result, show = run_ladder(context, subject, ladder_deadline(context)), context.params["show"]
-    write_junit(context, result, describe_core_finding)
+    write_junit(context, as_junit(result, describe_core_finding))
     if write_json(core_ladder_report(result), context.params["json_path"]):
         click.echo(summary_of_core_ladder(result), err=show != "table")
         for number, finding in enumerate(each.finding for each in result.faults):

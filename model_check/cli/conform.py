@@ -50,6 +50,7 @@ from model_check.present.json.conform import (
 )
 from model_check.present.json.ladder import foreign_ladder_report
 from model_check.present.json.report import Report
+from model_check.present.junit import as_junit, error_as_junit
 from model_check.present.text.campaign import describe_progress, text_of_campaign
 from model_check.present.text.conformance import text_of_conformance
 from model_check.present.text.ladder import text_of_foreign_ladder
@@ -191,10 +192,16 @@ def conform_command(context: click.Context, /, *, workers: int | None, **_: obje
     try:
         with foreign_subject(setup, workers, deadline) as subject:
             result = run_ladder(context, subject, deadline)
+    except KeyboardInterrupt:  # also at the deadline
+        write_junit(context, error_as_junit("stopped while the adapter was being tested"))
+        raise
     except AdapterFailed as failed:
+        write_junit(context, error_as_junit(failed.reason))
         return adapter_failed(failed, setup, context, sinks)
     failure = subject.failure
-    write_junit(context, result, describe_finding, None if failure is None else failure.reason)
+    write_junit(
+        context, as_junit(result, describe_finding, None if failure is None else failure.reason)
+    )
     if failure is not None and not result.faults:
         return adapter_failed(failure, setup, context, sinks)
     text = text_of_foreign_ladder(result, subject)

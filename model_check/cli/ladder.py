@@ -13,7 +13,6 @@ from rich.table import Table
 from model_check.cli.options import deadline_of, given, refuse, with_options
 from model_check.cli.output import prepare_explorer, require_writable, usable
 from model_check.kernel.deadline import Deadline
-from model_check.present.junit import as_junit
 from model_check.present.text.ladder import describe_last_rung
 from model_check.present.text.summary import describe_bounds
 from model_check.present.text.tables import show_table
@@ -89,13 +88,11 @@ def run_ladder(context: click.Context, subject: Subject[F], deadline: Deadline) 
     )
 
 
-def write_junit(
-    context: click.Context, result: Climb[F], describe: Callable[[F], str], error: str | None = None
-) -> None:
-    """Write the file of ``--junit``, if there is one; see `as_junit`."""
+def write_junit(context: click.Context, text: str) -> None:
+    """Write the file of ``--junit``, if there is one."""
     if (path := context.params["junit_path"]) is not None:
         with usable(path):
-            path.write_text(as_junit(result, describe, error), "utf-8")
+            path.write_text(text, "utf-8")
 
 
 _kind_option = click.option(

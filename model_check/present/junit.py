@@ -39,6 +39,18 @@ def as_junit(result: Climb[F], describe: Callable[[F], str], error: str | None =
         SubElement(verdict, "system-out").text = "\n".join(
             [str(result.detection), *notes_on_profile(result)]
         )
+    return _text(suite)
+
+
+def error_as_junit(error: str) -> str:
+    """The XML text for a ladder that could not begin."""
+    suite = Element("testsuite", name="raft-ref")
+    verdict = SubElement(suite, "testcase", classname="raft-ref", name="verdict")
+    SubElement(verdict, "error", message=error)
+    return _text(suite)
+
+
+def _text(suite: Element) -> str:
     counted = {"tests": "testcase", "failures": "failure", "errors": "error", "skipped": "skipped"}
     suite.attrib |= {name: str(len(list(suite.iter(tag)))) for name, tag in counted.items()}
     indent(suite)

@@ -216,6 +216,12 @@ def test_a_wider_departure_is_refuted(name: str) -> None:
 
 
 @pytest.mark.slow
+def test_the_harmless_departures_keep_an_election_safe_on_asynchronous_disks() -> None:
+    scope = replace(ONE_ELECTION, restarts=True, asynchronous_disks=True, direct_replies=True)
+    assert explore_departures(PROFILES["harmless"], scope).exploration.verdict == "holds"
+
+
+@pytest.mark.slow
 def test_a_core_that_commits_by_vote(monkeypatch: pytest.MonkeyPatch) -> None:
     script = "timeout 1", "request 1", "timeout 2", "request 2", "timeout 1"
     bounds = Bounds(max_term=3, values=1, heartbeats=False, script=script)

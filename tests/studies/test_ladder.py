@@ -110,6 +110,7 @@ def test_a_fallback_hides_no_property_and_is_not_combined() -> None:
         RungFault(("COMMIT-CLAIMED",), 9, "raft-rs"),
     )
     assert climbed({"faults": (first,)}, {}, {"faults": (other,)}).faults == (other,)
+    assert climbed({"faults": (first, unsafe)}, OutOfTime("time")).faults == (unsafe,)
 
 
 def test_a_failure_that_cannot_be_ignored_is_listed_once() -> None:
@@ -256,6 +257,12 @@ def test_an_adapter_that_delivers_nothing_is_inconclusive(only: Callable[..., No
     report, suite = written("conform_report")
     assert "no leader was elected" in report["reason"]
     assert suite.get("errors") == "1"
+
+
+def test_an_adapter_that_does_not_start_is_an_error_in_junit(only: Callable[..., None]) -> None:
+    only("known-runs")
+    assert run(["conform", *FILES, "--", sys.executable, "-c", ""]) == 3
+    assert written("conform_report")[1].get("errors") == "1"
 
 
 @pytest.mark.parametrize("other", [["--servers", "2"], ["--budget", "1m"]])

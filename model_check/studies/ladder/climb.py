@@ -7,7 +7,6 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from itertools import product
 from threading import Thread
 from typing import Generic, Literal, TypeVar
 
@@ -81,14 +80,22 @@ class Subject(ABC, Generic[F]):
         return fault
 
     def run(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
-        """`search`; and once more with a fallback, from now on, if one tolerates a fault."""
+        """`search`, without the faults that a fallback tolerates. If there are no others, that
+        fallback is in force from now on, and the search is repeated."""
         result = self.search(rung, ignored, deadline)
-        for fault, profile in product(
-            result.faults, self.fallbacks if self.profile is PAPER else ()
-        ):
-            if profile.weakened.issuperset(fault.names) and self.obeys(fault.finding, profile):
-                self.profile, self.tolerated = profile, fault
+        for profile in self.fallbacks if self.profile is PAPER else ():
+            others = tuple(
+                each
+                for each in result.faults
+                if not (
+                    profile.weakened.issuperset(each.names) and self.obeys(each.finding, profile)
+                )
+            )
+            if result.faults and not others:
+                self.profile, self.tolerated = profile, result.faults[0]
                 return self.search(rung, ignored, deadline)
+            if len(others) < len(result.faults):
+                return replace(result, faults=others)
         return result
 
     def invisible(self) -> frozenset[str]:
