@@ -35,6 +35,7 @@ TAKES_LONG = frozenset(
         "commit-old-term-by-counting",
         "commit-on-rejected-append",
         "commit-to-own-last-index",
+        "commits-by-vote",
         "conflict-leaves-tail",
         "deposed-leader-sends-in-new-term",
         "empty-append-not-checked",
