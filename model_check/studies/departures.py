@@ -33,6 +33,10 @@ _FOR_EVERY_PROFILE = (
     # A candidate that returns: something that a server keeps from its first term may matter again.
     SearchScope(max_term=3, restarts=False, candidates=(1, 2, 1), participants=((1, 3),)),
 )
+_EVEN = (
+    SearchScope(servers=2, max_term=4, restarts=False),
+    SearchScope(servers=4, restarts=False, candidates=(1, 2)),
+)
 
 
 def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
@@ -48,7 +52,7 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
             direct_replies="direct_replies" in needs,
             commit_claims="commit_claims" in needs,
         )
-        for each in (*of_rules, *_FOR_EVERY_PROFILE)
+        for each in (*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ()))
     )
     return tuple(dict.fromkeys(scopes))
 

@@ -43,8 +43,8 @@ class Quantity(NamedTuple):
     """As in `spec.rules.rule.Rule`."""
     values: Callable[[ObservedStep], Iterable[object]]
     """One for each message that has it; a quantity of a state has exactly one."""
-    needs: Literal["direct_replies", "commit_claims"] | None = None
-    """The part of a `spec.most_general.scope.Scope` without which it is not explored."""
+    needs: Literal["direct_replies", "commit_claims", "even_servers"] | None = None
+    """The kind of `spec.most_general.scope.Scope` without which it is not explored."""
 
 
 def _inherited_index(state: NodeState) -> int:
@@ -102,6 +102,16 @@ def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
             )
 
 
+def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
+    members = step.after.members
+    lacking = (members.voters | members.outgoing) - step.holders(step.after.state.commit_index)
+    yield not members.is_quorum(lacking)
+
+
+def _commit_term(step: ObservedStep) -> Iterator[int]:
+    yield step.after.state.log.term_at(step.after.state.commit_index) or 0
+
+
 _Vote: TypeAlias = RequestVote | RequestVoteReply
 
 
@@ -151,6 +161,10 @@ QUANTITIES: Mapping[str, Quantity] = {
     ),
     "evidence.highest_commit": Quantity(
         "index", "current_term", lambda step: [step.after.evidence.highest_commit or 0]
+    ),
+    "commit.term": Quantity("term", "log commit_index", _commit_term),
+    "commit.is_on_half": Quantity(
+        "truth", "current_term log commit_index", _commit_is_on_half, "even_servers"
     ),
     "sent.match_index": Quantity(
         "index",

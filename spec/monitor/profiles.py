@@ -213,7 +213,14 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         return "after", "sent"
     if rule.observes & {"applied", "redirect"}:
         return ("after",)
-    return "before", "after", "request", "evidence", *(("vote",) if rule.group == "commit" else ())
+    return (
+        "before",
+        "after",
+        "request",
+        "evidence",
+        "commit",
+        *(("vote",) if rule.group == "commit" else ()),
+    )
 
 
 def _conditions(texts: object, groups: tuple[str, ...]) -> StepConditions:

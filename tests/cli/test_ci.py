@@ -52,7 +52,8 @@ def test_every_slow_test_is_in_a_part() -> None:
     left_out = files.pop("tests")
     assert left_out == set().union(*files.values())
     assert all(list(ROOT.glob(name)) for name in left_out)
-    assert re.findall(r'-k "(.*?)"', "".join(bodies().values())) == ["$ENOUGH", "not $ENOUGH"]
+    halves = re.findall(r'-k "(.*?)"', "".join(bodies().values()))
+    assert halves == ["$ENOUGH", "not $ENOUGH", "not $GUARDS", "$GUARDS"]
 
 
 def test_every_command_that_was_measured_is_run_by_a_part() -> None:

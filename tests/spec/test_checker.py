@@ -36,6 +36,7 @@ from tests.support.observed_steps import (
     BREACHES,
     CANDIDATE,
     LEADER,
+    LED,
     A,
     B,
     C,
@@ -381,6 +382,18 @@ TOLERATED = {
         step(server(2, log=(A,)), append(term=2), server(2)),
         step(server(2, log=(A,)), append(term=2, prev=(1, 1)), server(2)),
     ),
+    "pre-votes-spread-the-term": tuple(
+        step(server(2, 1, role), append(), server(2, 1, role)) for role in (CANDIDATE, LEADER)
+    ),
+    "half-commits": tuple(
+        observe(
+            MonitorState(1, Members.all_voting(servers), LED),
+            HeartbeatTimeout(),
+            replace(LED, commit_index=1),
+            (),
+        )
+        for servers in ({1, 2}, {1, 2, 3})
+    ),
     "loser-clears-its-vote": (
         step(server(vote=1, role=CANDIDATE), append(), server()),
         step(server(vote=2), append(), server()),
@@ -426,11 +439,13 @@ def test_a_profile_tolerates_its_departures_and_nothing_else(profile: Profile) -
     rules = {each.id: each.rule for p in PROFILES.values() for each in p.departures}
     for name, (tolerated, forbidden) in TOLERATED.items():
         rule = rules[name]
-        assert isinstance(RuleChecker().check(rule, [tolerated]), Mismatch), name
-        is_broken = isinstance(RuleChecker(profile).check(rule, [tolerated]), Mismatch)
+        strict = RuleChecker(features=frozenset({"pre_vote"}))
+        lenient = replace(strict, profile=profile)
+        assert isinstance(strict.check(rule, [tolerated]), Mismatch), name
+        is_broken = isinstance(lenient.check(rule, [tolerated]), Mismatch)
         is_shared = name.startswith("loser-") and rule in own.values()
         assert is_broken == (name not in own and not is_shared), name
-        assert isinstance(RuleChecker(profile).check(rule, [forbidden]), Mismatch), name
+        assert isinstance(lenient.check(rule, [forbidden]), Mismatch), name
 
 
 @pytest.mark.parametrize("profile", PROFILES.values(), ids=PROFILES)

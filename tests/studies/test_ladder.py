@@ -41,7 +41,7 @@ from tests.support.paths import PEERS, SUPPORT
 KINDS = get_args(SubjectKind)
 PLAIN = ladder("core", 1)[:3]
 TOY = PEERS / "toy/adapter.py"
-CONTROLS = [each.id for each in MUTANTS.values() if each.kind == "control"]
+CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
 REACHED = {"election": 3, "commit": 6}
 
 

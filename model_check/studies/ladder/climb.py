@@ -25,7 +25,7 @@ OUT_OF_TIME = "its share of the budget was used up"
 LEAST_SHARE = 10.0
 """A rung gets a third of the time that is left, so that a large one leaves time for the others; but
 at least so many seconds."""
-FALLBACKS = (PROFILES["harmless"], PROFILES["raft-rs"])
+FALLBACKS = (PROFILES["harmless"], PROFILES["raft-rs"], PROFILES["even-quorum"])
 """Profiles that a ladder takes up by itself, where one tolerates a run that breaks a rule. Each was
 explored alone, so they are never combined. None is taken from the start: a server that follows the
 paper need not keep their promises."""
