@@ -278,7 +278,7 @@ def commit_by_half_of_four(config: Config, state: NodeState, leader: Leader, ind
     odd number of servers, half of them rounded down is too few: see `commit-by-half`.
     """
     holders = sum(match_index >= index for match_index in leader.match_index.values())
-    return holders + 1 >= len(config.servers) // 2
+    return 2 * (holders + 1) >= len(config.servers)
 
 
 @replication_control(
