@@ -280,7 +280,7 @@ def test_the_rules_are_enough_wherever_it_is_said(search: SearchScope) -> None:
 
 
 def test_something_is_known_of_each_rule_and_redundancy_was_searched_for_widely() -> None:
-    assert NECESSITY.keys() == RULES_BY_ID.keys()
+    assert NECESSITY.keys() == {rule.id for rule in RULES}
     for known in NECESSITY.values():
         widest = {(each.servers, each.max_term) for each in known.searches}
         assert known.need == "needed" or (5, 4) in widest

@@ -158,7 +158,7 @@ def test_there_are_at_least_50_bugs_and_all_ids_are_unique() -> None:
         for value in vars(module).values()
         if isinstance(value, Mutant)
     ]
-    assert sorted(defined) == sorted(MUTANTS)
+    assert sorted(defined) == sorted(catalogue.ALL_MUTANTS)
     assert sum(each.kind == "bug" for each in MUTANTS.values()) >= 50
 
 
@@ -239,8 +239,8 @@ def no_control_at_all(state: NodeState, request: RequestVote) -> bool:
 @pytest.fixture
 def wrong_catalogue(monkeypatch: pytest.MonkeyPatch) -> None:
     wrong = {each.id: each for each in (no_mutant_at_all, no_control_at_all)}
-    for module in ("model_check.raft.own_core", "model_check.cli.mutants"):
-        monkeypatch.setattr(f"{module}.MUTANTS", wrong)
+    monkeypatch.setattr("model_check.raft.own_core.ALL_MUTANTS", wrong)
+    monkeypatch.setattr("model_check.cli.mutants.MUTANTS", wrong)
 
 
 @pytest.mark.usefixtures("wrong_catalogue")

@@ -26,7 +26,13 @@ from raft_ref import (
 )
 from raft_ref.members import Members
 from spec.most_general.server import ROLES
-from spec.observation.evidence import Evidence, MonitorState, taken_part, updated_evidence
+from spec.observation.evidence import (
+    EXPIRING_EVIDENCE,
+    Evidence,
+    MonitorState,
+    taken_part,
+    updated_evidence,
+)
 from spec.proof.interpretation import message_symbols
 from spec.proof.logic.evaluation import compiled
 from spec.proof.logic.formulas import Expr
@@ -62,7 +68,10 @@ NOT_IN_PROOF = {
 
 
 def test_every_field_of_evidence_is_in_the_proof_or_known_not_to_be() -> None:
-    assert {each.name for each in fields(Evidence)} == SYMBOLS.keys() | NOT_IN_PROOF
+    """Only the rules of features read expiring evidence, and the proof assumes none of them."""
+    assert {
+        each.name for each in fields(Evidence)
+    } - EXPIRING_EVIDENCE == SYMBOLS.keys() | NOT_IN_PROOF
 
 
 @cache

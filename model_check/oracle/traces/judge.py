@@ -45,10 +45,13 @@ from model_check.oracle.traces.verdict import InconclusiveStep, TraceVerdict, Tr
 from raft_ref import (
     AppendEntries,
     Apply,
+    Entry,
     HeartbeatTimeout,
+    Log,
     Message,
     NodeId,
     NodeState,
+    PersistentState,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -363,7 +366,9 @@ class _TraceMonitor:
         is_synchronous = self.trace.claims_of(message.source).is_synchronous
         if isinstance(message, AppendEntries) and not is_synchronous:
             message = in_time(message)
-        sender = MonitorState(message.source, Members.all_voting(self.trace.servers), NodeState())
+        # The sender's log is not known, so it may begin with an entry of term 0.
+        state = NodeState(PersistentState(log=Log((Entry(0, ""),))))
+        sender = MonitorState(message.source, Members.all_voting(self.trace.servers), state)
         sent = observe(sender, HeartbeatTimeout(), sender.state, (Send(message),))
         found = RuleChecker(self.profile).check(message_well_formed, [sent])
         if not isinstance(found, Mismatch):
