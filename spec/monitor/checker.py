@@ -13,6 +13,7 @@ from spec.monitor.profiles import PAPER, Profile
 from spec.observation.evidence import EXPIRING_EVIDENCE
 from spec.observation.observed_step import ObservedStep, observe
 from spec.rules import rules_of
+from spec.rules.message import message_well_formed, with_unknown_log
 from spec.rules.rule import Mismatch, NotDecidable, Rule
 
 
@@ -48,6 +49,8 @@ class RuleChecker:
         the profile tolerates it."""
         if rule.id in self.ignored or not rule.applies_with(self.features):
             return None
+        if rule is message_well_formed and "log" in self.unobserved:
+            steps = map(with_unknown_log, steps)
         undecided = None
         for step in steps:
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)

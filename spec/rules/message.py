@@ -7,7 +7,7 @@ from dataclasses import replace
 from raft_ref import wellformed
 from raft_ref.events import Send
 from raft_ref.messages import AppendEntries, Message, PreVote, RequestVote
-from raft_ref.types import Index, Log, Term
+from raft_ref.types import Entry, Index, Log, Term
 from raft_ref.wellformed import MalformedEvent, check_contents
 from spec.observation.observed_step import ObservedStep
 from spec.rules.rule import Mismatch, rule
@@ -38,6 +38,14 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
             kind = type(message).__name__
             return Mismatch(f"{error.field} in the {kind}", error.allowed, error.found)
     return None
+
+
+def with_unknown_log(step: ObservedStep) -> ObservedStep:
+    """``step`` as `message_well_formed` must see it if the sender's log cannot be observed: that
+    log may begin with an entry of term 0."""
+    persistent = replace(step.after.state.persistent, log=Log((Entry(0, ""),)))
+    state = replace(step.after.state, persistent=persistent)
+    return replace(step, after=replace(step.after, state=state))
 
 
 def _without_term_0(message: Message, log: Log) -> Message:

@@ -116,6 +116,13 @@ def test_a_message_may_name_term_0_only_if_the_log_begins_with_it() -> None:
             assert (message_well_formed.predicate(sends) is None) == is_allowed
 
 
+def test_a_hidden_log_may_begin_with_an_entry_of_term_0() -> None:
+    checker = RuleChecker(unobserved=frozenset({"log"}))
+    for last, is_allowed in (((1, 0), True), ((0, 1), False), ((1, 9), False)):
+        sends = step(server(), HeartbeatTimeout(), server(), request_vote(last=last, source=1))
+        assert (checker.check(message_well_formed, [sends]) is None) == is_allowed
+
+
 def test_every_quantity_is_on_the_page() -> None:
     names = (name.removeprefix("before.").removeprefix("after.") for name in QUANTITIES)
     assert [name for name in names if f"`{name}`" not in formats.page("departures")] == []

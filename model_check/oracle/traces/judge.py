@@ -45,13 +45,10 @@ from model_check.oracle.traces.verdict import InconclusiveStep, TraceVerdict, Tr
 from raft_ref import (
     AppendEntries,
     Apply,
-    Entry,
     HeartbeatTimeout,
-    Log,
     Message,
     NodeId,
     NodeState,
-    PersistentState,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -69,7 +66,7 @@ from spec.observation.shared_log import Chains
 from spec.properties import PROPERTIES, StateMachineOrder
 from spec.property_forms import Step, StepProperty
 from spec.rules.apply import apply_order
-from spec.rules.message import message_well_formed
+from spec.rules.message import message_well_formed, with_unknown_log
 from spec.rules.rule import Mismatch
 
 NEVER_SENT = "a message that was not sent"
@@ -366,11 +363,9 @@ class _TraceMonitor:
         is_synchronous = self.trace.claims_of(message.source).is_synchronous
         if isinstance(message, AppendEntries) and not is_synchronous:
             message = in_time(message)
-        # The sender's log is not known, so it may begin with an entry of term 0.
-        state = NodeState(PersistentState(log=Log((Entry(0, ""),))))
-        sender = MonitorState(message.source, Members.all_voting(self.trace.servers), state)
+        sender = MonitorState(message.source, Members.all_voting(self.trace.servers), NodeState())
         sent = observe(sender, HeartbeatTimeout(), sender.state, (Send(message),))
-        found = RuleChecker(self.profile).check(message_well_formed, [sent])
+        found = RuleChecker(self.profile).check(message_well_formed, [with_unknown_log(sent)])
         if not isinstance(found, Mismatch):
             return None
         return TraceViolation(step, message_well_formed.id, str(found))
