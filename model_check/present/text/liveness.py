@@ -114,6 +114,7 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
     weakest = min((cell.result for cell in cells), key=lambda each: each.has_term_quotient)
     reasons = Counter(filter(None, (cell.result.stopped_by for cell in cells)))
     unconnected = any(not cell.result.assumptions.reliable.has_connected_quorum for cell in cells)
+    cut_off = any(cell.result.assumptions.is_target_cut_off for cell in cells)
     rows = [
         ("checked", table.subject),
         ("topologies", table.topologies),
@@ -121,6 +122,7 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
         ("explored", describe_size(cells)),
         *(("stopped by", f"{why} ({count} of {len(cells)})") for why, count in reasons.items()),
         ("note", "without a mutually connected quorum, Raft promises no progress" * unconnected),
+        ("note", "Raft promises no transfer to a server with dead or flaky links" * cut_off),
     ]
     return [row for row in rows if row[1]]
 

@@ -92,3 +92,8 @@ class Assumptions:
     def has_transfers(self) -> bool:
         """Whether the servers must be able to transfer leadership."""
         return self.max_transfers > 0 or self.transfer_to is not None
+
+    @property
+    def is_target_cut_off(self) -> bool:
+        """Whether a link of the server that is asked to take over is dead or flaky."""
+        return any(self.transfer_to in link for link in self.reliable.dead)
