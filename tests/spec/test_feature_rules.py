@@ -146,6 +146,7 @@ LEGAL: dict[str, History] = {
         append(),
         [append(term=2, source=1)],
     ),
+    "refuses in term 0": (server(0), pre_vote(1), [answer(0, granted=False)]),
     "ignores TimeoutNow": (server(), ORDERED),
     "ignores a PreVote for its term as a follower": (server(), pre_vote(1)),
     "ignores a PreVote": (server(), pre_vote()),

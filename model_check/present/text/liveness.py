@@ -10,7 +10,7 @@ from rich.table import Table
 
 from model_check.kernel.actions import Lose
 from model_check.oracle.describe import describe_action
-from model_check.present.text.summary import as_rows, describe_bounds
+from model_check.present.text.summary import as_rows, count, describe_bounds
 from model_check.raft.check import Setup
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.dead_ends import DeadEnds
@@ -48,7 +48,7 @@ def assumption_rows(result: LivenessResult, dead: str | None = None) -> list[tup
     if not result.has_term_quotient:
         terms = f"at most {assumed.terms_before} new terms before the links change"
     order = "any order" if assumed.order == "any" else "the order sent"
-    bounds = f"{assumed.servers} servers", terms, *_limits(assumed), "no restarts"
+    bounds = count(assumed.servers, "server"), terms, *_limits(assumed), "no restarts"
     return [
         ("links", links),
         ("timing", TIMING),
@@ -70,7 +70,7 @@ def _limits(assumed: Assumptions) -> Iterator[str]:
 def describe_environment(assumed: Assumptions) -> str:
     """The links and the bounds in a few words."""
     links = ("dead before", assumed.dead_before), ("flaky", assumed.flaky)
-    parts = [f"{assumed.servers} servers", f"dead {assumed.dead}"]
+    parts = [count(assumed.servers, "server"), f"dead {assumed.dead}"]
     parts += [f"{name} {text}" for name, text in links if text != "none"]
     return "; ".join([*parts, *_limits(assumed), *["any order"] * (assumed.order == "any")])
 

@@ -8,6 +8,7 @@ from spec.proof.vocabulary import (
     APPEND_ENTRIES,
     APPEND_ENTRIES_REPLY,
     PRE_VOTE,
+    PRE_VOTE_REPLY,
     REQUEST_VOTE,
     destination,
     entry_term,
@@ -24,15 +25,20 @@ from spec.proof.vocabulary import (
     sent_entry,
     source,
     success,
+    vote_granted,
 )
 
 
 def message_well_formed(step: SymbolicStep) -> Expr:
     message = step.output.message
+    refuses_pre_vote = And(Equal(kind(message), PRE_VOTE_REPLY), Not(vote_granted(message)))
     is_routed = And(
         Equal(source(message), step.server),
         Distinct(destination(message), step.server),
-        expr_of(1) <= message_term(message),
+        Or(
+            expr_of(1) <= message_term(message),
+            And(refuses_pre_vote, Equal(message_term(message), 0)),
+        ),
     )
     contents = (
         _is_position(REQUEST_VOTE, message, last_log_index(message), last_log_term(message)),
