@@ -14,11 +14,13 @@ from hypothesis import strategies as st
 from model_check.raft.strategies import (
     MESSAGE_TYPES,
     ROLE_TYPES,
+    configs,
     logs,
     messages,
     messages_to,
     node_states,
     outputs,
+    situations,
 )
 from raft_ref import (
     AppendEntriesReply,
@@ -30,6 +32,7 @@ from raft_ref import (
     Log,
     NodeState,
     Output,
+    Receive,
     RequestVoteReply,
     step,
 )
@@ -64,7 +67,16 @@ def test_the_strategies_cover_all_cases_worth_testing() -> None:
             seen["granted"] += isinstance(message, RequestVoteReply) and message.vote_granted
             seen["accepted"] += isinstance(message, AppendEntriesReply) and message.success
 
+    @settings(max_examples=600, database=None, derandomize=True)
+    @given(configs(extensions=True).flatmap(situations))
+    def collect_with_extensions(situation: tuple[NodeState, Event]) -> None:
+        state, event = situation
+        seen[type(state.role).__name__] += 1
+        seen[type(event.message if isinstance(event, Receive) else event).__name__] += 1
+
     collect()
+    assert not seen.keys() & {"PreCandidate", "PreVoteReply", "QuorumCheck"}
+    collect_with_extensions()
     wanted = [*ROLE_TYPES, *MESSAGE_TYPES, *get_args(Event), *get_args(Output)]
     names = {wanted_type.__name__ for wanted_type in wanted}
     names |= {"of one", "snapshot", "elected", "applied", "counted", "truncated"}

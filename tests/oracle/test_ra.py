@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -60,7 +61,8 @@ DEPARTING = {
 @pytest.mark.parametrize("rule", DEPARTING)
 def test_each_departure_is_needed(rule: str, ra: str) -> None:
     text = f"network fifo; {DEPARTING[rule]}".replace("; ", "\n")
-    breach = played(text, (ra,)).replay.breach
+    others = tuple(each for each in PROFILES["ra"].departures if each.rule.id != rule)
+    breach = played(text, (ra,), replace(PROFILES["ra"], departures=others)).replay.breach
     assert breach is not None
     assert breach.rule.id == rule
     assert played(text, (ra,), PROFILES["ra"]).verdict == "played"
