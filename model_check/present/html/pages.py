@@ -20,6 +20,7 @@ from model_check.raft.mutant_run import MutantRun, MutantVerdict
 from model_check.raft.mutants.catalogue import MUTANTS, breaking
 from model_check.raft.mutants.mutant import Mutant
 from model_check.studies.kept_runs import run_of_mutant, run_without
+from model_check.studies.liveness.step_bugs import STEP_BUGS
 from model_check.studies.necessity import NECESSITY
 from spec.monitor.run import rule_violations
 from spec.proof.guards import WITHOUT_GUARD
@@ -116,6 +117,7 @@ def _templates(directory: Path, site: str | None = None) -> Environment:
         "proof_drawing": proof_drawing,
         "properties": PROPERTIES,
         "statements": STATEMENTS,
+        "step_bugs": STEP_BUGS,  # which have no lasso, and so no page
         "without_guard": WITHOUT_GUARD,
     }
     return pages
