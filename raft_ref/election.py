@@ -110,7 +110,7 @@ def become_leader(config: Config, state: NodeState) -> Transition:
         match_index=IndexMap.uniform(peers, 0),
     )
     elected = Transition(replace(state, role=leader))
-    if config.noop:  # which a leader that alone is a majority commits at once
+    if config.noop:  # In a cluster of one, the no-op is committed at once.
         state = noop.append(elected.state)
         elected = commit.advance_commit(state, commit.leader_commit_index(config, state, leader))
     requests = replication.requests_to_all(config, elected.state, leader)

@@ -104,7 +104,7 @@ class AllowedMessages:
             )
 
     def _of_extensions(self, source: NodeId, peer: NodeId) -> Iterator[Message]:
-        """Of any term, and with any log: no rule of safety restricts them."""
+        """The messages of extensions, with any term and log: no rule of safety restricts them."""
         for term in self._scope.terms[1:]:
             for index, last_term in self._positions:
                 yield PreVote(

@@ -1,4 +1,4 @@
-"""Reported bugs of liveness that a single step shows, and no fair cycle.
+"""Reported bugs of liveness that are killed by a single step instead of a fair cycle.
 
 Most only delay the cluster. Others need a joint configuration, a learner or a snapshot, which the
 core cannot bring about; their clusters have one from the start.
