@@ -54,9 +54,6 @@ FEATURE_RULES = _defined_in(prevote, contact, transfer)
 
 ALL_RULES = RULES + FEATURE_RULES
 
-SYNCHRONOUS_RULES = tuple(each for each in RULES if each.group != "disk")
-"""The rules that a server can break if each of its steps is durable at once."""
-
 RULES_BY_ID = {each.id: each for each in ALL_RULES}
 
 

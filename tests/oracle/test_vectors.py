@@ -34,7 +34,7 @@ from raft_ref import Event, step
 from raft_ref.codec import decode_config, decode_event, decode_state, encode
 from raft_ref.schema import members_of
 from spec import formats
-from spec.rules import FEATURE_RULES, SYNCHRONOUS_RULES
+from spec.rules import FEATURE_RULES, RULES
 
 SMALL = Bounds(servers=2, max_term=1, values=1, restarts=True)
 OPTIONS = ["--servers", "2", "--max-term", "1"]
@@ -99,7 +99,7 @@ def test_every_rule_is_exercised_and_every_bug_shows(suite: Suite) -> None:
     assert all(suite.traces.counts.flags.values())
     assert set(suite.traces.counts.flags) == BUGS.keys()
     for file in suite.files.values():
-        assert list(file.counts.rules) == [rule.id for rule in SYNCHRONOUS_RULES]
+        assert list(file.counts.rules) == [rule.id for rule in RULES if rule.group != "disk"]
         assert all(file.counts.rules.values())
 
 
