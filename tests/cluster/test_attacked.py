@@ -124,6 +124,7 @@ def vote(member: Member, source: int, term: Term) -> Frame:
 def test_forged_frames_of_a_member_are_refused(cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
     other = next(number for number in cluster.members if number != leader.number)
+    cluster.members[other].kill()  # it would replace the connection
     term = int((leader.info() or {})["term"])
     forged: list[Frame] = [
         *(vote(leader, other, term) for term in (2**53 - 1, 2**52, 2**40)),
@@ -144,6 +145,7 @@ def test_forged_frames_of_a_member_are_refused(cluster: LocalCluster) -> None:
     assert int((leader.info() or {})["term"]) < 2**32
     for problem in ("is impossible", "empty command", "not a command", "Expected `int` <= "):
         assert problem in problems_of(leader)
+    cluster.members[other].start()
     leader.kill()
     wait_for(lambda: (found := cluster.leader()) and found is not leader, "another leader")
 
