@@ -25,6 +25,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, NoReturn, TypeAlias, TypeVar, assert_never, cast, get_args
 
 from raft_ref.events import Event, Output, Transition
+from raft_ref.members import Members
 from raft_ref.messages import CommitClaim, ConflictHint, Message
 from raft_ref.schema import (
     Array,
@@ -47,7 +48,9 @@ from raft_ref.types import (
     Log,
     NodeState,
     PersistentState,
+    Reads,
     Role,
+    WaitingRead,
     Window,
 )
 
@@ -68,6 +71,9 @@ Encodable: TypeAlias = (
     | Window
     | CommitClaim
     | ConflictHint
+    | Members
+    | Reads
+    | WaitingRead
 )
 
 _T = TypeVar("_T")

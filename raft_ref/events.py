@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from raft_ref.messages import Message
-from raft_ref.types import Command, Entry, Index, NodeId, NodeState, Term
+from raft_ref.types import Command, Entry, Index, NodeId, NodeState, ReadId, Round, Term
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,11 +68,43 @@ class TransferTimeout:
     """An election timeout elapsed since the leader began a transfer (dissertation §3.10)."""
 
 
+@dataclass(frozen=True, slots=True)
+class Compact:
+    """The driver has stored a snapshot of its state machine as of the entry at ``index`` (§7)."""
+
+    index: Index
+
+
+@dataclass(frozen=True, slots=True)
+class ReadRequest:
+    """A client asks to read the state machine, without an entry in the log (§8)."""
+
+    id: ReadId
+
+
+@dataclass(frozen=True, slots=True)
+class LeaseExpired:
+    """The lease time elapsed since the leader first sent this round (dissertation §6.4.1).
+
+    The driver cancels these timers when the leader steps down.
+    """
+
+    round: Round
+
+
 BasicEvent: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
 """The events of Figure 2."""
 
-ExtensionEvent: TypeAlias = ContactLost | QuorumCheck | TransferRequest | TransferTimeout
-"""The events of extensions. They have no effect on a server without the extension."""
+ExtensionEvent: TypeAlias = (
+    ContactLost
+    | QuorumCheck
+    | TransferRequest
+    | TransferTimeout
+    | Compact
+    | ReadRequest
+    | LeaseExpired
+)
+"""The events of extensions. They do not change a server without the extension."""
 
 Event: TypeAlias = BasicEvent | ExtensionEvent
 
@@ -125,7 +157,33 @@ class ResetElectionTimer:
     """
 
 
-Output: TypeAlias = Send | Apply | Appended | NotLeader | ResetElectionTimer
+@dataclass(frozen=True, slots=True)
+class Restore:
+    """Replace the state machine by the snapshot that has just arrived, which ends with this entry
+    (Figure 13, rule 8). The driver stores that snapshot together with the persistent state."""
+
+    index: Index
+    term: Term
+
+
+@dataclass(frozen=True, slots=True)
+class ReadReady:
+    """Answer a read now, from a state machine that has applied the entries up to ``index``."""
+
+    id: ReadId
+    index: Index
+
+
+@dataclass(frozen=True, slots=True)
+class ReadLost:
+    """This server will not answer the read; the client must try again."""
+
+    id: ReadId
+
+
+Output: TypeAlias = (
+    Send | Apply | Appended | NotLeader | ResetElectionTimer | Restore | ReadReady | ReadLost
+)
 
 
 @dataclass(frozen=True, slots=True)

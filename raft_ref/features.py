@@ -26,9 +26,12 @@ _EVENTS_OF: Final = {
     "sticky": ("contact_lost",),
     "check_quorum": ("quorum_check",),
     "transfer": ("transfer", "transfer_timeout"),
+    "read_index": ("read",),
+    "lease_reads": ("read", "lease_expired", "contact_lost"),
 }
 
 
 def events_of(features: Container[str]) -> list[str]:
     """The events on which the rules of ``features`` depend, as adapters and traces name them."""
-    return [event for name, events in _EVENTS_OF.items() if name in features for event in events]
+    named = (event for name, events in _EVENTS_OF.items() if name in features for event in events)
+    return list(dict.fromkeys(named))

@@ -7,7 +7,7 @@ configuration and on the log (§6). As long as membership does not change, they 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache
 
@@ -36,6 +36,13 @@ class Members:
         return _is_majority(servers, self.voters) and (
             not self.outgoing or _is_majority(servers, self.outgoing)
         )
+
+    def reached_by_quorum(self, numbers: Mapping[NodeId, int]) -> int:
+        """The highest number that all servers of some quorum have reached; 0 if there is none."""
+        for number in sorted(numbers.values(), reverse=True):
+            if self.is_quorum(frozenset(each for each in numbers if numbers[each] >= number)):
+                return number
+        return 0
 
     def is_voter(self, server: NodeId) -> bool:
         """Whether the votes and acknowledgements of ``server`` count."""

@@ -10,8 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Annotated, TypeAlias
 
+from raft_ref.members import Members
 from raft_ref.schema import EXTENSION, AtLeast
-from raft_ref.types import Entry, Index, NodeId, Term
+from raft_ref.types import Entry, Index, NodeId, Round, Term
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +64,8 @@ class AppendEntries:
     prev_log_term: Term
     entries: tuple[Entry, ...]
     leader_commit: Index
+    round: Round = field(default=0, metadata=EXTENSION)
+    """The round of heartbeats to which it belongs; see `extensions.reads`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +95,8 @@ class AppendEntriesReply:
     """On success, the last index at which the request shows the logs to match; 0 on rejection."""
     hint: ConflictHint | None = field(default=None, metadata=EXTENSION)
     """Optional, on rejection only; see `extensions.conflict_hints`."""
+    round: Round = field(default=0, metadata=EXTENSION)
+    """The round of the request, if that is of the same term; see `extensions.reads`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,10 +131,26 @@ class TimeoutNow:
     term: Term
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class InstallSnapshot:
+    """Figure 13, InstallSnapshot RPC, without the chunks; see `extensions.snapshots`."""
+
+    source: NodeId
+    destination: NodeId
+    term: Term
+    last_included_index: Index
+    last_included_term: Term
+    members: Members | None = field(default=None, metadata=EXTENSION)
+    """The members as of that entry (§7); None if another implementation does not report them."""
+
+
+LeaderRequest: TypeAlias = AppendEntries | InstallSnapshot
+"""The requests by which a leader replicates its log."""
+
 BasicMessage: TypeAlias = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
 """The messages of Figure 2."""
 
-Message: TypeAlias = BasicMessage | PreVote | PreVoteReply | TimeoutNow
+Message: TypeAlias = BasicMessage | PreVote | PreVoteReply | TimeoutNow | InstallSnapshot
 
 
 def proposes_term(message: Message) -> bool:
@@ -142,3 +163,19 @@ def proposes_term(message: Message) -> bool:
 def claim_in(message: Message) -> CommitClaim | None:
     """The entry that a vote message calls committed, if it does."""
     return message.committed if isinstance(message, RequestVote | RequestVoteReply) else None
+
+
+def as_append_entries(request: LeaderRequest) -> AppendEntries:
+    """``request``; for a snapshot, the heartbeat that says the same to a server that has installed
+    it: the leader's log contains its last entry, and that entry is committed."""
+    if isinstance(request, AppendEntries):
+        return request
+    return AppendEntries(
+        source=request.source,
+        destination=request.destination,
+        term=request.term,
+        prev_log_index=request.last_included_index,
+        prev_log_term=request.last_included_term,
+        entries=(),
+        leader_commit=request.last_included_index,
+    )

@@ -30,7 +30,7 @@ Differences from Figure 2, and decisions that Figure 2 leaves open:
 2. ``commit_index`` never decreases. Read literally, receiver rule 5 would let a delayed request,
    which has fewer entries than an earlier one, lower it.
 3. ``next_index`` never backs off below ``match_index + 1``: a rejection that would require it is
-   stale. Nor does it back off into a snapshot.
+   stale.
 4. Heartbeats carry the entries that the follower has not acknowledged. Raft retries an RPC until it
    is answered (§5.3); since messages can be lost, heartbeats are that retry. RequestVote is not
    sent again in the same term: the next election timeout sends it in a new term (§5.2).
@@ -53,23 +53,27 @@ from typing import assert_never
 from raft_ref import election, replication
 from raft_ref.events import (
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Event,
     ExtensionEvent,
     HeartbeatTimeout,
+    LeaseExpired,
     NotLeader,
     QuorumCheck,
+    ReadRequest,
     Receive,
     Restart,
     TransferRequest,
     TransferTimeout,
     Transition,
 )
-from raft_ref.extensions import contact, prevote, transfer
+from raft_ref.extensions import contact, leases, prevote, reads, snapshots, transfer
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
+    InstallSnapshot,
     Message,
     PreVote,
     PreVoteReply,
@@ -91,13 +95,22 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
     Raises:
         MalformedEvent: if the event holds a message that contradicts itself or the configuration.
     """
+    transition = handle_event(config, state, event)
+    if (config.read_index or config.lease_reads) and not isinstance(event, Restart):
+        return reads.answer_reads(state, transition)
+    return transition
+
+
+def handle_event(config: Config, state: NodeState, event: Event) -> Transition:
+    """Handle an event, without answering the reads that have waited for it."""
     match event:
         case ElectionTimeout() if config.pre_vote:
             return after_pre_votes(config, prevote.start_pre_vote(config, state))
         case ElectionTimeout():
             return election.handle_election_timeout(config, state)
         case HeartbeatTimeout():
-            return replication.handle_heartbeat_timeout(config, state)
+            heartbeats = replication.handle_heartbeat_timeout(config, state)
+            return reads.number_heartbeats(config, heartbeats)
         case ClientRequest() if transfer.is_in_progress(state):
             return Transition(state, (NotLeader(None),))
         case ClientRequest():
@@ -106,7 +119,7 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
             check_message(message, receiver=config.id, known=config.known)
             return handle_message(config, state, message)
         case Restart():
-            return Transition(restart(state))
+            return Transition(leases.wait_after_restart(config, restart(state)))
         case _:
             return handle_extension_event(config, state, event)
 
@@ -122,13 +135,19 @@ def handle_extension_event(config: Config, state: NodeState, event: ExtensionEve
             return transfer.handle_transfer_request(config, state, event)
         case TransferTimeout():
             return transfer.handle_transfer_timeout(state)
+        case Compact():
+            return snapshots.handle_compact(config, state, event)
+        case ReadRequest():
+            return reads.handle_read_request(config, state, event)
+        case LeaseExpired():
+            return leases.handle_lease_expired(config, state, event)
         case _:
             assert_never(event)
 
 
 def handle_message(config: Config, state: NodeState, message: Message) -> Transition:
     """Figure 2, All servers: adopt the sender's term if it is higher, then handle the message."""
-    if contact.ignores(config, state, message):
+    if contact.ignores(config, state, message) or leases.protects_lease(config, state, message):
         return Transition(state)
     if proposes_term(message):
         return receive(config, state, message)
@@ -148,6 +167,7 @@ def receive(config: Config, state: NodeState, message: Message) -> Transition:
         case AppendEntries():
             return replication.handle_append_entries(config, state, message)
         case AppendEntriesReply():
+            state = reads.record_answer(config, state, message)
             answered = replication.handle_append_entries_reply(config, state, message)
             return transfer.hand_over(config, state, answered)
         case PreVote(last_log_index=index, last_log_term=term):
@@ -155,6 +175,8 @@ def receive(config: Config, state: NodeState, message: Message) -> Transition:
             return prevote.handle_pre_vote(config, state, message, is_up_to_date)
         case PreVoteReply():
             return after_pre_votes(config, prevote.handle_pre_vote_reply(state, message))
+        case InstallSnapshot():
+            return replication.handle_install_snapshot(config, state, message)
         case TimeoutNow():
             return handle_timeout_now(config, state, message)
         case _:

@@ -14,9 +14,16 @@ from raft_ref.events import (
     Send,
     Transition,
 )
-from raft_ref.extensions import conflict_hints, pipelining
+from raft_ref.extensions import conflict_hints, pipelining, reads, snapshots
 from raft_ref.members import members
-from raft_ref.messages import AppendEntries, AppendEntriesReply, ConflictHint
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    ConflictHint,
+    InstallSnapshot,
+    LeaderRequest,
+    as_append_entries,
+)
 from raft_ref.types import (
     Config,
     Entry,
@@ -42,10 +49,12 @@ def handle_client_request(config: Config, state: NodeState, request: ClientReque
     if not isinstance(leader, Leader):
         return Transition(state, (NotLeader(known_leader(state)),))
     log = state.log.append(Entry(state.current_term, request.command))
-    state = replace(state, persistent=replace(state.persistent, log=log))
+    state = state.with_log(log)
     committed = commit.advance_commit(state, commit.leader_commit_index(config, state, leader))
     # With pipelining, a request to a peer whose window is full has no entries, and is not sent now.
-    requests = [each for each in requests_to_all(config, committed.state, leader) if each.entries]
+    requests = [
+        each for each in requests_to_all(config, committed.state, leader) if has_entries(each)
+    ]
     sent = send(config, committed.state, leader, requests)
     appended = Appended(log.last_index, state.current_term)
     return Transition(sent.state, (appended, *committed.outputs, *sent.outputs))
@@ -68,25 +77,39 @@ def handle_heartbeat_timeout(config: Config, state: NodeState) -> Transition:
 
 
 def send(
-    config: Config, state: NodeState, leader: Leader, requests: Sequence[AppendEntries]
+    config: Config, state: NodeState, leader: Leader, requests: Sequence[LeaderRequest]
 ) -> Transition:
     """Send ``requests`` in this order, and record in ``leader`` that they were sent."""
     for request in requests:
-        leader = pipelining.after_sending(config, leader, request)
+        leader = pipelining.after_sending(config, leader, as_append_entries(request))
     return Transition(replace(state, role=leader), tuple(map(Send, requests)))
 
 
-def requests_to_all(config: Config, state: NodeState, leader: Leader) -> tuple[AppendEntries, ...]:
-    """An AppendEntries to every peer, in ascending order."""
+def requests_to_all(config: Config, state: NodeState, leader: Leader) -> tuple[LeaderRequest, ...]:
+    """A request to every peer, in ascending order."""
     peers = members(config, state).peers(config.id)
     return tuple(message_for(config, state, leader, peer) for peer in peers)
 
 
-def message_for(config: Config, state: NodeState, leader: Leader, peer: NodeId) -> AppendEntries:
+def message_for(config: Config, state: NodeState, leader: Leader, peer: NodeId) -> LeaderRequest:
+    """The entries from ``nextIndex`` on; the snapshot, if the first of them is discarded (§7)."""
+    if snapshots.needs_snapshot(config, state.log, leader.next_index[peer]):
+        return snapshots.snapshot_for(config, state, peer)
+    return append_entries_for(config, state, leader, peer)
+
+
+def has_entries(request: LeaderRequest) -> bool:
+    """Whether a request carries entries, or a snapshot of some."""
+    return isinstance(request, InstallSnapshot) or bool(request.entries)
+
+
+def append_entries_for(
+    config: Config, state: NodeState, leader: Leader, peer: NodeId
+) -> AppendEntries:
     """Figure 2, Leaders: AppendEntries with the log entries starting at ``nextIndex`` (§5.3).
 
     Entries that a snapshot has replaced cannot be sent: a follower that lacks them rejects the
-    request, until it receives the snapshot (§7).
+    request (§7).
     """
     log = state.log
     prev_log_index = max(leader.next_index[peer] - 1, log.snapshot_index)
@@ -157,13 +180,13 @@ def send_what_it_lacks(
 ) -> Transition:
     """Send the entries from ``nextIndex`` on in one request; with pipelining, in as many requests
     as the window has room for."""
-    requests: list[AppendEntries] = []
+    requests: list[LeaderRequest] = []
     sender = leader
-    while (request := message_for(config, state, sender, peer)).entries:
+    while has_entries(request := message_for(config, state, sender, peer)):
         requests.append(request)
         if config.pipelining is None:
             break
-        sender = pipelining.after_sending(config, sender, request)
+        sender = pipelining.after_sending(config, sender, as_append_entries(request))
     return send(config, state, leader, requests)
 
 
@@ -174,13 +197,15 @@ def back_off(
     (§5.3). If the reply has a hint, lower it further (see `extensions.conflict_hints`).
 
     ``nextIndex`` stays above ``match_index``: up to there the logs are known to match, so a
-    rejection that would require less is stale, and is ignored. It also stays above the snapshot
-    index, since entries that a snapshot has replaced cannot be sent.
+    rejection that would require less is stale, and is ignored. If it reaches the log's base, the
+    leader sends its snapshot.
     """
     peer, log = reply.source, state.log
     hint = reply.hint if config.conflict_hints else None
     lowered = conflict_hints.lowered(log, leader.next_index[peer], hint)
-    next_index = max(lowered, leader.match_index[peer] + 1, log.snapshot_index + 1)
+    next_index = max(
+        lowered, leader.match_index[peer] + 1, snapshots.lowest_next_index(config, log)
+    )
     if next_index >= leader.next_index[peer]:
         return Transition(state)
     updated = replace(leader, next_index=leader.next_index.with_index(peer, next_index))
@@ -207,13 +232,26 @@ def handle_append_entries(config: Config, state: NodeState, request: AppendEntri
         rejection = reply_to(config, state, request, success=False, hint=hint)
         return Transition(state, (ResetElectionTimer(), rejection))
     log = merge(state.log, request.prev_log_index, request.entries)  # rules 3 and 4
-    state = replace(state, persistent=replace(state.persistent, log=log))
+    state = state.with_log(log)
     confirmed = request.prev_log_index + len(request.entries)
     committed = commit.advance_commit(  # rule 5
         state, commit.follower_commit_index(state, request.leader_commit, confirmed)
     )
     acknowledgement = reply_to(config, committed.state, request, success=True, confirmed=confirmed)
     return Transition(committed.state, (ResetElectionTimer(), *committed.outputs, acknowledgement))
+
+
+def handle_install_snapshot(
+    config: Config, state: NodeState, request: InstallSnapshot
+) -> Transition:
+    """Figure 13, InstallSnapshot RPC, receiver implementation: install a snapshot of the current
+    leader, then answer as if it were a heartbeat (§7)."""
+    installed = Transition(state)
+    is_current = request.term == state.current_term and not isinstance(state.role, Leader)
+    if config.snapshots and is_current:
+        installed = snapshots.install(state, request)
+    answered = handle_append_entries(config, installed.state, as_append_entries(request))
+    return Transition(answered.state, installed.outputs + answered.outputs)
 
 
 def follow(state: NodeState, leader: NodeId) -> NodeState:
@@ -264,5 +302,6 @@ def reply_to(
             success=success,
             match_index=confirmed,
             hint=hint,
+            round=reads.echoed_round(state, request),
         )
     )

@@ -14,21 +14,31 @@ from raft_ref.events import (
     Appended,
     Apply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Event,
+    ExtensionEvent,
     HeartbeatTimeout,
+    LeaseExpired,
     NotLeader,
     Output,
     QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
     Receive,
     ResetElectionTimer,
     Restart,
+    Restore,
     Send,
     TransferRequest,
     TransferTimeout,
 )
-from raft_ref.messages import BasicMessage, Message
+from raft_ref.messages import (
+    BasicMessage,
+    Message,
+)
 from raft_ref.types import Index, NodeId, NodeState, role_name
 
 TracePart: TypeAlias = Mapping[str, object]
@@ -81,6 +91,12 @@ def event_line(server: NodeId, event: Event, state: TracePart) -> TracePart:
             return receive_line(server, message_part(message), state)
         case Restart():
             return start_line(server, state, is_restart=True)
+        case _:
+            return _extension_line(server, event, state)
+
+
+def _extension_line(server: NodeId, event: ExtensionEvent, state: TracePart) -> TracePart:
+    match event:
         case ContactLost():
             return {"event": "contact_lost", "server": server, "state": state}
         case QuorumCheck():
@@ -89,6 +105,12 @@ def event_line(server: NodeId, event: Event, state: TracePart) -> TracePart:
             return {"event": "transfer", "server": server, "state": state, "target": target}
         case TransferTimeout():
             return {"event": "transfer_timeout", "server": server, "state": state}
+        case Compact():
+            return {"event": "compact", "server": server, "state": state}
+        case ReadRequest(read):
+            return {"event": "read", "server": server, "state": state, "read": read}
+        case LeaseExpired(number):
+            return {"event": "lease_expired", "server": server, "state": state, "round": number}
         case _:
             assert_never(event)
 
@@ -108,6 +130,12 @@ def output_lines(server: NodeId, output: Output) -> Iterator[TracePart]:
         case NotLeader(leader):
             if leader is not None:
                 yield {"event": "redirect", "server": server, "leader": leader}
+        case ReadReady(read, index):
+            yield {"event": "read_ready", "server": server, "read": read, "index": index}
+        case ReadLost(read):
+            yield {"event": "read_lost", "server": server, "read": read}
+        case Restore():
+            pass  # the new base of the log shows it
         case Appended() | ResetElectionTimer():
             pass  # no rule refers to them
         case _:

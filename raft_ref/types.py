@@ -13,7 +13,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
-from typing import Annotated, Final, Literal, TypeAlias, assert_never
+from typing import Annotated, Final, Literal, Self, TypeAlias, assert_never
 
 from raft_ref.schema import EXTENSION, AtLeast, JsonName, Kind
 
@@ -28,6 +28,12 @@ Index: TypeAlias = Annotated[int, Kind.INDEX]
 
 Command: TypeAlias = Annotated[str, Kind.COMMAND]
 """A command that a client wants applied to the state machine. Raft never interprets it."""
+
+ReadId: TypeAlias = int
+"""Identifies a read among those that are pending at one server."""
+
+Round: TypeAlias = int
+"""Numbers the rounds of heartbeats of one term, from 1; 0 means none (dissertation §6.4)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,8 +60,9 @@ class Config:
     """The settings of one server, which never change.
 
     Raises:
-        ValueError: if ``id`` is not one of ``servers``, one of these is negative, or
-            ``max_entries_per_append`` or ``max_size_per_append`` is below 1.
+        ValueError: if ``id`` is not one of ``servers``, one of these is negative,
+            ``max_entries_per_append`` or ``max_size_per_append`` is below 1, or both kinds of reads
+            are on.
     """
 
     id: NodeId
@@ -81,8 +88,16 @@ class Config:
     """Whether a leader that no quorum answers steps down; see `extensions.contact`."""
     transfer: bool = field(default=False, metadata=EXTENSION)
     """Whether leadership can be transferred; see `extensions.transfer`."""
+    snapshots: bool = field(default=False, metadata=EXTENSION)
+    """Whether logs are compacted, and snapshots sent; see `extensions.snapshots`."""
+    read_index: bool = field(default=False, metadata=EXTENSION)
+    """Whether a leader answers reads, each after a round of heartbeats; see `extensions.reads`."""
+    lease_reads: bool = field(default=False, metadata=EXTENSION)
+    """Whether it answers reads, without a round while it has a lease; see `extensions.leases`."""
 
     def __post_init__(self) -> None:
+        if self.read_index and self.lease_reads:
+            raise ValueError("choose read_index or lease_reads, not both")
         if self.id not in self.servers:
             raise ValueError(f"server {self.id} is not one of the servers {sorted(self.servers)}")
         if min(self.servers) < 0:
@@ -145,6 +160,11 @@ class Log:
     snapshot_term: Term = 0
 
     @property
+    def base(self) -> tuple[Index, Term]:
+        """Index and term of the last entry that a snapshot has replaced."""
+        return self.snapshot_index, self.snapshot_term
+
+    @property
     def last_index(self) -> Index:
         """Index of the last entry; the snapshot's index if there are no entries."""
         return self.snapshot_index + len(self.entries)
@@ -192,6 +212,17 @@ class Log:
         """This log without the entry at ``index`` and all entries that follow it."""
         return replace(self, entries=self.between(self.snapshot_index, index - 1))
 
+    def compacted(self, index: Index) -> Log:
+        """This log with the entry at ``index`` as its base (§7).
+
+        Raises:
+            ValueError: if the log does not hold that entry.
+        """
+        term = self.term_at(index)
+        if term is None:
+            raise ValueError(f"the log has no entry {index}")
+        return Log(self.between(index, self.last_index), index, term)
+
 
 def _term_of(entry: Entry) -> Term:
     return entry.term
@@ -222,6 +253,12 @@ class IndexMap(Mapping[NodeId, Index]):
         return IndexMap(
             tuple((other, index if other == server else old) for other, old in self.pairs)
         )
+
+    def raised(self, server: NodeId, index: Index) -> IndexMap:
+        """This map with at least ``index`` for ``server``, which need not be in it."""
+        known = dict(self.pairs)
+        known[server] = max(known.get(server, index), index)
+        return IndexMap(tuple(sorted(known.items())))
 
     def __getitem__(self, server: NodeId) -> Index:
         for other, index in self.pairs:
@@ -263,6 +300,32 @@ class Candidate:
 
 
 @dataclass(frozen=True, slots=True)
+class WaitingRead:
+    """A read that a leader has not answered yet."""
+
+    id: ReadId
+    round: Round
+    """The round that a quorum must have answered first."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reads:
+    """A leader's state for `extensions.reads` and `extensions.leases`."""
+
+    waiting: tuple[WaitingRead, ...] = ()
+    round: Round = 0
+    """The last round that it has begun."""
+    confirmed: Round = 0
+    """The last round that a quorum has answered."""
+    answered: IndexMap = IndexMap()
+    """For the peers that have answered a later round, the last one."""
+    expired: Round = 0
+    """The last round whose lease has expired."""
+    has_transferred: bool = False
+    """Whether it has given up leases, because it began a transfer."""
+
+
+@dataclass(frozen=True, slots=True)
 class Leader:
     """A server that handles client requests and replicates its log (§5.3). Its indexes are
     reinitialized after election (Figure 2)."""
@@ -275,6 +338,7 @@ class Leader:
     """The peers that have answered since the last quorum check; see `extensions.contact`."""
     transferee: NodeId | None = field(default=None, metadata=EXTENSION)
     """The server to which it is handing over; see `extensions.transfer`."""
+    reads: Reads = field(default=Reads(), metadata=EXTENSION)
 
 
 Role: TypeAlias = Follower | Candidate | Leader | PreCandidate
@@ -332,3 +396,7 @@ class NodeState:
     def log(self) -> Log:
         """The log entries."""
         return self.persistent.log
+
+    def with_log(self, log: Log) -> Self:
+        """This state with another log."""
+        return replace(self, persistent=replace(self.persistent, log=log))

@@ -20,6 +20,7 @@ from typing import assert_never
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
+    InstallSnapshot,
     Message,
     PreVote,
     PreVoteReply,
@@ -85,6 +86,9 @@ def check_contents(message: Message) -> None:
             _check_append_entries(message)
         case AppendEntriesReply():
             _check_append_entries_reply(message)
+        case InstallSnapshot(last_included_index=index):
+            _require(index >= 1, "last_included_index", "at least 1", index)
+            _check_position("last_included", index, message.last_included_term, message.term)
         case _:
             assert_never(message)
     if (claim := claim_in(message)) is not None:
@@ -103,10 +107,12 @@ def _check_append_entries(message: AppendEntries) -> None:
         terms[1:],
     )
     _require(message.leader_commit >= 0, "leader_commit", "at least 0", message.leader_commit)
+    _require(message.round >= 0, "round", "at least 0", message.round)
 
 
 def _check_append_entries_reply(message: AppendEntriesReply) -> None:
     _require(message.match_index >= 0, "match_index", "at least 0", message.match_index)
+    _require(message.round >= 0, "round", "at least 0", message.round)
     _require(
         message.success or message.match_index == 0,
         "match_index of a rejection",

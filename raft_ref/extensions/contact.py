@@ -20,7 +20,13 @@ from dataclasses import replace
 
 from raft_ref.events import ResetElectionTimer, Transition
 from raft_ref.members import members
-from raft_ref.messages import AppendEntries, AppendEntriesReply, Message, RequestVote
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    Message,
+    RequestVote,
+)
 from raft_ref.types import Config, Follower, Leader, NodeState
 
 
@@ -32,7 +38,9 @@ def record(config: Config, state: NodeState, message: Message) -> NodeState:
     if message.term != state.current_term:
         return state
     match state.role, message:
-        case Follower() as follower, AppendEntries() if config.sticky or config.pre_vote:
+        case Follower() as follower, AppendEntries() | InstallSnapshot() if (
+            config.sticky or config.pre_vote or config.lease_reads
+        ):
             return replace(state, role=replace(follower, in_contact=True))
         case Leader() as leader, AppendEntriesReply() if config.check_quorum:
             return replace(state, role=replace(leader, active=leader.active | {message.source}))

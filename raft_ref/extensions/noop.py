@@ -13,12 +13,9 @@ safe because a leader may append an entry of its term at any time.
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from raft_ref.types import NOOP, Entry, NodeState
 
 
 def append(state: NodeState) -> NodeState:
     """A new leader with a no-op entry of its term at the end of its log."""
-    log = state.log.append(Entry(state.current_term, NOOP))
-    return replace(state, persistent=replace(state.persistent, log=log))
+    return state.with_log(state.log.append(Entry(state.current_term, NOOP)))

@@ -19,6 +19,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from raft_ref.events import Send, TransferRequest, Transition
+from raft_ref.extensions import leases
 from raft_ref.members import members
 from raft_ref.messages import RequestVote, TimeoutNow
 from raft_ref.types import Config, Leader, NodeId, NodeState
@@ -39,6 +40,7 @@ def handle_transfer_request(
         or not is_eligible(config, state, request.target)
     ):
         return Transition(state)
+    leader = leases.give_up_lease(config, leader)
     begun = replace(state, role=replace(leader, transferee=request.target))
     return hand_over(config, state, Transition(begun))
 

@@ -36,7 +36,17 @@ from raft_ref.cluster.server.frames import (
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.state_machine import refusal
 from raft_ref.messages import AppendEntries, Message
-from raft_ref.schema import Array, Kind, Nullable, Record, Scalar, Shape, fields_of, members_of
+from raft_ref.schema import (
+    Array,
+    Kind,
+    Nullable,
+    Record,
+    Scalar,
+    SetOf,
+    Shape,
+    fields_of,
+    members_of,
+)
 from raft_ref.types import Config, NodeId, Term
 from raft_ref.wellformed import MalformedEvent, check_message
 
@@ -135,6 +145,8 @@ def _type_of(shape: Shape) -> Any:
         case Array(item):
             items = tuple[_type_of(item), ...]  # type: ignore[misc, valid-type] # dynamic
             return Annotated[items, Meta(max_length=MAX_FRAME_ENTRIES)]
+        case SetOf(Scalar(kind=Kind.SERVER)):
+            return Annotated[frozenset[_Node], Meta(max_length=MAX_FRAME_ENTRIES)]
         case Record(value_type):
             types = tuple(_type_of(each.shape) for each in fields_of(value_type))
             return tuple[types]  # type: ignore[valid-type] # dynamic
@@ -167,7 +179,7 @@ def _reader(shape: Shape) -> _Convert:
 
 
 def _values_of(value_type: type) -> _Convert:
-    """The function from a record, of two or more scalar fields, to the tuple of its fields."""
+    """The function from a record, of two or more scalars or sets, to the tuple of its fields."""
     return attrgetter(*(each.name for each in fields_of(value_type)))
 
 

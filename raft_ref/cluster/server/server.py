@@ -29,9 +29,12 @@ from raft_ref.events import (
     Event,
     HeartbeatTimeout,
     NotLeader,
+    ReadLost,
+    ReadReady,
     Receive,
     ResetElectionTimer,
     Restart,
+    Restore,
     Send,
 )
 from raft_ref.types import (
@@ -222,6 +225,8 @@ class Server:
                     pass  # sent with the batch
                 case NotLeader():
                     pass  # requests are forwarded instead
+                case Restore() | ReadReady() | ReadLost():
+                    raise AssertionError(f"{output} needs a feature that the cluster turns off")
                 case _:
                     assert_never(output)
         if self.is_leader and not isinstance(before.role, Leader):
