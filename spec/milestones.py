@@ -20,6 +20,8 @@ from raft_ref.events import (
     NotLeader,
     Output,
     QuorumCheck,
+    ReadReady,
+    ReadRequest,
     Receive,
     Restart,
     Send,
@@ -27,6 +29,7 @@ from raft_ref.events import (
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
+    InstallSnapshot,
     PreVote,
     PreVoteReply,
     RequestVote,
@@ -34,7 +37,7 @@ from raft_ref.messages import (
     TimeoutNow,
 )
 from raft_ref.types import NOOP, Candidate, Follower, Leader, NodeState
-from spec.observation.disk import disk_of
+from spec.observation.disk import disk_of, holds_base
 from spec.observation.observed_step import becomes_leader
 from spec.observation.shared_log import differences
 from spec.properties import RaftStep
@@ -251,6 +254,56 @@ def _quorum_lost(step: RaftStep) -> bool:
     return was_checked and not isinstance(step.after.role, Leader)
 
 
+def _snapshot_in(step: RaftStep) -> InstallSnapshot | None:
+    """The snapshot of the current term that arrives in a step."""
+    match step.event:
+        case Receive(InstallSnapshot() as request) if request.term == step.after.current_term:
+            return request
+        case _:
+            return None
+
+
+def _compaction(step: RaftStep) -> bool:
+    before, after = step.before.log, step.after.log
+    has_advanced = after.snapshot_index > before.snapshot_index
+    return has_advanced and holds_base(before, after) and _snapshot_in(step) is None
+
+
+def _sends(kind: type, step: RaftStep) -> bool:
+    return any(isinstance(each, Send) and isinstance(each.message, kind) for each in step.outputs)
+
+
+def _snapshot_installed(step: RaftStep) -> bool:
+    return not holds_base(step.before.log, step.after.log)
+
+
+def _snapshot_outdated(step: RaftStep) -> bool:
+    request = _snapshot_in(step)
+    return request is not None and request.last_included_index < step.before.commit_index
+
+
+def _suffix_kept(step: RaftStep) -> bool:
+    request, log = _snapshot_in(step), step.after.log
+    return request is not None and (
+        step.before.commit_index < request.last_included_index < log.last_index
+    )
+
+
+def _read(step: RaftStep) -> bool:
+    return any(isinstance(each, ReadReady) for each in step.outputs)
+
+
+def _read_at_new_leader(step: RaftStep) -> bool:
+    state = step.before
+    if not (isinstance(step.event, ReadRequest) and isinstance(state.role, Leader)):
+        return False
+    return (state.log.term_at(state.commit_index + 1) or state.current_term) < state.current_term
+
+
+def _lease_read(step: RaftStep) -> bool:
+    return isinstance(step.event, ReadRequest) and _read(step)
+
+
 MILESTONES: tuple[RaftMilestone, ...] = (
     Milestone("election", "a candidate became leader", _election),
     Milestone("contested_election", "a second candidate was refused a vote", _contested_election),
@@ -296,6 +349,15 @@ LOST_WRITE: RaftMilestone = Milestone(
 )
 """Milestones for runs with asynchronous disks (`raft_ref.disk`)."""
 
+_OF_READS: tuple[RaftMilestone, ...] = (
+    Milestone("read", "a read was answered", _read),
+    Milestone(
+        "read_at_new_leader",
+        "a read began at a leader with uncommitted entries of an earlier term",
+        _read_at_new_leader,
+    ),
+)
+
 FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
     "conflict_hints": (SKIPPED_BY_HINT,),
     "pipelining": (PIPELINED,),
@@ -326,6 +388,23 @@ FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
             "transfer", "a TimeoutNow led to an election", partial(_starts_election_on, TimeoutNow)
         ),
     ),
+    "snapshots": (
+        Milestone("compaction", "a server compacted its log", _compaction),
+        Milestone("snapshot_sent", "a leader sent a snapshot", partial(_sends, InstallSnapshot)),
+        Milestone("snapshot_installed", "a snapshot replaced a log", _snapshot_installed),
+        Milestone("suffix_kept", "a follower kept entries after a leader's snapshot", _suffix_kept),
+        Milestone(
+            "snapshot_outdated",
+            "a snapshot arrived at a server that had committed more",
+            _snapshot_outdated,
+        ),
+    ),
+    "read_index": _OF_READS,
+    "lease_reads": (
+        *_OF_READS,
+        Milestone("lease_read", "a read was answered without a round", _lease_read),
+        Milestone("lease_protected", "a server in contact ignored a candidate", _vote_ignored),
+    ),
 }
 """By feature (`raft_ref.features`): the milestones of runs that use it."""
 
@@ -333,7 +412,7 @@ FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
 def milestones_of(features: Container[str]) -> tuple[RaftMilestone, ...]:
     """The milestones of Figure 2, and those of ``features``."""
     added = (each for name, each in FEATURE_MILESTONES.items() if name in features)
-    return tuple(chain(MILESTONES, *added))
+    return tuple(dict.fromkeys(chain(MILESTONES, *added)))
 
 
 DESCRIPTIONS = {

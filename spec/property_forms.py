@@ -126,6 +126,10 @@ class HistoryProperty(Property, ABC, Generic[S, E, O, F, H]):
         return memory
 
 
+class Assumption(HistoryProperty[S, E, O, F, H], ABC):
+    """A history property that is assumed, not checked: a step that violates it is not enabled."""
+
+
 class GlobalProperty(Property, ABC, Generic[S]):
     """A property of the states of all nodes at the same time."""
 

@@ -5,12 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
-from raft_ref.events import ClientRequest, ElectionTimeout
+from raft_ref.events import (
+    ClientRequest,
+    Compact,
+    ElectionTimeout,
+)
 from raft_ref.messages import PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import NodeState
 from spec.monitor.profiles import PAPER, Profile
-from spec.observation.evidence import EXPIRING_EVIDENCE
+from spec.observation.compaction import before_compaction
+from spec.observation.disk import holds_base
+from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
 from spec.observation.observed_step import ObservedStep, observe
 from spec.rules import rules_of
 from spec.rules.message import message_well_formed, with_unknown_log
@@ -41,7 +47,7 @@ class RuleChecker:
     @property
     def evidence(self) -> frozenset[str]:
         """The variables that a monitor must ask for; see `Evidence.recording`."""
-        read = (rule.allowed_by & EXPIRING_EVIDENCE for rule in self.rules)
+        read = (rule.allowed_by & (EXPIRING_EVIDENCE | READ_EVIDENCE) for rule in self.rules)
         return self.profile.evidence.union(*read)
 
     def check(self, rule: Rule, steps: Iterable[ObservedStep]) -> Mismatch | NotDecidable | None:
@@ -84,8 +90,14 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
 
     There are two, too, where a late pre-vote of another term completes a quorum, as in etcd: the
     grant arrives, then the election starts, which it may at any time.
+
+    A compaction is a step of its own, whatever event it comes with.
     """
     before, after = step.before.state, step.after.state
+    if before.log.base != after.log.base and (parts := _apart_from_compaction(step)):
+        for part in parts:
+            yield from atomic_steps(part)
+        return
     first = _before_election(step)
     if first is not None:
         yield first
@@ -101,8 +113,33 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
         # It has applied nothing yet.
         evidence=step.after.evidence.with_applied(step.before.evidence),
     )
+    if step.keeps_term and elected.evidence.reads:  # nor has it answered any read
+        evidence = replace(elected.evidence, reads=step.before.evidence.reads)
+        elected = replace(elected, evidence=evidence)
     yield replace(step, after=elected, outputs=())
     yield replace(step, before=elected, event=ClientRequest(""))
+
+
+def _apart_from_compaction(step: ObservedStep) -> tuple[ObservedStep, ...]:
+    """The parts of a step in which the base moves; none if it is a single step."""
+    before, after = step.before.state, step.after.state
+    compact = Compact(after.log.snapshot_index)
+    if not step.is_restart:
+        log = before_compaction(before.log, step.event, after.log, step.outputs)
+        if log is None or step.installs:
+            return ()
+        first = observe(step.before, step.event, after.with_log(log), step.outputs, step.after.disk)
+        second = observe(first.after, compact, after, (), step.after.disk)
+        return replace(first, released=step.released), second
+    if not (holds_base(before.log, after.log) and holds_base(after.log, before.log)):
+        return ()
+    if compact.index < before.log.snapshot_index:
+        # Discarded entries were still on disk. Only the properties can judge their contents.
+        state = after.with_log(after.log.compacted(before.log.snapshot_index))
+        return (replace(step, after=replace(step.after, state=state)),)
+    # The server had kept entries that its snapshot covers, and restarts without them.
+    first = observe(step.before, compact, before.with_log(before.log.compacted(compact.index)), ())
+    return first, replace(step, before=replace(step.before, state=first.after.state))
 
 
 def _before_election(step: ObservedStep) -> ObservedStep | None:

@@ -45,13 +45,16 @@ from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
 from raft_ref.events import (
     Apply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
+    LeaseExpired,
     NotLeader,
     Output,
     QuorumCheck,
+    ReadRequest,
     Receive,
     Restart,
     Send,
@@ -445,6 +448,8 @@ def _is_enabled_by(step: ObservedStep, asks_non_leaders: bool) -> bool:
         case HeartbeatTimeout():
             return not (step.leads and new is not None and new.payload is not NOOP)
         case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
+            return False
+        case Compact() | ReadRequest() | LeaseExpired():
             return False
         case Receive() | Restart() | WriteCompleted() | UnknownMessage():
             return True

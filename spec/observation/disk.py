@@ -66,15 +66,16 @@ def disk_of(state: NodeState) -> AsyncDisk | None:
     return state.disk if isinstance(state, ReportedState) else None
 
 
-def after_crash(state: NodeState, disk: AsyncDisk) -> NodeState:
+def after_crash(state: NodeState, disk: AsyncDisk, kept: Index = 0) -> NodeState:
     """``state`` without what a crash loses of the persistent state.
 
     A restart is judged as a step from here. What no output has promised may be lost: a term, a
     vote, entries; and even entries that the server knew to be committed, since others hold them.
+    The durable log is known to match the lost one at least up to ``kept``.
     """
     if disk.durable == state.persistent:
         return state
-    kept = last_common_index(state.log, disk.durable.log)
+    kept = max(kept, last_common_index(state.log, disk.durable.log))
     return replace(
         state,
         persistent=disk.durable,
@@ -91,6 +92,14 @@ def from_durable_state(step: Step[NodeState, E, O]) -> Step[NodeState, E, O]:
 
 
 def last_common_index(log: Log, other: Log) -> Index:
-    """The last index up to which two logs are the same."""
+    """The last index up to which two logs are known to be the same."""
+    if not (holds_base(log, other) and holds_base(other, log)):
+        return min(log.snapshot_index, other.snapshot_index)
     first = next(differences(log, other), None)
     return min(log.last_index, other.last_index) if first is None else first - 1
+
+
+def holds_base(log: Log, other: Log) -> bool:
+    """Whether ``log``, or its snapshot, has the entry with which the snapshot of ``other`` ends."""
+    index = other.snapshot_index
+    return index < log.snapshot_index or log.term_at(index) == other.snapshot_term

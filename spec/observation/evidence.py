@@ -31,13 +31,17 @@ from raft_ref.disk import AsyncDisk, WriteCompleted
 from raft_ref.events import (
     Apply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    LeaseExpired,
     Output,
     QuorumCheck,
+    ReadRequest,
     Receive,
     Restart,
+    Restore,
     TransferRequest,
     TransferTimeout,
 )
@@ -46,8 +50,10 @@ from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     BasicMessage,
+    InstallSnapshot,
     Message,
     RequestVoteReply,
+    as_append_entries,
 )
 from raft_ref.types import (
     Candidate,
@@ -60,8 +66,9 @@ from raft_ref.types import (
     PersistentState,
 )
 from spec.observation import elections
-from spec.observation.disk import after_crash, last_common_index
+from spec.observation.disk import after_crash, holds_base, last_common_index
 from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.reads import LeaseEvidence, ReadEvidence, ReadStep
 from spec.observation.shared_log import differences
 
 V = TypeVar("V")
@@ -131,11 +138,7 @@ class Acknowledged(MessageVariable[IndexMap, AppendEntriesReply]):
 
     def updated(self, value: IndexMap, message: AppendEntriesReply, log: Log) -> IndexMap:
         """With the index that the reply acknowledges, if it is higher."""
-        if not message.success:
-            return value
-        known = dict(value)
-        known[message.source] = max(known.get(message.source, 0), message.match_index)
-        return IndexMap(tuple(sorted(known.items())))
+        return value.raised(message.source, message.match_index) if message.success else value
 
     def upper_bound(self, value: IndexMap, senders: frozenset[NodeId], log: Log) -> IndexMap:
         """They have acknowledged the whole log."""
@@ -283,6 +286,12 @@ class Evidence:
     highest_commit: Index | None = None
     """The highest ``leaderCommit`` that a leader has sent it while that leader's term was current,
     whether or not the log matched. Only departures read it; None unless one does."""
+    reads: ReadEvidence | None = None
+    """Rounds and pending reads; None unless a rule reads them."""
+    lease: LeaseEvidence | None = None
+    """Likewise."""
+    replaced_log: Log | None = None
+    """The committed part of a log that a snapshot has replaced, while a crash may bring it back."""
     unknown_messages: frozenset[UnknownMessage] = frozenset()
     """Messages that the monitor could not read: there may be more evidence than this."""
 
@@ -296,7 +305,7 @@ class Evidence:
     def recording(self, names: frozenset[str]) -> Evidence:
         """This initial evidence, with those of ``names`` that are only recorded on demand."""
         starts = {name: each.start for name, each in _EXPIRING.items()}
-        starts["highest_commit"] = 0
+        starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": LeaseEvidence()}
         return replace(self, **{name: starts[name] for name in names & starts.keys()})
 
     @property
@@ -308,7 +317,14 @@ class Evidence:
         """The evidence when the term changes: what messages brought is gone."""
         applied = {name: getattr(self, name) for name in APPLY_EVIDENCE}
         started = {name: _EXPIRING[name].start for name in self.expiring}
-        return Evidence(highest_commit=self.highest_commit, **applied, **started)
+        return Evidence(
+            highest_commit=self.highest_commit,
+            reads=self.reads and self.reads.in_next_term(),
+            lease=self.lease and self.lease.in_next_term(),
+            replaced_log=self.replaced_log,
+            **applied,
+            **started,
+        )
 
     def up_to(self, last: Index) -> Evidence:
         """The evidence once the entries after ``last`` are lost."""
@@ -324,6 +340,12 @@ class Evidence:
 
     def includes(self, other: Evidence) -> bool:
         """Whether it allows a server at least what ``other`` allows."""
+        if (self.reads, self.lease, self.replaced_log) != (
+            other.reads,
+            other.lease,
+            other.replaced_log,
+        ):
+            return False
         return (self.highest_commit or 0) >= (other.highest_commit or 0) and all(
             variable.includes(getattr(self, name), getattr(other, name))
             for name, variable in VARIABLES.items()
@@ -347,6 +369,8 @@ _EXPIRING: Mapping[str, ExpiringVariable[Any]] = {
 }
 EXPIRING_EVIDENCE = frozenset(_EXPIRING)
 """The names of the variables that timers change."""
+READ_EVIDENCE = frozenset({"reads", "lease"})
+"""The names of the evidence of `spec.observation.reads`, which is recorded only on demand."""
 MESSAGE_EVIDENCE = frozenset(_OF_MESSAGES)
 """The names of the variables that messages change."""
 APPLY_EVIDENCE = frozenset(_OF_APPLYING)
@@ -364,7 +388,7 @@ NO_EVIDENCE = Evidence()
 @cache
 def _all_but(names: frozenset[str]) -> dict[str, Any]:
     """By name, the first values of the fields that are not among ``names``."""
-    kept = names | {"unknown_messages"} if names & MESSAGE_EVIDENCE else names
+    kept = names | {"unknown_messages", "replaced_log"} if names & MESSAGE_EVIDENCE else names
     return {
         each.name: getattr(NO_EVIDENCE, each.name)
         for each in fields(Evidence)
@@ -408,10 +432,11 @@ class MonitorState:
         """The server without what a crash loses, and without the evidence about that."""
         if self.disk is None or self.disk.durable == self.state.persistent:
             return self
-        state = after_crash(self.state, self.disk)
+        logs = filter(None, (self.state.log, self.evidence.replaced_log))
+        kept = max(last_common_index(log, self.durable.log) for log in logs)
+        state = after_crash(self.state, self.disk, kept)
         is_same_term = state.current_term == self.state.current_term
         evidence = self.evidence if is_same_term else self.evidence.in_next_term()
-        kept = last_common_index(self.state.log, state.log)
         return replace(self, state=state, evidence=evidence.up_to(kept))
 
     def possible_sources(self, name: str, reported: frozenset[str]) -> frozenset[UnknownMessage]:
@@ -463,10 +488,23 @@ def updated_evidence(
     evidence = _with_applied(evidence, before.state.log, event, after.log, outputs)
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
         evidence = replace(evidence, leaders=evidence.leaders | {before.id})
+    if before.disk is not None:
+        evidence = _with_replaced_log(evidence, before, after.log)
+    if evidence.reads is not None:
+        step = ReadStep(before.id, before.members, before.state, event, after, outputs)
+        lease = evidence.lease and evidence.lease.updated(step)
+        evidence = replace(evidence, lease=lease, reads=evidence.reads.updated(step, lease))
+    if isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
+        event = Receive(as_append_entries(event.message))
     if evidence.expiring:
         peers = frozenset(before.members.peers(before.id))
         evidence = _with_expiring(evidence, elections.ElectionStep(peers, event, after, outputs))
-    event = taken_part(event, after.log)
+    return _with_event(evidence, taken_part(event, after.log), after, is_same_term=is_same_term)
+
+
+def _with_event(
+    evidence: Evidence, event: ObservedEvent, after: NodeState, *, is_same_term: bool
+) -> Evidence:
     match event:
         case Receive(message):
             return _with_message(evidence, message, after)
@@ -479,6 +517,8 @@ def updated_evidence(
         ):
             return evidence
         case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
+            return evidence
+        case Compact() | ReadRequest() | LeaseExpired():
             return evidence
         case _:
             assert_never(event)
@@ -518,6 +558,16 @@ def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evi
     return replace(evidence, **changes) if changes else evidence
 
 
+def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> Evidence:
+    log = before.state.log
+    if holds_base(before.durable.log, after):
+        return evidence if evidence.replaced_log is None else replace(evidence, replaced_log=None)
+    if evidence.replaced_log is not None and not holds_base(before.durable.log, log):
+        return evidence
+    committed = max(before.state.commit_index, before.evidence.highest_applied)
+    return replace(evidence, replaced_log=log.truncate_from(committed + 1))
+
+
 def _with_expiring(evidence: Evidence, step: elections.ElectionStep) -> Evidence:
     updated = {
         name: _EXPIRING[name].updated(getattr(evidence, name), step) for name in evidence.expiring
@@ -529,7 +579,7 @@ def _with_applied(
     evidence: Evidence, before: Log, event: ObservedEvent, after: Log, outputs: tuple[Output, ...]
 ) -> Evidence:
     is_restart = isinstance(event, Restart)
-    applied = tuple(output.index for output in outputs if isinstance(output, Apply))
+    applied = tuple(output.index for output in outputs if isinstance(output, Apply | Restore))
     if not (is_restart or applied or evidence.applied_unseen):
         return evidence
     changes = _Changes(is_restart, applied, before, after)

@@ -7,9 +7,18 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from raft_ref.disk import AsyncDisk
-from raft_ref.events import Apply, NotLeader, Output, Receive, Restart, Send
+from raft_ref.events import (
+    Apply,
+    NotLeader,
+    Output,
+    ReadReady,
+    Receive,
+    Restart,
+    Send,
+)
 from raft_ref.messages import (
     AppendEntries,
+    InstallSnapshot,
     Message,
 )
 from raft_ref.types import (
@@ -28,9 +37,10 @@ from raft_ref.types import (
     RoleName,
     role_name,
 )
-from spec.observation.disk import Released, last_common_index
+from spec.observation.disk import Released, holds_base, last_common_index
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import MonitorState, updated_evidence
+from spec.observation.reads import PendingRead
 from spec.observation.shared_log import differences
 
 M = TypeVar("M", bound=Message)
@@ -119,6 +129,21 @@ class ObservedStep:
         return max(self.before.evidence.highest_applied, self.after.evidence.applied_unseen)
 
     @property
+    def committed_before(self) -> Index:
+        """The highest index that the server may have known to be committed before the step."""
+        return max(self.before.state.commit_index, self.applied_before)
+
+    @property
+    def answered_reads(self) -> list[tuple[ReadReady, PendingRead]]:
+        """The answers to reads that were seen to begin, each with what has happened since."""
+        answers = [each for each in self.outputs if isinstance(each, ReadReady)]
+        if not answers:
+            return []
+        reads = updated_evidence(self.before, self.event, self.after.state).reads
+        pending = {each.id: each for each in reads.pending} if reads else {}
+        return [(each, pending[each.id]) for each in answers if each.id in pending]
+
+    @property
     def redirected(self) -> Iterator[NotLeader]:
         """The answers of the step that name another server to a client."""
         return (output for output in self.outputs if isinstance(output, NotLeader))
@@ -172,9 +197,9 @@ class ObservedStep:
 
     @property
     def changes_log(self) -> bool:
-        """Whether the log of a non-leader changes, other than by a restart."""
+        """Whether the log of a non-leader changes, other than by a restart or a snapshot."""
         is_same = self.before.state.log == self.after.state.log
-        return not (self.leads or is_same or self.is_restart)
+        return not (self.leads or is_same or self.is_restart or self.moves_base)
 
     @property
     def appended_by(self) -> AppendEntries | None:
@@ -182,9 +207,43 @@ class ObservedStep:
         return self.received(AppendEntries) if self.changes_log else None
 
     @property
+    def moves_base(self) -> bool:
+        """Whether the base of the log changes, other than by a restart."""
+        return self.before.state.log.base != self.after.state.log.base and not self.is_restart
+
+    @property
+    def advances_base(self) -> bool:
+        """Whether the base moves to a later index."""
+        before, after = self.before.state.log, self.after.state.log
+        return after.snapshot_index > before.snapshot_index and not self.is_restart
+
+    @property
+    def replaces_log(self) -> bool:
+        """Whether the base advances to an entry that the log did not hold."""
+        return self.advances_base and not holds_base(self.before.state.log, self.after.state.log)
+
+    @property
+    def installs(self) -> bool:
+        """Whether a non-leader's base advances to a snapshot just received in its current term."""
+        request, after = self.received(InstallSnapshot), self.after.state
+        return (
+            request is not None
+            and self.advances_base
+            and request.term == after.current_term
+            and not isinstance(after.role, Leader)
+            and after.log.base == (request.last_included_index, request.last_included_term)
+        )
+
+    @property
+    def compacts(self) -> bool:
+        """Whether the server replaces entries of its log by a snapshot of its own."""
+        return self.advances_base and not self.replaces_log and not self.installs
+
+    @property
     def commits(self) -> bool:
-        """Whether the commit index rises; it may also rise in a restart."""
-        return self.after.state.commit_index > self.before.state.commit_index
+        """Whether the commit index rises, beyond the snapshot; it may also rise in a restart."""
+        after = self.after.state
+        return after.commit_index > max(self.before.state.commit_index, after.log.snapshot_index)
 
     @property
     def commits_as_leader(self) -> bool:

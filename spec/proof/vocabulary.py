@@ -35,6 +35,7 @@ KINDS = members_of(Message)
     PRE_VOTE,
     PRE_VOTE_REPLY,
     TIMEOUT_NOW,
+    INSTALL_SNAPSHOT,
 ) = (expr_of(number) for number in range(len(KINDS)))
 
 # --- servers and majorities ----------------------------------------------------------------------

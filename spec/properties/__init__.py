@@ -1,4 +1,4 @@
-"""The safety properties of Raft: the five of Figure 3, and five auxiliary ones.
+"""The safety properties of Raft: the five of Figure 3, five auxiliary ones, and those of features.
 
 Each property is one class, whose docstring states it, in the words of the paper where it has them.
 A property judges the states, events and outputs of the servers of a cluster, never the code that
@@ -6,6 +6,8 @@ produced them. `spec.property_forms` explains the forms of properties.
 """
 
 from __future__ import annotations
+
+from collections.abc import Container
 
 from spec.properties.auxiliary import (
     ClientRedirection,
@@ -22,9 +24,12 @@ from spec.properties.figure_3 import (
     RaftStep,
     StateMachineSafety,
 )
+from spec.properties.reads import LinearizableReads
+from spec.properties.snapshots import LogTermOrder, SnapshotsAreCommitted
 from spec.property_forms import Property
 
 __all__ = [
+    "ALL_PROPERTIES",
     "FIGURE_3",
     "PROPERTIES",
     "PROPERTY_NAMES",
@@ -34,12 +39,16 @@ __all__ = [
     "ElectionSafety",
     "LeaderAppendOnly",
     "LeaderCompleteness",
+    "LinearizableReads",
     "LogMatching",
+    "LogTermOrder",
     "MonotonicTerm",
     "RaftStep",
+    "SnapshotsAreCommitted",
     "StateMachineOrder",
     "StateMachineSafety",
     "VoteOncePerTerm",
+    "properties_of",
 ]
 
 PROPERTIES: tuple[Property, ...] = (
@@ -54,11 +63,28 @@ PROPERTIES: tuple[Property, ...] = (
     StateMachineOrder(),
     ClientRedirection(),
 )
-"""All properties. Those of Figure 3 are first, in its order."""
+"""The properties of every Raft. Those of Figure 3 are first, in its order."""
 
-PROPERTY_NAMES = tuple(item.name for item in PROPERTIES)
+_OF_FEATURES: dict[Property, tuple[str, ...]] = {
+    SnapshotsAreCommitted(): ("snapshots",),
+    LogTermOrder(): ("snapshots",),
+    LinearizableReads(): ("read_index", "lease_reads"),
+}
+
+ALL_PROPERTIES = (*PROPERTIES, *_OF_FEATURES)
+
+
+def properties_of(features: Container[str]) -> tuple[Property, ...]:
+    """The properties of a Raft with these features (`raft_ref.features`), in their order."""
+    added = (
+        item for item, names in _OF_FEATURES.items() if any(each in features for each in names)
+    )
+    return (*PROPERTIES, *added)
+
+
+PROPERTY_NAMES = tuple(item.name for item in ALL_PROPERTIES)
 WITHOUT_REDIRECTS = tuple(
-    item.name for item in PROPERTIES if not isinstance(item, ClientRedirection)
+    item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection)
 )
 """The properties that do not depend on how a non-leader answers a client."""
 FIGURE_3 = PROPERTY_NAMES[:5]

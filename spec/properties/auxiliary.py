@@ -7,7 +7,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from raft_ref.events import Apply, Event, NotLeader, Output, Restart
+from raft_ref.events import (
+    Apply,
+    Event,
+    NotLeader,
+    Output,
+    Restart,
+    Restore,
+)
 from raft_ref.types import NodeState
 from spec.describe import entry_in_log, indexed_entry
 from spec.observation.observed_step import becomes_leader
@@ -98,6 +105,14 @@ class StateMachineOrder(StepProperty[NodeState, Event, Output]):
         earliest, latest = (1 if is_restart else last + 1), max(last, snapshot) + 1
         now = None if is_restart else last
         for output in step.outputs:
+            if isinstance(output, Restore):
+                if output.index < earliest - 1:
+                    return (
+                        f"S{step.node} had applied the entries up to {earliest - 1}, and now "
+                        f"restores a snapshot up to index {output.index}"
+                    )
+                now = output.index
+                earliest = latest = now + 1
             if not isinstance(output, Apply):
                 continue
             if not earliest <= output.index <= latest:
@@ -107,6 +122,11 @@ class StateMachineOrder(StepProperty[NodeState, Event, Output]):
                 )
             now = output.index
             earliest = latest = now + 1
+        if now is not None and snapshot > max(now, step.before.log.snapshot_index):
+            return (
+                f"S{step.node} has applied the entries up to {now}, and discards those up to "
+                f"{snapshot} without restoring a snapshot"
+            )
         if now is None:
             is_known = step.after.last_applied <= max(last, snapshot)
         else:

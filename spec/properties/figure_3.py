@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TypeAlias
 
 from raft_ref.events import Apply, Event, Output
 from raft_ref.types import Entry, Index, Log, NodeId, NodeState, Term
 from spec.describe import entry_in_log, entry_text, indexed_entry, servers_text
+from spec.observation.compaction import before_compaction
 from spec.observation.observed_step import becomes_leader, stays_leader
 from spec.observation.shared_log import differences
 from spec.property_forms import HistoryProperty, PairProperty, Renaming, Step, StepProperty
@@ -150,11 +152,10 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
         return CommitHistory()
 
     def fact(self, step: RaftStep) -> CommitHistory | None:
-        before, after = step.before, step.after
+        after = step.after
         committed = frozenset(
             CommittedEntry(index, entry, after.current_term)
-            for index in range(before.commit_index + 1, after.commit_index + 1)
-            if (entry := after.log.entry_at(index)) is not None
+            for index, entry in newly_committed(step)
         )
         elected = (
             {ElectedLeader(after.current_term, after.log)}
@@ -202,15 +203,10 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
         return frozenset()
 
     def fact(self, step: RaftStep) -> Applied | None:
-        before, after = step.before, step.after
         applied = {
             (output.index, output.entry) for output in step.outputs if isinstance(output, Apply)
         }
-        applied.update(
-            (index, entry)
-            for index in range(before.commit_index + 1, after.commit_index + 1)
-            if (entry := after.log.entry_at(index)) is not None
-        )
+        applied.update(newly_committed(step))
         return frozenset(applied) or None
 
     def remember(self, memory: Applied, fact: Applied) -> Applied:
@@ -230,6 +226,14 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
         return frozenset((index, rename(entry, renaming)) for index, entry in memory)
 
 
+def newly_committed(step: RaftStep) -> Iterator[tuple[Index, Entry]]:
+    """The entries of its own log that a server commits in a step, with their indexes."""
+    before, after = step.before, step.after
+    log = before_compaction(before.log, step.event, after.log, step.outputs) or after.log
+    first = max(before.commit_index, log.snapshot_index)
+    return enumerate(log.between(first, after.commit_index), start=first + 1)
+
+
 def _commit(committed: frozenset[CommittedEntry], new: CommittedEntry) -> frozenset[CommittedEntry]:
     """``committed`` with ``new`` added; of the same entry, only the earliest term is kept."""
     for known in committed:
@@ -239,9 +243,10 @@ def _commit(committed: frozenset[CommittedEntry], new: CommittedEntry) -> frozen
 
 
 def _lacks(log: Log, committed: CommittedEntry) -> bool:
-    """Whether ``log`` lacks the entry. A log holds all entries that its snapshot covers; of the
-    last of them, its term is known."""
+    """Whether ``log`` lacks the entry. A snapshot that reaches beyond it must end with no earlier
+    term; `spec.properties.snapshots` shows that it then contains the entry."""
     if committed.index == log.snapshot_index:
         return log.snapshot_term != committed.entry.term
-    in_snapshot = committed.index < log.snapshot_index
-    return not in_snapshot and log.entry_at(committed.index) != committed.entry
+    if committed.index < log.snapshot_index:
+        return log.snapshot_term < committed.entry.term
+    return log.entry_at(committed.index) != committed.entry

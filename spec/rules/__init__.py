@@ -4,8 +4,8 @@ A rule forbids steps; it never requires one. A server that obeys all rules may b
 delay or stay silent, and may send heartbeats at any time. A cluster of such servers has the
 properties of Figure 3 (`spec.properties`).
 
-The rules of features, such as pre-vote, bind only servers that claim the feature. They serve
-liveness, so that one of them may also require an answer.
+The rules of features, such as pre-vote, bind only servers that claim the feature. Those of
+elections serve liveness, so that one of them may also require an answer.
 
 A rule is a predicate over an `ObservedStep`, a step as an outside monitor observes it. It returns a
 `Mismatch` if the step breaks the rule, and None if not. The predicate's docstring is the statement
@@ -31,7 +31,9 @@ from spec.rules import (
     log,
     message,
     prevote,
+    read,
     restart,
+    snapshot,
     term,
     transfer,
     vote,
@@ -45,14 +47,16 @@ def _defined_in(*groups: ModuleType) -> tuple[Rule, ...]:
 
 
 RULES = _defined_in(
-    term, vote, election, log, append, commit, apply, restart, message, client, disk
+    term, vote, election, log, append, commit, apply, restart, message, client, disk, snapshot
 )
 """The rules of every server, in the order of these modules and of their definitions."""
 
-FEATURE_RULES = _defined_in(prevote, contact, transfer)
+FEATURE_RULES = _defined_in(read, prevote, contact, transfer)
 """The rules that bind only servers with certain features."""
 
 ALL_RULES = RULES + FEATURE_RULES
+
+SAFETY_RULES = tuple(each for each in ALL_RULES if not each.serves_liveness)
 
 RULES_BY_ID = {each.id: each for each in ALL_RULES}
 

@@ -17,7 +17,7 @@ from spec.rules.text import (
     "append",
     cites="§5.2, §5.3; Fig. 2, AppendEntries: invoked by leader",
     observes="current_term role outputs",
-    implemented_by=replication.message_for,
+    implemented_by=replication.append_entries_for,
 )
 def append_leader(step: ObservedStep) -> Mismatch | None:
     """Only the leader of a term sends AppendEntries of that term."""
@@ -37,7 +37,7 @@ def append_leader(step: ObservedStep) -> Mismatch | None:
     "append",
     cites="§5.3; Fig. 2, AppendEntries arguments: prevLogIndex, prevLogTerm, entries[]",
     observes="log outputs",
-    implemented_by=replication.message_for,
+    implemented_by=replication.append_entries_for,
 )
 def append_truthful(step: ObservedStep) -> Mismatch | None:
     """The entries in an AppendEntries, and the entry at its prevLogIndex, are those of the sender's
@@ -45,10 +45,11 @@ def append_truthful(step: ObservedStep) -> Mismatch | None:
     log = step.after.state.log
     for request in step.sent(AppendEntries):
         first = request.prev_log_index
-        if log.term_at(first) != request.prev_log_term:
+        term = log.term_at(first) if first else 0  # every log begins there, even a compacted one
+        if term != request.prev_log_term:
             return Mismatch(
                 f"prevLogTerm in the AppendEntries, the term of entry {first}",
-                f"{term_text(log.term_at(first))}, as in the sender's log",
+                f"{term_text(term)}, as in the sender's log",
                 str(request.prev_log_term),
             )
         for index, entry in enumerate(request.entries, start=first + 1):
@@ -65,7 +66,7 @@ def append_truthful(step: ObservedStep) -> Mismatch | None:
     "append",
     cites="§5.3; Fig. 2, AppendEntries arguments: leaderCommit",
     observes="commit_index outputs",
-    implemented_by=replication.message_for,
+    implemented_by=replication.append_entries_for,
 )
 def append_commit(step: ObservedStep) -> Mismatch | None:
     """The leaderCommit in an AppendEntries is at most the sender's commit index."""
@@ -103,7 +104,7 @@ def ack_term(step: ObservedStep) -> Mismatch | None:
     implemented_by=replication.reply_to,
 )
 def ack_confirmed(step: ObservedStep) -> Mismatch | None:
-    """A server acknowledges entries only up to the last index at which an AppendEntries of the
+    """A server acknowledges entries only up to the last index at which a request of the
     current term has shown its log to match the leader's, even if its log is longer."""
     confirmed = step.after.evidence.confirmed_index
     for reply in step.sent(AppendEntriesReply):

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from raft_ref import commit
-from spec.describe import entry_at, entry_text
+from raft_ref.events import Apply, Restore
+from spec.describe import base_text, entry_at, entry_text
 from spec.observation.observed_step import ObservedStep
 from spec.rules.rule import Mismatch, rule
 
@@ -27,6 +28,9 @@ def apply_committed(step: ObservedStep) -> Mismatch | None:
         if index > committed:
             why = "the commit index" if committed == after.commit_index else "applied before"
             most = f"at most {committed}, {why}"
+            return Mismatch("the index applied", most, str(index))
+        if step.replaces_log and index > step.committed_before:
+            most = f"at most {step.committed_before}, since a snapshot replaces the log"
             return Mismatch("the index applied", most, str(index))
         # An entry that a snapshot replaced in this step was in the log before it. Entries that a
         # snapshot replaced earlier are unknown.
@@ -53,7 +57,15 @@ def apply_order(step: ObservedStep) -> Mismatch | None:
     last = 0 if step.is_restart else step.before.evidence.last_applied
     evidence = step.after.evidence
     snapshot = step.after.state.log.snapshot_index
-    for applied in step.applied:
+    for applied in step.outputs:
+        if isinstance(applied, Restore):
+            if (applied.index, applied.term) != step.after.state.log.base or applied.index < last:
+                own = f"the log's, {base_text(step.after.state.log)}, unless more is applied"
+                other = f"up to index {applied.index} of term {applied.term}"
+                return Mismatch("the snapshot restored", own, other)
+            last = applied.index
+        if not isinstance(applied, Apply):
+            continue
         least = last + 1
         # A snapshot is loaded in place of the entries that it covers: at the start, or later one
         # that has come since.

@@ -82,7 +82,7 @@ def commit_current_term(step: ObservedStep) -> Mismatch | None:
     implemented_by=commit.follower_commit_index,
 )
 def commit_confirmed(step: ObservedStep) -> Mismatch | None:
-    """A non-leader commits only entries that AppendEntries of the current term have confirmed."""
+    """A non-leader commits only entries that requests of the current term have confirmed."""
     confirmed = step.after.evidence.confirmed_index
     if not step.commits_as_follower or step.after.state.commit_index <= confirmed:
         return None

@@ -11,8 +11,8 @@ from __future__ import annotations
 from raft_ref import disk, election, role_name
 from raft_ref.messages import AppendEntriesReply, RequestVote, RequestVoteReply
 from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
-from spec.describe import entry_at, entry_text
-from spec.observation.disk import last_common_index
+from spec.describe import base_text, entry_at, entry_text
+from spec.observation.disk import holds_base, last_common_index
 from spec.observation.observed_step import ObservedStep
 from spec.rules.rule import Mismatch, rule
 from spec.rules.text import candidate_text
@@ -69,6 +69,12 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
             continue
         if durable.current_term < reply.term:
             return _forgotten_term(durable, reply.term)
+        if not holds_base(made_in.log, durable.log):
+            continue  # a later snapshot is durable, and covers all of these that can be committed
+        if not holds_base(durable.log, made_in.log):
+            if reply.match_index < made_in.log.snapshot_index:
+                continue  # these entries are committed anyway
+            return Mismatch("the snapshot on disk", base_text(made_in.log), base_text(durable.log))
         first = last_common_index(made_in.log, durable.log) + 1
         acknowledged = made_in.log.entry_at(first)
         # If a later leader has replaced the entry since, this reply can no longer commit it.

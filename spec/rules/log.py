@@ -60,7 +60,8 @@ def leader_entry_term(step: ObservedStep) -> Mismatch | None:
     implemented_by=node.receive,
 )
 def log_source(step: ObservedStep) -> Mismatch | None:
-    """A non-leader changes its log only on an AppendEntries that it has just received."""
+    """Apart from snapshots, a non-leader changes its log only on an AppendEntries that it has just
+    received."""
     before, after = step.before.state.log, step.after.state.log
     if not step.changes_log or step.received(AppendEntries) is not None:
         return None

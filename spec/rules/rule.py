@@ -24,6 +24,8 @@ RuleGroup: TypeAlias = Literal[
     "message",
     "client",
     "disk",
+    "snapshot",
+    "read",
     "prevote",
     "contact",
     "transfer",
@@ -66,8 +68,8 @@ class Rule:
     and events of features (`raft_ref.features.events_of`), if the server has those features."""
     allowed_by: frozenset[str]
     """Evidence that may allow a step which is otherwise forbidden: ``arrival``, the message that
-    has just arrived; ``later_outputs``, an answer that the observer may see only later; or
-    variables of the evidence."""
+    has just arrived; ``later_outputs``, an answer that the observer may see only later;
+    ``unknown_messages``, any of the current term; or variables of the evidence."""
     exercised_by: frozenset[str]
     """Milestones. Until a run has reached one of them, no step can break the rule: it holds
     vacuously."""
@@ -76,6 +78,11 @@ class Rule:
     predicate: Callable[[ObservedStep], Mismatch | None]
     features: tuple[frozenset[str], ...] = ()
     """It binds only servers that have a feature (`raft_ref.features`) from each of these sets."""
+
+    @property
+    def serves_liveness(self) -> bool:
+        """Whether it serves only liveness, so that no property of safety depends on it."""
+        return self.group in ("prevote", "contact", "transfer")
 
     def applies_with(self, features: frozenset[str]) -> bool:
         """Whether it binds a server that has these features."""
@@ -116,6 +123,8 @@ class Rule:
         self, step: ObservedStep, reported: frozenset[str]
     ) -> frozenset[UnknownMessage]:
         """The unknown messages that may allow a step that is otherwise forbidden."""
+        if "unknown_messages" in self.allowed_by:
+            return step.after.evidence.unknown_messages
         excuses = frozenset[UnknownMessage]()
         if "arrival" in self.allowed_by and isinstance(step.event, UnknownMessage):
             excuses |= {step.event}

@@ -1,0 +1,32 @@
+"""Compactions that an implementation does in the same step as something else (§7)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from raft_ref.events import Apply, Compact, Receive
+from raft_ref.messages import AppendEntries
+from raft_ref.types import Log
+from spec.observation.events import ObservedEvent, UnknownMessage
+
+
+def before_compaction(
+    before: Log, event: ObservedEvent, after: Log, outputs: Iterable[object]
+) -> Log | None:
+    """The log ``after`` a step, with the entries that the step has compacted put back.
+
+    These were in the log ``before``, came with the event, or were appended and applied at once.
+    None if they do not lead to the new base, or the step may be a compaction alone.
+    """
+    first, last = before.snapshot_index + 1, after.snapshot_index
+    if last < first or isinstance(event, Compact | UnknownMessage):
+        return None
+    known = dict(enumerate(before.between(0, last), start=first))
+    if before.term_at(last) != after.snapshot_term:
+        known = {each.index: each.entry for each in outputs if isinstance(each, Apply)} | known
+        if isinstance(event, Receive) and isinstance(request := event.message, AppendEntries):
+            known |= enumerate(request.entries, start=request.prev_log_index + 1)
+    indexes = range(first, last + 1)
+    if not all(index in known for index in indexes) or known[last].term != after.snapshot_term:
+        return None
+    return Log((*(known[index] for index in indexes), *after.entries), *before.base)

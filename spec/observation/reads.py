@@ -1,0 +1,200 @@
+"""The evidence about reads and leases (dissertation §6.4, §6.4.1).
+
+A read may be answered long after it became safe to answer, even by a server that no longer leads.
+So the monitor notes for each pending read what has happened since it began.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+from raft_ref.events import (
+    ContactLost,
+    ElectionTimeout,
+    LeaseExpired,
+    Output,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
+    Receive,
+    Restart,
+    Send,
+)
+from raft_ref.members import Members
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    Message,
+    RequestVote,
+    TimeoutNow,
+)
+from raft_ref.types import Index, IndexMap, Leader, NodeId, NodeState, ReadId, Round, Term
+from spec.observation.events import ObservedEvent
+
+ALL_ROUNDS: Round = 2**53
+"""Above every round that a message can name."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadStep:
+    """The part of a step on which this evidence depends."""
+
+    id: NodeId
+    members: Members
+    before: NodeState
+    event: ObservedEvent
+    after: NodeState
+    outputs: tuple[Output, ...]
+
+    @property
+    def sent(self) -> list[Message]:
+        """The messages that the step sends."""
+        return [each.message for each in self.outputs if isinstance(each, Send)]
+
+
+@dataclass(frozen=True, slots=True)
+class LeaseEvidence:
+    """The part that a server has in leases: as a leader, and as a voter."""
+
+    expired: Round = 0
+    """The last round of this term whose lease has expired; all, once the leader steps down."""
+    has_transferred: bool = False
+    """Whether the server has sent TimeoutNow in this term."""
+    is_transferee: bool = False
+    """Whether it has entered this term on a TimeoutNow of the previous one."""
+    promised_term: Term | None = None
+    """The term of the leader whose lease may depend on it. This outlasts terms and restarts."""
+
+    def in_next_term(self) -> LeaseEvidence:
+        """The evidence when the term changes."""
+        return LeaseEvidence(promised_term=self.promised_term)
+
+    def updated(self, step: ReadStep) -> LeaseEvidence:
+        """The evidence after a step."""
+        expired, is_transferee, term = self.expired, self.is_transferee, step.after.current_term
+        match step.event:
+            case LeaseExpired(number) if isinstance(step.after.role, Leader):
+                expired = max(expired, number)
+            case Receive(TimeoutNow() as request):
+                is_transferee |= step.before.current_term <= request.term == term - 1
+            case _:
+                pass
+        has_led = isinstance(step.before.role, Leader) and step.before.current_term == term
+        if has_led and not isinstance(step.after.role, Leader):
+            expired = ALL_ROUNDS
+        transfers = any(isinstance(each, TimeoutNow) for each in step.sent)
+        promised = _promised_term(self.promised_term, step)
+        return LeaseEvidence(expired, self.has_transferred or transfers, is_transferee, promised)
+
+
+def _promised_term(promised: Term | None, step: ReadStep) -> Term | None:
+    """A round begins the promise. A timeout, a transfer or a later leader ends it."""
+    match step.event:
+        case Receive(AppendEntries(term=term, round=number)) if (
+            number and term == step.after.current_term
+        ):
+            return term
+        case ContactLost() | ElectionTimeout():
+            return None
+        case Receive((AppendEntries() | InstallSnapshot() | RequestVote(by_transfer=True)) as sent):
+            return None if sent.term > (promised or 0) else promised
+        case Receive(TimeoutNow(term=term)):
+            return None if term >= (promised or 0) else promised
+        case _:
+            return promised
+
+
+@dataclass(frozen=True, slots=True)
+class PendingRead:
+    """A read that has begun at a server, and is not answered yet."""
+
+    id: ReadId
+    round: Round = 0
+    """The last round of this term that was sent before it began."""
+    commit_index: Index = 0
+    """The highest index that the server had committed as leader of this term before it began."""
+    inherited_index: Index | None = None
+    """The last index of the earlier terms in the leader's log; None if the server has not led."""
+    is_confirmed: bool = False
+    """Whether, since it began, the server has been the leader and could know that no later one
+    exists. From then on nothing changes here, whatever the term."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadEvidence:
+    """The rounds of the current term at a server, and its pending reads."""
+
+    sent: Round = 0
+    """The last round that it has sent."""
+    received: Round = 0
+    """The last round that it has received."""
+    answered: IndexMap = field(default_factory=IndexMap)
+    """By server, the last round that it has answered, if that is after ``confirmed``."""
+    confirmed: Round = 0
+    """The last round that a quorum has answered."""
+    commit_index: Index = 0
+    """The highest index that it has committed as leader."""
+    inherited_index: Index | None = None
+    """As in `PendingRead`."""
+    pending: tuple[PendingRead, ...] = ()
+
+    def in_next_term(self) -> ReadEvidence:
+        """The evidence when the term changes: unconfirmed reads begin anew."""
+        kept = (each if each.is_confirmed else PendingRead(each.id) for each in self.pending)
+        return ReadEvidence(pending=tuple(kept))
+
+    def updated(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
+        """The evidence after a step; ``lease`` is None if leases do not count."""
+        evidence = self
+        if step.before.current_term == step.after.current_term:  # it may be first seen as leader
+            evidence = evidence._as_leader(step.before)
+        evidence = evidence._with_event(step)._as_leader(step.after)
+        rounds = [each.round for each in step.sent if isinstance(each, AppendEntries)]
+        ended = {each.id for each in step.outputs if isinstance(each, ReadReady | ReadLost)}
+        pending = (
+            evidence._advanced(each, step, lease)
+            for each in evidence.pending
+            if each.id not in ended
+        )
+        return replace(evidence, sent=max([self.sent, *rounds]), pending=tuple(pending))
+
+    def _as_leader(self, state: NodeState) -> ReadEvidence:
+        if not isinstance(state.role, Leader):
+            return self
+        inherited = self.inherited_index
+        if inherited is None:
+            inherited = state.log.last_index_of(state.current_term - 1)
+        committed = max(self.commit_index, state.commit_index)
+        return replace(self, commit_index=committed, inherited_index=inherited)
+
+    def _with_event(self, step: ReadStep) -> ReadEvidence:
+        term = step.after.current_term
+        match step.event:
+            case ReadRequest(new) if all(each.id != new for each in self.pending):
+                read = PendingRead(new, self.sent, self.commit_index)
+                return replace(self, pending=(*self.pending, read))
+            case Restart():
+                return replace(self, pending=())
+            case Receive(AppendEntries() as request) if request.term == term:
+                return replace(self, received=max(self.received, request.round))
+            case Receive(AppendEntriesReply() as reply) if reply.term == term and reply.round:
+                answered = self.answered.raised(reply.source, reply.round)
+                reached = step.members.reached_by_quorum({**answered, step.id: ALL_ROUNDS})
+                confirmed = max(self.confirmed, reached)
+                later = tuple(pair for pair in answered.pairs if pair[1] > confirmed)
+                return replace(self, answered=IndexMap(later), confirmed=confirmed)
+            case _:
+                return self
+
+    def _advanced(
+        self, read: PendingRead, step: ReadStep, lease: LeaseEvidence | None
+    ) -> PendingRead:
+        if read.is_confirmed or not isinstance(step.after.role, Leader):
+            return read
+        is_confirmed = (
+            self.confirmed > read.round
+            or step.members.is_quorum(frozenset({step.id}))
+            or (lease is not None and self.confirmed > lease.expired and not lease.has_transferred)
+        )
+        return replace(read, inherited_index=self.inherited_index, is_confirmed=is_confirmed)

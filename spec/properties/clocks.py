@@ -1,0 +1,74 @@
+"""The assumption about clocks on which leases depend (dissertation §6.4.1).
+
+It holds if the lease time, multiplied by the bound on clock drift, is below the minimum election
+timeout, and a leader checks its lease timer before it handles a read. No time appears here: the
+assumption only orders timers.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from raft_ref.events import ContactLost, ElectionTimeout, Event, LeaseExpired, Output, Receive
+from raft_ref.messages import AppendEntries
+from raft_ref.types import Leader, NodeId, NodeState, Round, Term
+from spec.observation.observed_step import stays_leader
+from spec.observation.reads import ALL_ROUNDS
+from spec.properties.figure_3 import RaftStep
+from spec.property_forms import Assumption, Renaming
+
+
+@dataclass(frozen=True, slots=True)
+class LeaseTimers:
+    """The memory of `BoundedClockDrift`, and the fact that it finds in a step."""
+
+    expired: frozenset[tuple[Term, Round]] = frozenset()
+    """For each term, the last round whose lease has expired."""
+    received: frozenset[tuple[NodeId, Term, Round]] = frozenset()
+    """The later rounds that servers have received."""
+    timed_out: frozenset[NodeId] = frozenset()
+    """The servers that have timed out too early. In a fact, the server that times out."""
+
+
+class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseTimers]):
+    """The lease of a round expires at the leader before the minimum election timeout expires at any
+    server that has received that round (dissertation §6.4.1)."""
+
+    def initial(self) -> LeaseTimers:
+        return LeaseTimers()
+
+    def fact(self, step: RaftStep) -> LeaseTimers | None:
+        fact, term = LeaseTimers(), step.after.current_term
+        match step.event:
+            case LeaseExpired(number) if isinstance(step.after.role, Leader):
+                fact = LeaseTimers(expired=frozenset({(term, number)}))
+            case Receive(AppendEntries() as request) if request.round and request.term == term:
+                fact = LeaseTimers(received=frozenset({(step.node, term, request.round)}))
+            case ContactLost() | ElectionTimeout():
+                fact = LeaseTimers(timed_out=frozenset({step.node}))
+            case _:
+                pass
+        if isinstance(step.before.role, Leader) and not stays_leader(step.before, step.after):
+            # Its timers no longer fire. To assume nothing about them only allows more runs.
+            fact = replace(fact, expired=frozenset({(step.before.current_term, ALL_ROUNDS)}))
+        return None if fact == LeaseTimers() else fact
+
+    def remember(self, memory: LeaseTimers, fact: LeaseTimers) -> LeaseTimers:
+        expired = dict(sorted(memory.expired | fact.expired))
+        received = frozenset(
+            (server, term, number)
+            for server, term, number in memory.received | fact.received
+            if number > expired.get(term, 0)
+        )
+        early = fact.timed_out & {server for server, _, _ in received}
+        return LeaseTimers(frozenset(expired.items()), received, memory.timed_out | early)
+
+    def violation(self, memory: LeaseTimers) -> str | None:
+        for server in sorted(memory.timed_out):
+            return f"S{server} timed out before a lease that depends on it had expired"
+        return None
+
+    def rename(self, memory: LeaseTimers, renaming: Renaming) -> LeaseTimers:
+        received = ((renaming.node(each), term, number) for each, term, number in memory.received)
+        timed_out = map(renaming.node, memory.timed_out)
+        return LeaseTimers(memory.expired, frozenset(received), frozenset(timed_out))

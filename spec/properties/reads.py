@@ -1,0 +1,88 @@
+"""The property of reads that bypass the log (§8; dissertation §6.4).
+
+A write takes effect when its entry is first committed. A read is then linearizable if its index was
+the highest committed one at some moment between its request and its answer. So no history of
+clients is needed: one number for each pending read is enough.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from raft_ref.events import Event, Output, ReadLost, ReadReady, ReadRequest, Restart
+from raft_ref.types import Index, NodeId, NodeState, ReadId
+from spec.properties.figure_3 import RaftStep
+from spec.property_forms import HistoryProperty, Renaming
+
+
+@dataclass(frozen=True, slots=True)
+class ReadFact:
+    """The part of a step that concerns reads."""
+
+    server: NodeId
+    event: ReadRequest | Restart | None
+    committed_before: Index
+    committed_after: Index
+    answers: tuple[ReadReady | ReadLost, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ReadHistory:
+    """The memory of `LinearizableReads`."""
+
+    committed: Index = 0
+    """The highest index that any server has committed."""
+    pending: frozenset[tuple[NodeId, ReadId, Index]] = frozenset()
+    """The pending reads, each with the value of ``committed`` when it began."""
+    problem: str | None = None
+
+
+class LinearizableReads(HistoryProperty[NodeState, Event, Output, ReadFact, ReadHistory]):
+    """The answer to a read reflects all entries that any server had committed when the read began,
+    and no entry that is not committed (§8)."""
+
+    exercised_by = (frozenset({"read"}),)
+    observes = frozenset({"commit_index", "read"})
+
+    def initial(self) -> ReadHistory:
+        return ReadHistory()
+
+    def fact(self, step: RaftStep) -> ReadFact | None:
+        event = step.event if isinstance(step.event, ReadRequest | Restart) else None
+        answers = tuple(each for each in step.outputs if isinstance(each, ReadReady | ReadLost))
+        before, after = (
+            max(each.commit_index, each.log.snapshot_index) for each in (step.before, step.after)
+        )
+        if event is None and not answers and after <= before:
+            return None
+        return ReadFact(step.node, event, before, after, answers)
+
+    def remember(self, memory: ReadHistory, fact: ReadFact) -> ReadHistory:
+        own = {read: least for server, read, least in memory.pending if server == fact.server}
+        committed = max(memory.committed, fact.committed_before)
+        if isinstance(fact.event, Restart):
+            own.clear()
+        elif fact.event is not None:
+            own.setdefault(fact.event.id, committed)
+        committed, problem = max(committed, fact.committed_after), memory.problem
+        for answer in fact.answers:
+            least = own.pop(answer.id, 0)
+            if isinstance(answer, ReadReady):
+                problem = problem or _problem(answer.index, least, committed)
+        pending = {each for each in memory.pending if each[0] != fact.server}
+        pending |= {(fact.server, read, least) for read, least in own.items()}
+        return ReadHistory(committed, frozenset(pending), problem)
+
+    def violation(self, memory: ReadHistory) -> str | None:
+        return memory.problem
+
+    def rename(self, memory: ReadHistory, renaming: Renaming) -> ReadHistory:
+        pending = ((renaming.node(server), read, least) for server, read, least in memory.pending)
+        return replace(memory, pending=frozenset(pending))
+
+
+def _problem(index: Index, least: Index, most: Index) -> str | None:
+    answered = f"a read was answered with the entries up to index {index}"
+    if index < least:
+        return f"{answered}, but entry {least} was committed before the read began"
+    return f"{answered}, but entry {most + 1} was not committed" if index > most else None

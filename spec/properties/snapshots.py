@@ -1,0 +1,81 @@
+"""The properties of snapshots (§7).
+
+The properties of Figure 3 see of a snapshot only the index and term of its last entry. These two
+justify that: the entry is committed, so by Log Matching it stands for the committed log up to it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from raft_ref.events import Event, Output
+from raft_ref.types import Index, NodeState, Term
+from spec.describe import position_text
+from spec.observation.shared_log import first_possible_difference
+from spec.properties.figure_3 import RaftStep, newly_committed
+from spec.property_forms import HistoryProperty, StepProperty
+
+_Positions: TypeAlias = frozenset[tuple[Index, Term]]
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotHistory:
+    """The memory of `SnapshotsAreCommitted`, and the fact that it finds in a step."""
+
+    committed: _Positions = frozenset()
+    """The entries that a server has committed while it held them."""
+    bases: _Positions = frozenset()
+    """The last entries of snapshots that are not among those. In a fact, that of a new snapshot."""
+
+
+class SnapshotsAreCommitted(
+    HistoryProperty[NodeState, Event, Output, SnapshotHistory, SnapshotHistory]
+):
+    """Every snapshot ends with an entry that is committed, so it stands for a prefix of the
+    committed log (§7)."""
+
+    exercised_by = (frozenset({"compaction"}),)
+    observes = frozenset({"log", "commit_index"})
+
+    def initial(self) -> SnapshotHistory:
+        return SnapshotHistory()
+
+    def fact(self, step: RaftStep) -> SnapshotHistory | None:
+        before, after = step.before.log, step.after.log
+        committed = {(index, entry.term) for index, entry in newly_committed(step)}
+        index, term = after.base
+        is_new = index > 0 and after.base != before.base
+        if is_new and index <= step.before.commit_index and before.term_at(index) == term:
+            committed.add(after.base)  # it may have been committed from the start
+        bases = frozenset({after.base} if is_new else ())
+        return SnapshotHistory(frozenset(committed), bases) if committed or bases else None
+
+    def remember(self, memory: SnapshotHistory, fact: SnapshotHistory) -> SnapshotHistory:
+        committed = memory.committed | fact.committed
+        return SnapshotHistory(committed, memory.bases | (fact.bases - committed))
+
+    def violation(self, memory: SnapshotHistory) -> str | None:
+        for index, term in sorted(memory.bases):
+            return f"a snapshot ends at {position_text(term, index)}, which no server had committed"
+        return None
+
+
+class LogTermOrder(StepProperty[NodeState, Event, Output]):
+    """Terms never decrease along a log, starting with the last entry of its snapshot (§5.3, §7)."""
+
+    exercised_by = (frozenset({"snapshot_installed"}),)
+    observes = frozenset({"log"})
+
+    def violation(self, step: RaftStep) -> str | None:
+        before, log = step.before.log, step.after.log
+        keeps_base = before.base == log.base
+        first = first_possible_difference(before, log) if keeps_base else log.snapshot_index + 1
+        for index in range(first, log.last_index + 1):
+            earlier, term = log.term_at(index - 1) or 0, log.term_at(index) or 0
+            if term < earlier:
+                return (
+                    f"in the log of S{step.node}, {position_text(term, index)} follows "
+                    f"{position_text(earlier, index - 1)}"
+                )
+        return None

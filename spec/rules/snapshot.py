@@ -1,0 +1,152 @@
+"""Rules on snapshots (§7, Figure 13; dissertation §5.1).
+
+A log's *base* is the last entry that the server has discarded. It may keep entries that its
+snapshot covers; its base is then before the end of that snapshot. A step in which the base moves
+changes the log as these rules say, not as those on AppendEntries do. For the rules on commits and
+acknowledgements, a snapshot counts as a heartbeat (`raft_ref.messages.as_append_entries`).
+"""
+
+from __future__ import annotations
+
+from raft_ref import role_name
+from raft_ref.extensions import snapshots
+from raft_ref.members import Members
+from raft_ref.messages import InstallSnapshot
+from raft_ref.types import Leader
+from spec.describe import base_text, entry_at, servers_text, term_text
+from spec.observation.observed_step import ObservedStep
+from spec.observation.shared_log import differences
+from spec.rules.rule import Mismatch, rule
+from spec.rules.text import other_entry
+
+
+@rule(
+    "snapshot",
+    cites="§7: snapshots cover just the committed entries",
+    observes="current_term role log commit_index",
+    allowed_by="arrival highest_applied applied_unseen",
+    exercised_by="compaction",
+    implemented_by=snapshots.may_compact,
+)
+def snapshot_committed(step: ObservedStep) -> Mismatch | None:
+    """A server compacts only entries that it knows to be committed."""
+    index = step.after.state.log.snapshot_index
+    if not step.compacts or index <= step.committed_before:
+        return None
+    most = f"at most {step.committed_before}, the last index known to be committed"
+    return Mismatch("the last index compacted", most, str(index))
+
+
+@rule(
+    "snapshot",
+    cites="§7: the last included index is the last entry the state machine had applied",
+    observes="current_term role log commit_index applied",
+    allowed_by="arrival highest_applied applied_unseen",
+    exercised_by="compaction",
+    implemented_by=snapshots.may_compact,
+)
+def snapshot_applied(step: ObservedStep) -> Mismatch | None:
+    """A server compacts a committed entry only once it has applied it."""
+    if not step.compacts:
+        return None
+    index = step.after.state.log.snapshot_index
+    applied = max(step.applied_before, step.after.evidence.highest_applied)
+    if not applied < index <= step.committed_before:
+        return None
+    most = f"at most {applied}, the last index applied"
+    return Mismatch("the last index compacted", most, str(index))
+
+
+@rule(
+    "snapshot",
+    cites="§7; Fig. 13, arguments",
+    observes="current_term role log commit_index outputs",
+    allowed_by="highest_applied applied_unseen",
+    exercised_by="snapshot_sent",
+    implemented_by=snapshots.snapshot_for,
+)
+def snapshot_truthful(step: ObservedStep) -> Mismatch | None:
+    """Only the leader of a term sends InstallSnapshot, which names the members of the cluster, and
+    the base or a committed entry of the leader's log."""
+    state, members = step.after.state, step.after.members
+    for request in step.sent(InstallSnapshot):
+        if not isinstance(state.role, Leader) or request.term != state.current_term:
+            sender = f"{role_name(state.role)} in term {state.current_term}"
+            return Mismatch("the sender of the snapshot", f"leader in term {request.term}", sender)
+        index, log = request.last_included_index, state.log
+        committed = max(state.commit_index, step.applied_before, log.snapshot_index)
+        if index > committed:
+            most = f"at most {committed}, the last index known to be committed"
+            return Mismatch("lastIncludedIndex in the InstallSnapshot", most, str(index))
+        if log.term_at(index) != request.last_included_term:
+            return Mismatch(
+                f"lastIncludedTerm in the InstallSnapshot, the term of entry {index}",
+                f"{term_text(log.term_at(index))}, as in the sender's log",
+                str(request.last_included_term),
+            )
+        if request.members is not None and request.members != members:
+            where = "the members in the InstallSnapshot"
+            return Mismatch(where, _members_text(members), _members_text(request.members))
+    return None
+
+
+@rule(
+    "snapshot",
+    cites="§7; Fig. 13, receiver rules 1 and 7",
+    observes="current_term role log",
+    allowed_by="arrival",
+    exercised_by="snapshot_installed",
+    implemented_by=snapshots.restore,
+)
+def snapshot_source(step: ObservedStep) -> Mismatch | None:
+    """A server takes a snapshot of entries that it does not hold only as a non-leader, from an
+    InstallSnapshot of its current term that it has just received."""
+    if not step.replaces_log or step.installs:
+        return None
+    expected = "one of the server's own entries, or one just received from the current leader"
+    return Mismatch("the new snapshot", expected, base_text(step.after.state.log))
+
+
+@rule(
+    "snapshot",
+    cites="§7; dissertation §5.1: a snapshot may be retransmitted, or sent by mistake",
+    observes="log",
+    exercised_by="snapshot_outdated",
+    implemented_by=snapshots.install,
+)
+def snapshot_ahead(step: ObservedStep) -> Mismatch | None:
+    """A server replaces its snapshot only by one that covers more entries."""
+    if not step.moves_base or step.advances_base:
+        return None
+    before, after = step.before.state.log, step.after.state.log
+    return Mismatch("the snapshot", f"{base_text(before)}, or a later one", base_text(after))
+
+
+@rule(
+    "snapshot",
+    cites="§7; Fig. 13, receiver rules 6 and 7",
+    observes="log",
+    allowed_by="arrival",
+    exercised_by="suffix_kept",
+    implemented_by=snapshots.install,
+)
+def snapshot_keeps(step: ObservedStep) -> Mismatch | None:
+    """If a log contains the last entry of a new snapshot, all later entries stay; otherwise none
+    does."""
+    before, after = step.before.state.log, step.after.state.log
+    if not step.advances_base:
+        return None
+    if not step.replaces_log:
+        index = next(differences(before, after), None)
+        return None if index is None else other_entry(before, after, index)
+    if after.last_index == after.snapshot_index:
+        return None
+    first = after.snapshot_index + 1
+    where = f"entry {first}, after a snapshot that the log did not match"
+    return Mismatch(where, "removed", entry_at(after, first))
+
+
+def _members_text(members: Members) -> str:
+    others = {"outgoing voters": members.outgoing, "learners": members.learners}
+    named = (f"; {name} {servers_text(each)}" for name, each in others.items() if each)
+    return f"voters {servers_text(members.voters)}{''.join(named)}"
