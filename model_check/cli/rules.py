@@ -213,7 +213,7 @@ def necessary_command(
     """
     require_writable(json_path)
     chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
-    bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.features}
+    bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.serves_liveness}
     of_safety = [each for each in chosen if not each.features]
     runs = list(in_turn(of_safety, "without {.id}", find_need, deadline))
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], deadline)

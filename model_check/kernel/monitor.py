@@ -16,6 +16,7 @@ from typing import Generic, NamedTuple, TypeAlias, cast
 
 from model_check.kernel.node import M, Outcome
 from spec.property_forms import (
+    Assumption,
     E,
     GlobalProperty,
     H,
@@ -163,6 +164,11 @@ class PropertyMonitor(Monitor[S, E, O, M, Memory]):
                     self._global_properties.append(item)
                 case _:
                     raise TypeError(f"{item.name} has none of the forms in spec.property_forms")
+        self._assumptions = [
+            (place, item)
+            for place, item in enumerate(self._history_properties)
+            if isinstance(item, Assumption)
+        ]
 
     def initial(self) -> Memory:
         return (*(item.initial() for item in self._history_properties), *(0 for _ in self._limits))
@@ -202,14 +208,21 @@ class PropertyMonitor(Monitor[S, E, O, M, Memory]):
 
     def check_history(self, memory: Memory) -> Violation | None:
         items = zip(self._history_properties, memory, strict=False)
-        return _first((item, item.violation(remembered)) for item, remembered in items)
+        return _first(
+            (item, item.violation(remembered))
+            for item, remembered in items
+            if not isinstance(item, Assumption)
+        )
 
     def is_limited(self, fact: Hashable) -> bool:
-        counted = cast(Memory, fact)[len(self._history_properties) :]
-        return any(each is not None for each in counted)
+        facts = cast(Memory, fact)
+        assumed = (facts[place] for place, _ in self._assumptions)
+        return any(each is not None for each in (*assumed, *facts[len(self._history_properties) :]))
 
     def exceeds_limit(self, memory: Memory) -> bool:
-        return None in self._counts(memory)
+        return None in self._counts(memory) or any(
+            item.violation(memory[place]) for place, item in self._assumptions
+        )
 
     def view(self, state: S) -> Memory:
         return tuple(item.view(state) for item in self._pair_properties)

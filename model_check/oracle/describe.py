@@ -30,12 +30,16 @@ from raft_ref import (
     Apply,
     Candidate,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Entry,
     Follower,
     HeartbeatTimeout,
+    InstallSnapshot,
     Leader,
+    LeaseExpired,
+    Log,
     Message,
     NodeId,
     NodeState,
@@ -45,11 +49,15 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
     Receive,
     RequestVote,
     RequestVoteReply,
     ResetElectionTimer,
     Restart,
+    Restore,
     Role,
     Send,
     TimeoutNow,
@@ -59,8 +67,9 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
 from raft_ref.events import ExtensionEvent
+from raft_ref.members import Members
 from raft_ref.schema import fields_of
-from spec.describe import servers_text
+from spec.describe import base_text, servers_text
 from spec.observation.disk import disk_of
 
 AnyEvent: TypeAlias = ServerEvent | ForeignEvent
@@ -110,6 +119,12 @@ def describe_entries(entries: tuple[Entry, ...]) -> str:
     return "[" + " ".join(shown) + "]"
 
 
+def describe_log(log: Log) -> str:
+    """The entries of a log, after its snapshot if it has one."""
+    snapshot = f"(snapshot {base_text(log)}) " if log.snapshot_index else ""
+    return snapshot + describe_entries(log.entries)
+
+
 def _describe_entry(entry: Entry) -> str:
     return f"{entry.term}:{'(no-op)' if entry.payload is NOOP else entry.payload}"
 
@@ -125,6 +140,7 @@ def describe_message(message: AnyMessage) -> str:
             | PreVote()
             | PreVoteReply()
             | TimeoutNow()
+            | InstallSnapshot()
         ):
             return f"{type(message).__name__}({_describe_declared(message)})"
         case Forged(sender, forged):
@@ -156,6 +172,10 @@ def _describe_value(value: object) -> str:
     match value:
         case tuple():
             return describe_entries(value)
+        case Members(voters, outgoing, learners) if not outgoing | learners:
+            return _describe_value(voters)
+        case frozenset():
+            return f"{{{', '.join(map(server_name, sorted(value)))}}}"
         case None | bool() | int() | str():
             return str(value)
         case _:
@@ -203,6 +223,12 @@ def _describe_extension_event(name: str, event: ExtensionEvent) -> str:
             return f"{name} is asked to hand over to {server_name(target)}"
         case TransferTimeout():
             return f"the transfer of {name} times out"
+        case Compact(index):
+            return f"{name} takes a snapshot up to index {index}"
+        case ReadRequest(read):
+            return f"a client begins read {read} at {name}"
+        case LeaseExpired(number):
+            return f"the lease of round {number} expires at {name}"
         case _:
             assert_never(event)
 
@@ -227,7 +253,7 @@ def changes(before: NodeState, after: NodeState) -> list[str]:
         ("role", role_name(before.role), role_name(after.role)),
         ("current_term", str(before.current_term), str(after.current_term)),
         ("voted_for", server_name(before.voted_for), server_name(after.voted_for)),
-        ("log", describe_entries(before.log.entries), describe_entries(after.log.entries)),
+        ("log", describe_log(before.log), describe_log(after.log)),
         ("commit_index", str(before.commit_index), str(after.commit_index)),
         *_role_fields(before.role, after.role),
         *_disk_fields(disk_of(before), disk_of(after)),
@@ -253,6 +279,10 @@ def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:
             yield f"match_index[{name}]", str(old), str(new)
         yield "active", servers_text(before.active), servers_text(after.active)
         yield "transferee", server_name(before.transferee), server_name(after.transferee)
+        yield "waiting reads", str(len(before.reads.waiting)), str(len(after.reads.waiting))
+        yield "round", str(before.reads.round), str(after.reads.round)
+        yield "confirmed round", str(before.reads.confirmed), str(after.reads.confirmed)
+        yield "expired round", str(before.reads.expired), str(after.reads.expired)
 
 
 def _disk_fields(
@@ -265,8 +295,7 @@ def _disk_fields(
     yield "outstanding writes", str(len(before.writes)), str(len(after.writes))
     yield "durable current_term", str(old.current_term), str(new.current_term)
     yield "durable voted_for", server_name(old.voted_for), server_name(new.voted_for)
-    entries = describe_entries(old.log.entries), describe_entries(new.log.entries)
-    yield "durable log", *entries
+    yield "durable log", describe_log(old.log), describe_log(new.log)
 
 
 def describe_outputs(outcome: AnyOutcome) -> Iterator[str]:
@@ -305,6 +334,12 @@ def describe_output(output: Output | ForeignOutput) -> str:
             return f"applies {_describe_entry(entry)} at index {index}"
         case NotLeader(leader):
             return f"answers: not the leader, that is {server_name(leader)}"
+        case Restore(index):
+            return f"restores its state machine from the snapshot up to index {index}"
+        case ReadReady(read, index):
+            return f"answers read {read} with the entries up to index {index}"
+        case ReadLost(read):
+            return f"drops read {read}"
         case Appended() | ResetElectionTimer():
             return ""
         case _:

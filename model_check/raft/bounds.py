@@ -11,10 +11,12 @@ from model_check.raft.option import check_least, option, options_of
 from raft_ref import (
     ClientRequest,
     Command,
+    Compact,
     Config,
     ElectionTimeout,
     HeartbeatTimeout,
     NodeId,
+    ReadRequest,
     Restart,
     Window,
 )
@@ -27,9 +29,12 @@ from spec.milestones import (
     milestones_of,
 )
 from spec.monitor.checker import RuleChecker
-from spec.property_forms import AtMost, InOrder, Limit
+from spec.properties.clocks import BoundedClockDrift
+from spec.property_forms import AtMost, InOrder, Limit, Property
 
 DiskKind: TypeAlias = Literal["sync", "async"]
+ReadKind: TypeAlias = Literal["none", "index", "lease"]
+ClockKind: TypeAlias = Literal["assumed", "arbitrary"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,6 +97,31 @@ class Bounds:
         help="Leaders are asked to transfer leadership (dissertation §3.10).",
         is_of_core=True,
     )
+    snapshots: bool = option(
+        False,
+        help="Servers compact their logs at any moment, and leaders send snapshots (§7).",
+        is_of_core=True,
+    )
+    reads: ReadKind = option(
+        "none",
+        choices=get_args(ReadKind),
+        help="Clients read without an entry in the log. index: the leader answers after a round of "
+        "heartbeats (dissertation §6.4). lease: it needs none while it has a lease (§6.4.1).",
+        is_of_core=True,
+    )
+    max_rounds: int = option(
+        1,
+        least=1,
+        help="With reads: most rounds of heartbeats that a leader begins in its term, and most "
+        "reads that wait at once. With leases, every heartbeat timeout begins a round.",
+    )
+    clocks: ClockKind = option(
+        "assumed",
+        choices=get_args(ClockKind),
+        help="assumed: a lease expires before any server on which it depends times out. "
+        "arbitrary: timers fire in any order, which makes leases unsafe.",
+        needs=("reads lease",),
+    )
     restarts: bool = option(False, help="Any server may crash and restart at any moment.")
     """Any number of times. This multiplies the states by four to ten."""
     disk: DiskKind = option(
@@ -134,13 +164,20 @@ class Bounds:
     max_restarts: int | None = option(
         None, least=0, help="Most restarts in a run. Unlimited by default.", needs=("restarts",)
     )
+    max_compactions: int | None = option(
+        None, least=0, help="With snapshots: most compactions in a run. Unlimited by default."
+    )
+    max_reads: int | None = option(
+        None, least=0, help="With reads: most reads in a run. Unlimited by default."
+    )
     script: tuple[str, ...] = option(
         (),
         help="The only timeouts, requests and restarts of a run, in this order, such as 'timeout "
         "1, request 1, heartbeat 1, restart 1'. Messages still arrive in any order. Add "
         "'heartbeats' to allow heartbeat timeouts at any time. With --disk async, 'write 1' "
-        "completes a write of server 1, and 'writes' allows that at any time. The events of "
-        "pre-vote, stickiness, check-quorum and transfers may always happen.",
+        "completes a write of server 1, and 'writes' allows that at any time. Likewise 'compact 1' "
+        "and 'compactions', 'read 1' and 'reads'. The events of pre-vote, stickiness, "
+        "check-quorum, transfers and leases may always happen.",
     )
 
     def __post_init__(self) -> None:
@@ -158,18 +195,14 @@ class Bounds:
 
     def _check_script(self, line: str) -> None:
         match line.split():
-            case [word] if word == _FREE_HEARTBEATS:
-                if not self.heartbeats:
-                    raise ValueError(f"{line!r} in the script needs heartbeats")
-            case [word] if word == _FREE_WRITES:
-                if self.disk == "sync":
-                    raise ValueError(f"{line!r} in the script needs disk async")
-            case ["write", _] if self.disk == "sync":
+            case ["write", _] | ["writes"] if self.disk == "sync":
                 raise ValueError(f"{line!r} in the script needs disk async")
             case ["restart", _] if not self.restarts:
                 raise ValueError(f"{line!r} in the script needs restarts")
-            case ["heartbeat", _] if not self.heartbeats:
+            case ["heartbeat", _] | ["heartbeats"] if not self.heartbeats:
                 raise ValueError(f"{line!r} in the script needs heartbeats")
+            case [word] if word in _FREE:
+                pass
             case [word, number] if word in _SCRIPTED.values() and number.isdecimal():
                 # Written as `scripted` writes it, or no event would ever match it.
                 if number not in map(str, range(1, self.servers + 1)):
@@ -178,7 +211,7 @@ class Bounds:
                 words = ", ".join(_SCRIPTED.values())
                 raise ValueError(
                     f"{line!r} in the script must be one of {words} and a server, such as "
-                    f"'timeout 1', or {_FREE_HEARTBEATS!r} or {_FREE_WRITES!r}"
+                    f"'timeout 1', or one of {', '.join(_FREE)}"
                 )
 
     def config(self, server: NodeId) -> Config:
@@ -194,6 +227,9 @@ class Bounds:
             sticky=self.sticky,
             check_quorum=self.check_quorum,
             transfer=self.transfer,
+            snapshots=self.snapshots,
+            read_index=self.reads == "index",
+            lease_reads=self.reads == "lease",
         )
 
     @property
@@ -223,6 +259,11 @@ class Bounds:
         return (*at_most, InOrder(ordered, partial(_scripted_but, free)))
 
     @property
+    def assumptions(self) -> tuple[Property, ...]:
+        """The assumptions about runs; a step that would violate one is not explored."""
+        return (BoundedClockDrift(),) if (self.reads, self.clocks) == ("lease", "assumed") else ()
+
+    @property
     def milestones(self) -> tuple[RaftMilestone, ...]:
         """The milestones of Figure 2, and those of the extensions that are on."""
         of_disks = {
@@ -246,11 +287,17 @@ _LIMITED: dict[str, type] = {
     "max_heartbeats": HeartbeatTimeout,
     "max_client_requests": ClientRequest,
     "max_restarts": Restart,
+    "max_compactions": Compact,
+    "max_reads": ReadRequest,
 }
 
 
-_FREE_HEARTBEATS, _FREE_WRITES = "heartbeats", "writes"
-_FREE: dict[str, type] = {_FREE_HEARTBEATS: HeartbeatTimeout, _FREE_WRITES: WriteCompleted}
+_FREE: dict[str, type] = {
+    "heartbeats": HeartbeatTimeout,
+    "writes": WriteCompleted,
+    "compactions": Compact,
+    "reads": ReadRequest,
+}
 """By the word that allows them at any time: events that a script need not mention."""
 
 
@@ -260,6 +307,8 @@ _SCRIPTED: dict[type, str] = {
     ClientRequest: "request",
     Restart: "restart",
     WriteCompleted: "write",
+    Compact: "compact",
+    ReadRequest: "read",
 }
 
 

@@ -34,7 +34,7 @@ from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
 from raft_ref import Message, NodeState, Output
 from raft_ref.disk import ServerEvent
 from spec.monitor.profiles import PAPER, profile_named
-from spec.properties import PROPERTIES, PROPERTY_NAMES, WITHOUT_REDIRECTS
+from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
 from spec.property_forms import E, O, Property, S
 
 EngineName: TypeAlias = Literal["compiled", "reference"]
@@ -72,8 +72,8 @@ class Setup:
     properties: tuple[str, ...] = option(
         WITHOUT_REDIRECTS,
         choices=PROPERTY_NAMES,
-        help=f"Check only this property; may be repeated. By default, all: "
-        f"{', '.join(WITHOUT_REDIRECTS)}, and with --redirects ClientRedirection.",
+        help=f"Check only this property; may be repeated. By default, all that apply: "
+        f"{', '.join(PROPERTY_NAMES)}. The last four need --redirects, --snapshots or --reads.",
     )
     rules: bool = option(False, help="Check every step against the rules of raft-ref rules, too.")
     """See `model_check.raft.monitored`."""
@@ -97,12 +97,18 @@ class Setup:
         profile_named(self.profile)
 
     @property
+    def applicable_properties(self) -> tuple[str, ...]:
+        """Those of ``properties`` that do not belong to a feature which is off."""
+        names = {item.name for item in properties_of(self.bounds.features)}
+        return tuple(name for name in self.properties if name in names)
+
+    @property
     def chosen_properties(self) -> tuple[Property, ...]:
         """The properties to check, in the order of the specification."""
         names = {*self.properties} - self.ignored
         if self.rules:
             names -= profile_named(self.profile).replaced_properties
-        return tuple(item for item in PROPERTIES if item.name in names)
+        return tuple(item for item in properties_of(self.bounds.features) if item.name in names)
 
     def network_object(self) -> RaftNetwork:
         """The network of that name."""
@@ -157,7 +163,11 @@ class CheckResult:
         """See `vacuous`; with the rules of features, if these were checked."""
         setup, found = self.setup, self.exploration
         rules = setup.bounds.checker.rules if setup.rules and found.violation is None else ()
-        needs = {rule.id: (rule.exercised_by,) for rule in rules if rule.features}
+        needs = {
+            rule.id: (rule.exercised_by,)
+            for rule in rules
+            if rule.features or (rule.group == "snapshot" and setup.bounds.snapshots)
+        }
         return vacuous(setup.chosen_properties, found) | unexercised(needs, found.reached)
 
 

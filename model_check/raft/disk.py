@@ -152,7 +152,7 @@ def monitor_of(
     )
     # No milestone is about a `WriteCompleted`.
     milestones = cast("tuple[Milestone[NodeState, ServerEvent, Output], ...]", bounds.milestones)
-    return kind(properties, milestones, bounds.limits)
+    return kind((*properties, *bounds.assumptions), milestones, bounds.limits)
 
 
 def disk_system(

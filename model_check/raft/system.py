@@ -17,13 +17,16 @@ from raft_ref import (
     AppendEntriesReply,
     Candidate,
     ClientRequest,
+    Compact,
     Config,
     ContactLost,
     ElectionTimeout,
     Event,
     Follower,
     HeartbeatTimeout,
+    InstallSnapshot,
     Leader,
+    LeaseExpired,
     Message,
     NodeId,
     NodeState,
@@ -32,6 +35,7 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadRequest,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -46,6 +50,8 @@ from raft_ref import (
 from raft_ref import node as core
 from raft_ref.disk import ServerEvent
 from raft_ref.events import ExtensionEvent
+from raft_ref.extensions import leases
+from raft_ref.types import Reads
 from spec.properties import PROPERTIES
 from spec.property_forms import Property, Renaming
 from spec.renaming import rename
@@ -69,7 +75,8 @@ def environment_events(
     if isinstance(state.role, Leader):
         if may_time_out and bounds.leader_timeouts:
             yield ElectionTimeout()
-        if bounds.heartbeats:
+        is_last_round = bounds.reads == "lease" and state.role.reads.round >= bounds.max_rounds
+        if bounds.heartbeats and not is_last_round:
             yield HeartbeatTimeout()
         if state.log.last_index < bounds.max_log:
             yield from map(ClientRequest, bounds.commands)
@@ -87,14 +94,31 @@ def extension_events(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator
     role = state.role
     if isinstance(role, Follower) and role.in_contact:
         yield ContactLost()
+    if bounds.snapshots:
+        # The core must refuse entries that are not applied. Such attempts would use up a limit.
+        last = state.log.last_index if bounds.max_compactions is None else state.last_applied
+        yield from map(Compact, range(state.log.snapshot_index + 1, last + 1))
     if not isinstance(role, Leader):
+        if bounds.reads != "none" and bounds.redirects:
+            yield ReadRequest(1)
         return
+    if bounds.reads != "none":
+        yield from _read_events(bounds, bounds.config(node), role.reads)
     if bounds.check_quorum:
         yield QuorumCheck()
     if role.transferee is not None:
         yield TransferTimeout()
     elif bounds.transfer and state.current_term < bounds.max_term:
         yield from (TransferRequest(each) for each in range(1, bounds.servers + 1) if each != node)
+
+
+def _read_events(bounds: Bounds, config: Config, reads: Reads) -> Iterator[ExtensionEvent]:
+    """A leader's next read, with the lowest free number, and the expiry of its oldest lease."""
+    free = {*range(1, bounds.max_rounds + 1)} - {each.id for each in reads.waiting}
+    if free and (reads.round < bounds.max_rounds or leases.holds_lease(config, reads)):
+        yield ReadRequest(min(free))
+    if config.lease_reads and reads.expired < reads.round:
+        yield LeaseExpired(reads.expired + 1)
 
 
 class RaftNode(Node[NodeState, Event, Output, Message]):
@@ -143,7 +167,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         role and never back; a leader's ``match_index`` never decreases.
         """
         match message:
-            case RequestVote() | AppendEntries() | PreVote():
+            case RequestVote() | AppendEntries() | PreVote() | InstallSnapshot():
                 return False
             case _ if state.current_term != message.term:
                 return state.current_term > message.term
@@ -185,8 +209,9 @@ def _is_known(reply: AppendEntriesReply, role: Role) -> bool:
             return True
         case Candidate():
             return False
-        case Leader(match_index=known):
-            return reply.success and known[reply.source] >= reply.match_index
+        case Leader(match_index=known, reads=reads):
+            is_counted = reply.round <= reads.answered.get(reply.source, reads.confirmed)
+            return is_counted and reply.success and known[reply.source] >= reply.match_index
         case _:
             assert_never(role)
 
@@ -195,5 +220,5 @@ def raft_system(
     node: RaftNode, network: Network[Message, Q], properties: Iterable[Property] = PROPERTIES
 ) -> System[NodeState, Event, Output, Message, Q, Memory]:
     """The servers of ``node``, within its bounds, on ``network``, with ``properties`` to check."""
-    limits = node.bounds.limits
+    limits, properties = node.bounds.limits, (*properties, *node.bounds.assumptions)
     return System(node, network, PropertyMonitor(properties, node.bounds.milestones, limits))

@@ -31,11 +31,14 @@ from raft_ref import (
     NotLeader,
     Output,
     PersistentState,
+    ReadLost,
+    ReadReady,
     Receive,
     RequestVote,
     RequestVoteReply,
     ResetElectionTimer,
     Restart,
+    Restore,
     Send,
     Term,
     Window,
@@ -155,6 +158,8 @@ class Cluster:
                 case Apply():
                     self.applied[server].append(output)
                 case Appended() | NotLeader() | ResetElectionTimer():
+                    pass
+                case Restore() | ReadReady() | ReadLost():
                     pass
         return transition.outputs
 

@@ -62,7 +62,7 @@ def escalation(
     Raises:
         OutOfTime: if the deadline passes, or an interrupt comes, before a run is found.
     """
-    if rule.features:  # safety needs no rule of a feature
+    if rule.serves_liveness:
         return None
     scripts = sorted(_scripts(rule, space.bounds.servers), key=lambda bounds: len(bounds.script))
     for max_states, bounds in product((FIRST_LOOK, None), dict.fromkeys(scripts)):

@@ -79,7 +79,9 @@ class Campaign:
     @property
     def judged(self) -> tuple[str, ...]:
         """The properties that could be checked."""
-        return tuple(name for name in self.setup.space.properties if name not in self.unjudged)
+        return tuple(
+            name for name in self.setup.space.applicable_properties if name not in self.unjudged
+        )
 
     @property
     def milestones(self) -> tuple[RaftMilestone, ...]:

@@ -96,7 +96,7 @@ def write_gallery(site: Path) -> None:
     _write(pages, "rules", directory / "rules.html")
     _write(pages, "proof_page", directory / "proof.html")
     for rule in ALL_RULES:
-        run, breach = None if rule.features else run_without(rule), None
+        run, breach = None if rule.serves_liveness else run_without(rule), None
         if run is not None:
             broken = rule_violations(run.initial, most_general_steps(run.moments))
             breach = next((each for each in broken if each.rule is rule), None)

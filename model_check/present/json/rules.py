@@ -121,7 +121,9 @@ def _rule_part(rule: Rule) -> RulePart:
         rule,
         observes=sorted(rule.observes),
         exercised_by={name: DESCRIPTIONS[name] for name in sorted(rule.exercised_by)},
-        not_assumed="it serves only liveness" if rule.features else WITHOUT_GUARD.get(rule.id),
+        not_assumed="it serves only liveness"
+        if rule.serves_liveness
+        else WITHOUT_GUARD.get(rule.id),
         implemented_by=name_of(rule.implemented_by),
         mutants=breaking(rule),
         liveness=bug and LivenessNecessityPart(failure=bug.expected, mutant=bug.id),

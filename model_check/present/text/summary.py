@@ -10,12 +10,13 @@ from model_check.kernel.node import M
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.own_core import mutant_named
 from spec.milestones import DESCRIPTIONS, MILESTONES, RaftMilestone
 from spec.monitor.profiles import profile_named
 from spec.proof.guards import WITHOUT_GUARD
-from spec.properties import PROPERTIES
+from spec.properties import ALL_PROPERTIES
 from spec.property_forms import AtMost, E
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Rule
@@ -30,7 +31,7 @@ def summary(result: CheckResult) -> str:
         ("bounds", describe_bounds(result.setup)),
         ("explored", describe_figures(found)),
         ("by", describe_means(result)),
-        ("properties", ", ".join(result.setup.properties)),
+        ("properties", ", ".join(result.setup.applicable_properties)),
         ("rules", f"all {len(result.setup.bounds.checker.rules)}" if result.setup.rules else ""),
         *reached_rows(found.reached, result.setup.bounds.milestones),
     ]
@@ -68,12 +69,13 @@ def reached_rows(
     yield "not reached", ", ".join(name for name in names if name not in reached)
 
 
-_ELECTIONS = {
+_SWITCHES = {
     "noop": "no-op entries",
     "pre_vote": "pre-vote",
     "sticky": "leader stickiness",
     "check_quorum": "check-quorum",
     "transfer": "leadership transfer",
+    "snapshots": "snapshots",
     "leader_timeouts": "timeouts of leaders",
 }
 
@@ -91,7 +93,8 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
         parts.append(f"{count(bounds.max_entries, 'entry', 'entries')} a message")
         parts += ["conflict hints"] if bounds.conflict_hints else []
         parts += [f"a window of {bounds.window}"] if bounds.window is not None else []
-    parts += [text for name, text in _ELECTIONS.items() if getattr(bounds, name)]
+    parts += [text for name, text in _SWITCHES.items() if getattr(bounds, name)]
+    parts += _describe_reads(bounds)
     if has_disk or bounds.disk == "async":
         writes = count(bounds.max_writes, "outstanding write")
         parts.append(f"asynchronous disks with {writes}")
@@ -114,6 +117,13 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
         parts.append(f"{count(setup.max_in_flight, 'message')} a link")
         parts.append("with loss" if setup.loss else "without loss")
     return ", ".join(parts)
+
+
+def _describe_reads(bounds: Bounds) -> Iterator[str]:
+    if bounds.reads != "none":
+        yield f"reads by {bounds.reads} with {count(bounds.max_rounds, 'round')} a term"
+    if bounds.reads == "lease":
+        yield "bounded clock drift assumed" if bounds.assumptions else "arbitrary clocks"
 
 
 def describe_means(result: CheckResult) -> str:
@@ -167,7 +177,7 @@ def statement_of(name: str) -> str:
     return STATEMENTS[name] if rule is None else f"{rule.statement} ({rule.citation})"
 
 
-STATEMENTS = {item.name: item.statement for item in PROPERTIES} | {
+STATEMENTS = {item.name: item.statement for item in ALL_PROPERTIES} | {
     TOTALITY: "A step is defined for everything that can happen."
 }
 """By name, the statement of each property."""

@@ -34,8 +34,11 @@ from raft_ref import (
     node,
     replication,
 )
-from raft_ref.events import Transition
+from raft_ref.events import (
+    Transition,
+)
 from raft_ref.members import members
+from raft_ref.messages import LeaderRequest
 
 TERMS = "All servers: if a term T > currentTerm, set currentTerm = T, convert to follower (§5.1)"
 VOTES = Bounds(max_term=2, max_log=0)
@@ -399,7 +402,7 @@ def commit_scan_stops_at_old_term(config: Config, state: NodeState, leader: Lead
 )
 def sends_to_first_peer_only(
     config: Config, state: NodeState, leader: Leader
-) -> tuple[AppendEntries, ...]:
+) -> tuple[LeaderRequest, ...]:
     """A leader sends AppendEntries only to its first follower.
 
     For the other followers, this is the same as if the messages were lost, which Raft tolerates.

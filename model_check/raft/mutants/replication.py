@@ -57,7 +57,7 @@ FIVE_SERVERS_ONE_ENTRY = replace(FIVE_SERVERS, max_log=1)
 
 _STEP = node.step
 _MERGE = replication.merge
-_APPEND_ENTRIES_FOR = replication.message_for
+_APPEND_ENTRIES_FOR = replication.append_entries_for
 _HANDLE_APPEND_ENTRIES = replication.handle_append_entries
 _HANDLE_CLIENT_REQUEST = replication.handle_client_request
 
@@ -448,7 +448,7 @@ def mismatch_acknowledged(config: Config, state: NodeState, request: AppendEntri
 
 
 @mutant(
-    replication.message_for,
+    replication.append_entries_for,
     rule="AppendEntries RPC: prevLogIndex, index of the entry immediately preceding new ones",
     breaks="APPEND-TRUTHFUL",
     bounds=Bounds(servers=2, max_log=2, values=2),
@@ -466,7 +466,7 @@ def entry_left_out(config: Config, state: NodeState, leader: Leader, peer: NodeI
 
 
 @lost_entry(
-    replication.message_for,
+    replication.append_entries_for,
     rule="AppendEntries RPC: leaderCommit, leader's commitIndex",
     breaks="APPEND-COMMIT",
     bounds=FIVE_SERVERS_ONE_ENTRY,
