@@ -21,6 +21,7 @@ from raft_ref import (
     ClientRequest,
     Command,
     Follower,
+    InstallSnapshot,
     Leader,
     NodeId,
     NodeState,
@@ -232,7 +233,7 @@ def _kind(message: AnyMessage) -> str:
             return "rejection"
         case PreVoteReply(vote_granted=granted):
             return "pre-vote granted" if granted else "pre-vote refused"
-        case RequestVote() | AppendEntries() | PreVote() | TimeoutNow():
+        case RequestVote() | AppendEntries() | PreVote() | TimeoutNow() | InstallSnapshot():
             return type(message).__name__
         case ForeignMessage():
             known = understood(message)

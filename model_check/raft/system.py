@@ -114,7 +114,8 @@ def extension_events(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator
 
 def _read_events(bounds: Bounds, config: Config, reads: Reads) -> Iterator[ExtensionEvent]:
     """A leader's next read, with the lowest free number, and the expiry of its oldest lease."""
-    free = {*range(1, bounds.max_rounds + 1)} - {each.id for each in reads.waiting}
+    most = min(bounds.max_rounds, len(reads.waiting) + 1)
+    free = {*range(1, most + 1)} - {each.id for each in reads.waiting}
     if free and (reads.round < bounds.max_rounds or leases.holds_lease(config, reads)):
         yield ReadRequest(min(free))
     if config.lease_reads and reads.expired < reads.round:

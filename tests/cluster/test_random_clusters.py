@@ -7,28 +7,32 @@ and reordered messages. A failing run is shrunk, and printed as a program that r
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import NamedTuple, get_args
 
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
+from model_check.raft.bounds import ReadKind
 from raft_ref import (
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
+    LeaseExpired,
     NodeId,
     QuorumCheck,
+    ReadRequest,
     Restart,
     TransferTimeout,
 )
 from tests.support.cluster_run import ClusterRun
 
 EVENTS = (ElectionTimeout(), HeartbeatTimeout(), ClientRequest("v1"), Restart())
-FEATURES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
+FEATURES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer", "snapshots")
 
 pick = st.integers(0, 2**16)
 """Selects a server or a message, modulo their number."""
@@ -80,11 +84,15 @@ class ClusterMachine(RuleBasedStateMachine):
 
 
 class ExtendedClusterMachine(ClusterMachine):
-    """A cluster with any of the extensions for elections."""
+    """A cluster with any of the features."""
 
-    @initialize(servers=st.integers(1, 5), off=st.frozensets(st.sampled_from(FEATURES)))
-    def start(self, servers: int, off: frozenset[str]) -> None:
-        self.run = ClusterRun(servers, 2, {*FEATURES} - off)
+    @initialize(
+        servers=st.integers(1, 5),
+        off=st.frozensets(st.sampled_from(FEATURES)),
+        reads=st.sampled_from(get_args(ReadKind)),
+    )
+    def start(self, servers: int, off: frozenset[str], reads: ReadKind) -> None:
+        self.run = ClusterRun(servers, 2, {*FEATURES} - off, reads)
 
     @rule(choice=pick, event=st.sampled_from([ContactLost(), QuorumCheck(), TransferTimeout()]))
     def timer(self, choice: int, event: Event) -> None:
@@ -93,6 +101,24 @@ class ExtendedClusterMachine(ClusterMachine):
     @rule(choice=pick, to=pick)
     def transfer(self, choice: int, to: int) -> None:
         self.run.transfer(self.server(choice), self.server(to))
+
+    @rule(absent=absences, choice=pick)
+    def compact(self, absent: int, choice: int) -> None:
+        for server in self.present(absent):
+            self.run.any_of(Compact, server, choice)
+
+    @rule(absent=absences)
+    def read(self, absent: int) -> None:
+        """Every leader, deposed or not, gets a read, and then reaches some servers."""
+        for server in self.run.servers:
+            if self.run.any_of(ReadRequest, server):
+                self.run.replicate(server, self.present(absent))
+
+    @rule(absent=absences)
+    def expire_leases(self, absent: int) -> None:
+        for server in self.present(absent):
+            while self.run.any_of(LeaseExpired, server):
+                pass
 
 
 class LeaderTerm(NamedTuple):

@@ -36,7 +36,7 @@ from raft_ref import (
     RequestVoteReply,
     step,
 )
-from tests.support.server_states import Situation, plausible, sent
+from tests.support.server_states import Situation, broken_clauses, plausible, sent
 
 
 @pytest.mark.slow
@@ -68,14 +68,16 @@ def test_the_strategies_cover_all_cases_worth_testing() -> None:
             seen["accepted"] += isinstance(message, AppendEntriesReply) and message.success
 
     @settings(max_examples=600, database=None, derandomize=True)
-    @given(configs(extensions=True).flatmap(situations))
-    def collect_with_extensions(situation: tuple[NodeState, Event]) -> None:
-        state, event = situation
+    @given(configs(extensions=True), st.data())
+    def collect_with_extensions(config: Config, data: st.DataObject) -> None:
+        state, event = data.draw(situations(config))
+        assert broken_clauses(config, state) == set()
+        seen[type(data.draw(outputs(config))).__name__] += 1
         seen[type(state.role).__name__] += 1
         seen[type(event.message if isinstance(event, Receive) else event).__name__] += 1
 
     collect()
-    assert not seen.keys() & {"PreCandidate", "PreVoteReply", "QuorumCheck"}
+    assert not seen.keys() & {"PreCandidate", "PreVoteReply", "QuorumCheck", "Compact", "ReadLost"}
     collect_with_extensions()
     wanted = [*ROLE_TYPES, *MESSAGE_TYPES, *get_args(Event), *get_args(Output)]
     names = {wanted_type.__name__ for wanted_type in wanted}

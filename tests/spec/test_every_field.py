@@ -20,6 +20,7 @@ from raft_ref import (
     Follower,
     HeartbeatTimeout,
     IndexMap,
+    Leader,
     Log,
     NodeState,
     PersistentState,
@@ -40,12 +41,20 @@ from raft_ref.codec import (
     encode,
 )
 from raft_ref.schema import fields_of
+from raft_ref.types import Reads, WaitingRead
 from spec.observation.events import UnknownMessage
-from spec.observation.evidence import APPLY_EVIDENCE, EXPIRING_EVIDENCE, MESSAGE_EVIDENCE, Evidence
+from spec.observation.evidence import (
+    APPLY_EVIDENCE,
+    EXPIRING_EVIDENCE,
+    MESSAGE_EVIDENCE,
+    READ_EVIDENCE,
+    Evidence,
+)
+from spec.observation.reads import LeaseEvidence, ReadEvidence
 from spec.proof.step import SymbolicServer
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename
-from tests.support.consumers import CONFIG, EXTENDED, STATE, TLA, camel_case, drawn, names
+from tests.support.consumers import EXTENDED, STATE, TLA, camel_case, drawn, names
 from tests.support.every_kind import (
     COMMANDS,
     EVENTS,
@@ -160,6 +169,9 @@ EVIDENCE_OF_ALL = Evidence(
     sent_timeout_now=True,
     transfer_abandoned=True,
     highest_commit=3,
+    reads=ReadEvidence(answered=IndexMap(((1, 2),))),
+    lease=LeaseEvidence(expired=1),
+    replaced_log=PERSISTENT.log,
     unknown_messages=frozenset({UnknownMessage(1, "PreVote")}),
 )
 
@@ -168,7 +180,9 @@ def test_all_evidence_that_names_servers_is_renamed() -> None:
     renamed = rename(EVIDENCE_OF_ALL, SWAPPED)
     for field in fields(Evidence):
         is_renamed = getattr(renamed, field.name) != getattr(EVIDENCE_OF_ALL, field.name)
-        assert is_renamed == any(word in str(field.type) for word in (*SERVERS, "UnknownMessage"))
+        assert is_renamed == any(
+            word in str(field.type) for word in (*SERVERS, "UnknownMessage", "ReadEvidence", "Log")
+        )
 
 
 def test_evidence_is_kept_by_name() -> None:
@@ -179,7 +193,11 @@ def test_evidence_is_kept_by_name() -> None:
             assert getattr(kept, field.name) == getattr(EVIDENCE_OF_ALL, field.name)
     assert (
         EVIDENCE_OF_ALL.only(
-            MESSAGE_EVIDENCE | APPLY_EVIDENCE | EXPIRING_EVIDENCE | {"highest_commit"}
+            MESSAGE_EVIDENCE
+            | APPLY_EVIDENCE
+            | EXPIRING_EVIDENCE
+            | READ_EVIDENCE
+            | {"highest_commit"}
         )
         == EVIDENCE_OF_ALL
     )
@@ -199,8 +217,6 @@ def test_a_change_of_any_part_of_a_state_is_shown() -> None:
         left_out,
         {
             "NodeState.last_applied": APPLIED,
-            "Log.snapshot_index": "a snapshot changes nothing that Raft knows",
-            "Log.snapshot_term": "a snapshot changes nothing that Raft knows",
             **{
                 name: "shown only if the role stays"
                 for kind in ROLES
@@ -221,7 +237,8 @@ def test_every_event_and_output_is_described() -> None:
         name for kind, each in OUTPUTS.items() for name in untold(describe_output, kind, each)
     ]
     told_to_client = "the client is told, and a reader sees the log"
-    _explained(silent, dict.fromkeys(named(KINDS_BY_NAME["Appended"]), told_to_client))
+    reasons = dict.fromkeys(named(KINDS_BY_NAME["Appended"]), told_to_client)
+    _explained(silent, reasons | {"Restore.term": "the log shows it"})
 
 
 KINDS_BY_NAME = {kind.__name__: kind for kind in KINDS}
@@ -346,9 +363,11 @@ def test_strategies_vary_every_field() -> None:
     for state in states:
         for part in (state, state.persistent, state.log, state.role, *state.log.entries):
             found.setdefault(type(part), []).append(part)
-    for part in (*drawn(strategies.events(EXTENDED)), *drawn(strategies.outputs(CONFIG))):
+    for part in (*drawn(strategies.events(EXTENDED)), *drawn(strategies.outputs(EXTENDED))):
         found.setdefault(type(part), []).append(part)
-    for kind in (*AS_STATE, *EVENTS, *OUTPUTS):
+    reads = [each.role.reads for each in states if isinstance(each.role, Leader)]
+    found |= {Reads: [*reads], WaitingRead: [read for each in reads for read in each.waiting]}
+    for kind in (*AS_STATE, *EVENTS, *OUTPUTS, Reads, WaitingRead):
         assert found.get(kind), f"strategies never draw a {kind.__name__}"
         for field in fields(kind):
             drawn_of_field = {getattr(each, field.name) for each in found[kind]}

@@ -39,6 +39,7 @@ from spec.observation.evidence import (
     APPLY_EVIDENCE,
     EXPIRING_EVIDENCE,
     MESSAGE_EVIDENCE,
+    READ_EVIDENCE,
     VARIABLES,
     Evidence,
     MessageVariable,
@@ -59,16 +60,19 @@ EITHER = "either value may stand in any message"
 LIVENESS = "no rule of safety reads it"
 DEPARTURE = "only a departure reads it, in the step in which it arrives"
 REFUSED = "what refuses lets its receiver do nothing that it may not do anyway"
+MEMBERS = "members do not change; SNAPSHOT-TRUTHFUL checks them at the sender"
 
 LEFT_OUT: Mapping[str, Reasons] = {
-    "drawing": {"*.source": ARROW, "*.destination": ARROW},
+    "drawing": {"*.source": ARROW, "*.destination": ARROW, "*.members": MEMBERS},
     "generated": {"*.destination": ONE_SERVER, "*.committed": DEPARTURE},
     "malformed": {
+        "*.members": MEMBERS,
         "RequestVote.by_transfer": EITHER,
         "*.vote_granted": EITHER,
         "AppendEntriesReply.success": EITHER,
     },
     "monitor": {
+        "*.members": MEMBERS,
         "*.committed": DEPARTURE,
         "RequestVote": "that a server asks for votes says nothing of who has given one",
         "PreVote": "rules read it only in the step in which it arrives",
@@ -90,7 +94,11 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "RequestVote.by_transfer": LIVENESS,
     },
     "tla": {"*.committed": DEPARTURE},
-    "wellformed": {"*.vote_granted": EITHER, "RequestVote.by_transfer": EITHER},
+    "wellformed": {
+        "*.members": MEMBERS,
+        "*.vote_granted": EITHER,
+        "RequestVote.by_transfer": EITHER,
+    },
 }
 """By consumer: the kinds, or fields of any (``*``) or one kind, that it leaves out, and why."""
 
@@ -119,14 +127,17 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
     silent = [
         kind for kind, samples in MESSAGES.items() if monitor(kind, samples) == [kind.__name__]
     ]
-    assert {kind.__name__ for kind in MESSAGES if kind not in silent} == {"PreVoteReply"} | {
-        each.kind.__name__ for each in VARIABLES.values() if isinstance(each, MessageVariable)
-    }
+    assert {kind.__name__ for kind in MESSAGES if kind not in silent} == {
+        "PreVoteReply",
+        "InstallSnapshot",
+    } | {each.kind.__name__ for each in VARIABLES.values() if isinstance(each, MessageVariable)}
     assert {
         *MESSAGE_EVIDENCE,
         *APPLY_EVIDENCE,
         *EXPIRING_EVIDENCE,
+        *READ_EVIDENCE,
         "highest_commit",
+        "replaced_log",
         "unknown_messages",
     } == {field.name for field in fields(Evidence)}
 
@@ -145,11 +156,11 @@ class Probe:
 class Confirmed(AppendEntriesReply):
     """A known message with a field that nobody knows."""
 
-    round: int = 0
+    epoch: int = 0
 
 
 PROBE = Probe(**WAY, round=1)
-CONFIRMED = Confirmed(**WAY, success=True, match_index=2, round=1)
+CONFIRMED = Confirmed(**WAY, success=True, match_index=2, epoch=1)
 
 
 DERIVED = {"renaming", "vectors"}
@@ -170,7 +181,7 @@ def test_an_unknown_field_is_handled_as_declared_or_refused_or_found_out(consume
     if consumer in FIELDS_DERIVED:
         assert left_out == []
     else:
-        assert {"Confirmed", "Confirmed.round"} & set(left_out)
+        assert {"Confirmed", "Confirmed.epoch"} & set(left_out)
 
 
 def _left_out(consumer: str, kind: type, sample: object) -> list[str]:

@@ -8,7 +8,7 @@ from typing import Any
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.network import Replayable
 from model_check.oracle.describe import describe_action
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, ReadKind
 from model_check.raft.system import RaftAction, RaftNode, raft_system
 from raft_ref import (
     AppendEntries,
@@ -18,6 +18,7 @@ from raft_ref import (
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
+    InstallSnapshot,
     Message,
     NodeId,
     PreVote,
@@ -27,6 +28,7 @@ from raft_ref import (
     TimeoutNow,
     TransferRequest,
 )
+from spec.properties import properties_of
 
 UNBOUNDED = 10**9
 
@@ -34,7 +36,9 @@ UNBOUNDED = 10**9
 class ClusterRun:
     """A cluster without bounds, on a network that loses, repeats, reorders and partitions."""
 
-    def __init__(self, servers: int, max_entries: int, features: Iterable[str] = ()) -> None:
+    def __init__(
+        self, servers: int, max_entries: int, features: Iterable[str] = (), reads: ReadKind = "none"
+    ) -> None:
         on: dict[str, Any] = dict.fromkeys(features, True)
         self.servers = range(1, servers + 1)
         bounds = Bounds(
@@ -43,10 +47,14 @@ class ClusterRun:
             max_log=UNBOUNDED,
             values=3,
             max_entries=max_entries,
+            restarts=True,
+            reads=reads,
+            max_rounds=UNBOUNDED,
             **on,
         )
-        self.system = raft_system(RaftNode(bounds), Replayable())
+        self.system = raft_system(RaftNode(bounds), Replayable(), properties_of(bounds.features))
         self.state = self.system.initial()
+        self.has_leases = reads == "lease"
         self.actions: list[RaftAction] = []
         self.sent: list[Message] = []
         self.arrived: set[Message] = set()
@@ -57,6 +65,13 @@ class ClusterRun:
         """Let an event happen, unless it is not enabled."""
         if event in self.system.node.events(server, self.state.nodes[server - 1]):
             self._take(Occur(server, event))
+
+    def any_of(self, kind: type[Event], server: NodeId, choice: int = 0) -> bool:
+        """Let one of the enabled events of this kind happen; False if there is none."""
+        events = self.system.node.events(server, self.state.nodes[server - 1])
+        if enabled := [each for each in events if isinstance(each, kind)]:
+            self._take(Occur(server, enabled[choice % len(enabled)]))
+        return bool(enabled)
 
     def arrive(self, message: Message) -> None:
         """Deliver a message, unless the partition prevents it."""
@@ -104,6 +119,7 @@ class ClusterRun:
             while known != len(self.sent):
                 known = len(self.sent)
                 self._arrive_all(AppendEntries, term, leader, follower)
+                self._arrive_all(InstallSnapshot, term, leader, follower)
                 self._arrive_all(AppendEntriesReply, term, follower, leader)
 
     def _arrive_all(
@@ -117,6 +133,8 @@ class ClusterRun:
 
     def _take(self, action: RaftAction) -> None:
         taken = self.system.take(self.state, action)
+        if taken is None and self.has_leases and isinstance(action, Occur):
+            return  # a timer that the assumption about clocks does not let fire yet
         assert taken is not None, f"{action} is not enabled"
         known = set(self.sent)
         self.state, violation, _ = taken

@@ -48,13 +48,19 @@ from raft_ref.cluster.server.frames import RaftFrame
 from raft_ref.cluster.server.tracing import lines_of
 from raft_ref.codec import decode_message, encode
 from raft_ref.members import Members
-from raft_ref.schema import Array, Field, Kind, Nullable, Record, Scalar, Shape, fields_of
+from raft_ref.schema import Array, Field, Kind, Nullable, Record, Scalar, SetOf, Shape, fields_of
 from raft_ref.tracing import kind_name
 from raft_ref.wellformed import MalformedEvent, check_message
 from spec.most_general.messages import AllowedMessages
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS
-from spec.observation.evidence import NO_EVIDENCE, Evidence, MonitorState, updated_evidence
+from spec.observation.evidence import (
+    NO_EVIDENCE,
+    READ_EVIDENCE,
+    Evidence,
+    MonitorState,
+    updated_evidence,
+)
 from spec.proof import vocabulary
 from spec.properties import RaftStep
 from spec.property_forms import Renaming, Step
@@ -71,7 +77,16 @@ _SPECIFICATION = (ROOT / "spec" / "tla" / "raft.tla").read_text()
 TLA = re.sub(r"\\\*.*|\(\*[\s\S]*?\*\)", "", _SPECIFICATION)
 """The specification in TLA+, without its comments."""
 CONFIG = Config(id=1, servers=frozenset({1, 2, 3}))
-EXTENDED = replace(CONFIG, noop=True, pre_vote=True, sticky=True, check_quorum=True, transfer=True)
+EXTENDED = replace(
+    CONFIG,
+    noop=True,
+    pre_vote=True,
+    sticky=True,
+    check_quorum=True,
+    transfer=True,
+    snapshots=True,
+    lease_reads=True,
+)
 STATE = NodeState(PERSISTENT)
 
 
@@ -121,6 +136,8 @@ def _bad(shape: Shape) -> object:
             return _bad(item)
         case Array(item):
             return (_bad(item),)
+        case SetOf():
+            return frozenset({4})
         case Record(kind):
             return kind(**{field.name: _bad(field.shape) for field in fields_of(kind)})
         case _:
@@ -247,7 +264,7 @@ def monitor(kind: type, samples: Samples) -> list[str]:
     """
     state = NodeState(replace(PERSISTENT, log=PERSISTENT.log.append(*PERSISTENT.log.entries)))
 
-    known = NO_EVIDENCE.recording(frozenset({"pre_votes"}))
+    known = NO_EVIDENCE.recording(READ_EVIDENCE | {"pre_votes"})
 
     def learnt(message: Message) -> Evidence:
         return updated_evidence(

@@ -18,6 +18,7 @@ from raft_ref import (
     Candidate,
     ClientRequest,
     CommitClaim,
+    Compact,
     Config,
     ConflictHint,
     ContactLost,
@@ -27,7 +28,9 @@ from raft_ref import (
     Follower,
     HeartbeatTimeout,
     IndexMap,
+    InstallSnapshot,
     Leader,
+    LeaseExpired,
     Log,
     Message,
     NodeState,
@@ -38,11 +41,15 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
     Receive,
     RequestVote,
     RequestVoteReply,
     ResetElectionTimer,
     Restart,
+    Restore,
     Role,
     Send,
     TimeoutNow,
@@ -50,6 +57,7 @@ from raft_ref import (
     TransferTimeout,
     Window,
 )
+from raft_ref.members import Members
 from raft_ref.schema import (
     Array,
     Kind,
@@ -62,12 +70,15 @@ from raft_ref.schema import (
     Sum,
     fields_of,
 )
+from raft_ref.types import Reads, WaitingRead
 from tests.support.random_steps import Way
 
 WAY = Way(source=2, destination=1, term=3)
 CLAIM = CommitClaim(2, 2)
 ENTRY = Entry(2, "a")
 PERSISTENT = PersistentState(3, 2, Log((Entry(1, "a"), ENTRY)))
+MEMBERS = Members(frozenset({1, 3}), frozenset({1}), frozenset({2}))
+READS = Reads((WaitingRead(1, 2),), 3, 1, IndexMap(((2, 2),)))
 
 MESSAGES: Mapping[type, tuple[Any, ...]] = {
     RequestVote: (RequestVote(**WAY, last_log_index=2, last_log_term=2, committed=CLAIM),),
@@ -84,11 +95,16 @@ MESSAGES: Mapping[type, tuple[Any, ...]] = {
         PreVoteReply(source=2, destination=1, term=term, vote_granted=True) for term in (2, 3, 4)
     ),
     TimeoutNow: (TimeoutNow(**WAY),),
+    InstallSnapshot: (
+        InstallSnapshot(**WAY, last_included_index=2, last_included_term=2, members=MEMBERS),
+    ),
 }
 ROLES: Mapping[type, tuple[Any, ...]] = {
     Follower: (Follower(2),),
     Candidate: (Candidate(frozenset({1, 3})),),
-    Leader: (Leader(IndexMap(((2, 2), (3, 3))), IndexMap(((2, 0), (3, 1))), frozenset({2}), 2),),
+    Leader: (
+        Leader(IndexMap(((2, 2), (3, 3))), IndexMap(((2, 0), (3, 1))), frozenset({2}), 2, READS),
+    ),
     PreCandidate: (PreCandidate(frozenset({1, 3})),),
 }
 EVENTS: Mapping[type, tuple[Any, ...]] = {
@@ -101,6 +117,9 @@ EVENTS: Mapping[type, tuple[Any, ...]] = {
     QuorumCheck: (QuorumCheck(),),
     TransferRequest: (TransferRequest(2),),
     TransferTimeout: (TransferTimeout(),),
+    Compact: (Compact(1),),
+    ReadRequest: (ReadRequest(1),),
+    LeaseExpired: (LeaseExpired(1),),
 }
 OUTPUTS: Mapping[type, tuple[Any, ...]] = {
     Send: tuple(Send(each) for kind in MESSAGES.values() for each in kind),
@@ -108,6 +127,9 @@ OUTPUTS: Mapping[type, tuple[Any, ...]] = {
     Appended: (Appended(2, 3),),
     NotLeader: (NotLeader(2),),
     ResetElectionTimer: (ResetElectionTimer(),),
+    Restore: (Restore(2, 2),),
+    ReadReady: (ReadReady(1, 2),),
+    ReadLost: (ReadLost(1),),
 }
 STATES: Mapping[type, tuple[Any, ...]] = {
     Entry: (ENTRY,),
@@ -117,6 +139,9 @@ STATES: Mapping[type, tuple[Any, ...]] = {
     PersistentState: (PERSISTENT,),
     NodeState: tuple(NodeState(PERSISTENT, each, 1, 1) for kind in ROLES.values() for each in kind),
     Config: (Config(id=1, servers=frozenset({1, 2, 3}), pipelining=Window(2)),),
+    Members: (MEMBERS,),
+    Reads: (READS,),
+    WaitingRead: READS.waiting,
     Window: (Window(2, 3),),
 }
 SUM_TYPES: Mapping[str, tuple[Any, Mapping[type, tuple[Any, ...]]]] = {
@@ -127,7 +152,7 @@ SUM_TYPES: Mapping[str, tuple[Any, Mapping[type, tuple[Any, ...]]]] = {
 }
 KINDS: Mapping[type, tuple[Any, ...]] = {**MESSAGES, **ROLES, **EVENTS, **OUTPUTS, **STATES}
 
-SERVERS = ("NodeId", "IndexMap")
+SERVERS = ("NodeId", "IndexMap", "Members", "Reads")
 COMMANDS = ("Payload", "Command", "Entry")
 NESTED = ("Log", "PersistentState", "Role", "Message")
 """Words in the annotation of a field that holds servers, commands or, perhaps, either."""

@@ -15,6 +15,7 @@ from raft_ref import (
     Config,
     ConflictHint,
     Entry,
+    InstallSnapshot,
     Message,
     PreVote,
     PreVoteReply,
@@ -58,7 +59,12 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
     if isinstance(message, RequestVote | RequestVoteReply):
         claims = CommitClaim(0, 1), CommitClaim(1, 0), CommitClaim(1, message.term + 1)
         faults.append({"committed": st.sampled_from(claims)})
+    if isinstance(message, AppendEntries | AppendEntriesReply):
+        faults.append({"round": _NEGATIVE})
     match message:
+        case InstallSnapshot(term=term):
+            faults += _bad_positions("last_included", term)
+            faults.append({"last_included_index": st.just(0), "last_included_term": st.just(0)})
         case RequestVote(term=term) | PreVote(term=term):
             faults += _bad_positions("last_log", term)
         case AppendEntries(term=term, prev_log_term=prev_log_term, entries=good):

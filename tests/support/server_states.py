@@ -32,6 +32,7 @@ from raft_ref import (
     Send,
     Transition,
 )
+from raft_ref.types import Reads
 
 # --- situations ------------------------------------------------------------------------------
 
@@ -140,7 +141,8 @@ def clauses(config: Config, state: NodeState) -> Iterator[tuple[str, bool]]:
             yield "nobody has led a candidate's term", log.last_term < term
             yield "a candidate's votes are of servers", votes <= config.servers
             yield "a candidate's votes are no majority", 2 * len(votes) <= len(config.servers)
-        case Leader(next_index, match_index):
+        case Leader(next_index, match_index, reads=reads):
+            yield from _clauses_of_reads(config, state, reads)
             yield "a leader has its own vote", vote == config.id
             yield "a leader tracks its peers", set(next_index) == set(match_index) == peers
             yield (
@@ -163,3 +165,16 @@ def clauses(config: Config, state: NodeState) -> Iterator[tuple[str, bool]]:
                     if entry_term == term
                 ),
             )
+
+
+def _clauses_of_reads(config: Config, state: NodeState, reads: Reads) -> Iterator[tuple[str, bool]]:
+    waited_for = [each.round for each in reads.waiting]
+    rounds = reads.confirmed, reads.expired, *reads.answered.values(), *waited_for
+    yield "a leader knows only rounds that it has begun", max(rounds) <= reads.round
+    later = sum(each > reads.confirmed for each in (reads.round, *reads.answered.values()))
+    yield "a round that a majority has answered is confirmed", 2 * later <= len(config.servers)
+    yield (
+        "no read waits that can be answered",
+        state.log.term_at(state.commit_index) != state.current_term
+        or all(each > reads.confirmed for each in waited_for),
+    )

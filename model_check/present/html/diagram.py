@@ -32,6 +32,7 @@ from model_check.oracle.describe import (
     describe_entries,
     describe_event,
     describe_message,
+    describe_output,
     describe_outputs,
     describe_way,
 )
@@ -43,21 +44,20 @@ from raft_ref import (
     AppendEntriesReply,
     ClientRequest,
     ConflictHint,
-    ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    InstallSnapshot,
     Message,
     NodeId,
     PreVote,
     PreVoteReply,
-    QuorumCheck,
+    ReadLost,
+    ReadReady,
     Receive,
     RequestVote,
     RequestVoteReply,
     Restart,
     TimeoutNow,
-    TransferRequest,
-    TransferTimeout,
     role_name,
 )
 from raft_ref.disk import WriteCompleted
@@ -237,11 +237,13 @@ def _brief(message: Message) -> str:
             after = f"{message.prev_log_index} of term {message.prev_log_term}"
             where = f"after {after}" if message.prev_log_index else "at the beginning"
             commit = f"commit {message.leader_commit}"
-            return f"AppendEntries of term {term}: {what} {where}, {commit}"
+            return f"AppendEntries of term {term}: {what} {where}, {commit}{_round(message)}"
+        case InstallSnapshot(term=term, last_included_index=index, last_included_term=last):
+            return f"InstallSnapshot of term {term}: up to {index} of term {last}"
         case AppendEntriesReply(term=term, success=True, match_index=index):
-            return f"success in term {term}: match {index}"
+            return f"success in term {term}: match {index}{_round(message)}"
         case AppendEntriesReply(term=term, hint=hint):
-            return f"rejection in term {term}{_conflict(hint)}"
+            return f"rejection in term {term}{_conflict(hint)}{_round(message)}"
         case _:
             assert_never(message)
 
@@ -249,6 +251,10 @@ def _brief(message: Message) -> str:
 def _last_entry(request: RequestVote | PreVote) -> str:
     index, term = request.last_log_index, request.last_log_term
     return f"last entry {index} of term {term}" if index else "log empty"
+
+
+def _round(message: AppendEntries | AppendEntriesReply) -> str:
+    return f", round {message.round}" if message.round else ""
 
 
 def _claim(vote: RequestVote | RequestVoteReply) -> str:
@@ -288,12 +294,10 @@ def _event(node: NodeId, event: AnyEvent) -> str:
             return "crash and restart"
         case WriteCompleted():
             return "write completed"
-        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
-            return describe_event(node, event)
         case Receive() | Arrival():
             raise AssertionError(f"{event} is no event of the environment")
         case _:
-            assert_never(event)
+            return describe_event(node, event)
 
 
 def _where(moment: AnyMoment) -> NodeId:
@@ -319,6 +323,10 @@ def _boxes(
         if moment.before is not None and moment.outcome is not None:
             after = moment.outcome.state
             changed = changes(moment.before, after)
+            answers = (
+                each for each in moment.outcome.outputs if isinstance(each, ReadReady | ReadLost)
+            )
+            changed += map(describe_output, answers)
             changed += [f"fails: {moment.outcome.failure}"] if moment.outcome.failure else []
             outputs = list(describe_outputs(moment.outcome))
             role, state = role_name(after.role), describe_state(after, hidden)

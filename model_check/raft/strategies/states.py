@@ -1,0 +1,257 @@
+"""Strategies for configurations, logs and consistent states."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+from functools import lru_cache
+from typing import TypeAlias
+
+from hypothesis import strategies as st
+
+from raft_ref import (
+    NOOP,
+    Candidate,
+    Command,
+    Compact,
+    Config,
+    ContactLost,
+    Entry,
+    Follower,
+    Index,
+    IndexMap,
+    InstallSnapshot,
+    Leader,
+    LeaseExpired,
+    Log,
+    NodeId,
+    NodeState,
+    PersistentState,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
+    Restore,
+    Role,
+    Term,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
+)
+from raft_ref.types import Reads, WaitingRead
+
+MAX_TERM: Term = 5
+"""The highest term."""
+MAX_LENGTH = 5
+"""The most entries in a log or message, and the highest index of a log's base."""
+MAX_ROUND = 3
+"""The highest round of heartbeats, and the highest number of a read."""
+
+RoleType: TypeAlias = type[Follower] | type[Candidate] | type[Leader] | type[PreCandidate]
+ROLE_TYPES: tuple[RoleType, ...] = (Follower, Candidate, Leader, PreCandidate)
+
+
+@st.composite
+def configs(
+    draw: st.DrawFn, *, min_servers: int = 1, max_servers: int = 5, extensions: bool = False
+) -> Config:
+    """Configurations with ``min_servers`` to ``max_servers`` servers. Numbers start at 0 and may
+    have gaps. With ``extensions``, any of the features may be on."""
+    numbers = st.sampled_from(range(2 * max_servers))
+    servers = draw(st.frozensets(numbers, min_size=min_servers, max_size=max_servers))
+    is_on = st.booleans() if extensions else st.just(False)
+    has_reads, has_leases = draw(is_on), draw(is_on)
+    return Config(
+        id=draw(st.sampled_from(sorted(servers))),
+        servers=servers,
+        max_entries_per_append=draw(st.integers(1, 3)),
+        noop=draw(is_on),
+        pre_vote=draw(is_on),
+        sticky=draw(is_on),
+        check_quorum=draw(is_on),
+        transfer=draw(is_on),
+        snapshots=draw(is_on),
+        read_index=has_reads and not has_leases,
+        lease_reads=has_reads and has_leases,
+    )
+
+
+@lru_cache
+def commands() -> st.SearchStrategy[Command]:
+    """Commands: any Unicode text without surrogates, but often "a" or "b"."""
+    return st.sampled_from(["a", "b"]) | st.text(max_size=8)
+
+
+@lru_cache
+def entries(*, min_term: Term = 1, max_term: Term = MAX_TERM) -> st.SearchStrategy[Entry]:
+    """Log entries of terms from ``min_term`` to ``max_term``."""
+    return st.builds(Entry, st.integers(min_term, max_term), commands())
+
+
+@lru_cache
+@st.composite
+def logs(draw: st.DrawFn, *, max_term: Term = MAX_TERM, snapshots: bool = True) -> Log:
+    """Logs whose terms never decrease. Without ``snapshots``, they start at index 1.
+
+    With ``max_term`` 0, only the empty log.
+    """
+    base_index, base_term = 0, 0
+    if snapshots and max_term > 0 and draw(st.booleans()):
+        base_index = draw(st.integers(1, MAX_LENGTH))
+        base_term = draw(st.integers(1, max_term))
+    return Log(draw(runs_of_entries(base_term, max_term)), base_index, base_term)
+
+
+@lru_cache
+def runs_of_entries(after: Term, max_term: Term) -> st.SearchStrategy[tuple[Entry, ...]]:
+    """Entries that can follow an entry of term ``after``: their terms never decrease."""
+    first = max(after, 1)
+    if first > max_term:
+        return st.just(())
+    return st.lists(entries(min_term=first, max_term=max_term), max_size=MAX_LENGTH).map(in_order)
+
+
+def with_noops(config: Config, some: tuple[Entry, ...]) -> st.SearchStrategy[tuple[Entry, ...]]:
+    """These entries, of which any may be a no-op if the server has that extension."""
+    if not config.noop:
+        return st.just(some)
+    return st.tuples(*(st.sampled_from([each, Entry(each.term, NOOP)]) for each in some))
+
+
+def is_used(config: Config, kind: type) -> bool:
+    """Whether servers with this configuration have a kind of role, message, event or output."""
+    conditions: dict[type, object] = {
+        Candidate: config.peers,
+        PreCandidate: config.pre_vote and config.peers,
+        ContactLost: config.pre_vote or config.sticky or config.lease_reads,
+        LeaseExpired: config.lease_reads,
+        QuorumCheck: config.check_quorum,
+        **dict.fromkeys((PreVote, PreVoteReply), config.pre_vote),
+        **dict.fromkeys((TimeoutNow, TransferRequest, TransferTimeout), config.transfer),
+        **dict.fromkeys((InstallSnapshot, Compact, Restore), config.snapshots),
+        **dict.fromkeys(
+            (ReadRequest, ReadReady, ReadLost), config.read_index or config.lease_reads
+        ),
+    }
+    return bool(conditions.get(kind, True))
+
+
+def in_order(unordered: Iterable[Entry]) -> tuple[Entry, ...]:
+    """Entries by ascending term."""
+    return tuple(sorted(unordered, key=lambda entry: entry.term))
+
+
+def index_maps(
+    servers: Collection[NodeId], *, min_index: Index = 0, max_index: Index = MAX_LENGTH
+) -> st.SearchStrategy[IndexMap]:
+    """Maps with an index from ``min_index`` to ``max_index`` for each of ``servers``."""
+    indexes = st.tuples(*(st.integers(min_index, max_index) for _ in servers))
+    return indexes.map(lambda drawn: IndexMap(tuple(zip(sorted(servers), drawn, strict=True))))
+
+
+@st.composite
+def persistent_states(
+    draw: st.DrawFn, config: Config, role: RoleType = Follower
+) -> PersistentState:
+    """The persistent states that a server in this role can have; a follower can have any."""
+    has_stood = role in (Candidate, Leader)
+    term = draw(st.integers(1 if has_stood else 0, MAX_TERM))
+    log = draw(logs(max_term=term - 1 if role is Candidate else term))
+    log = replace(log, entries=draw(with_noops(config, log.entries)))
+    if has_stood:
+        return PersistentState(term, config.id, log)
+    # Only a server that has voted for itself can be candidate or leader, so this should not be
+    # rare.
+    vote = st.none() | st.just(config.id) | st.sampled_from(sorted(config.servers))
+    return PersistentState(term, draw(vote) if term > 0 else None, log)
+
+
+def roles(config: Config, persistent: PersistentState) -> st.SearchStrategy[Role]:
+    """The roles that a server with the state ``persistent`` can have."""
+    possible: list[RoleType] = [Follower, PreCandidate]
+    if persistent.voted_for == config.id:
+        has_had_leader = persistent.log.last_term == persistent.current_term
+        possible += [Leader] if has_had_leader else [Candidate, Leader]
+    possible = [kind for kind in possible if is_used(config, kind)]
+    return st.sampled_from(possible).flatmap(lambda kind: _roles(config, persistent, kind))
+
+
+@st.composite
+def _roles(draw: st.DrawFn, config: Config, persistent: PersistentState, kind: RoleType) -> Role:
+    peers = config.peers
+    if kind in (Candidate, PreCandidate):
+        most = len(config.servers) // 2 - 1
+        votes = draw(st.frozensets(st.sampled_from(peers), max_size=most)) | {config.id}
+        return Candidate(votes) if kind is Candidate else PreCandidate(votes)
+    if kind is Leader:
+        next_index = draw(index_maps(peers, min_index=1, max_index=persistent.log.last_index + 1))
+        matches = [(peer, draw(st.integers(0, index - 1))) for peer, index in next_index.items()]
+        active = frozenset(peer for peer in peers if config.check_quorum and draw(st.booleans()))
+        transferee = draw(st.sampled_from([None, *peers])) if config.transfer else None
+        role = Leader(next_index, IndexMap(tuple(matches)), active, transferee)
+        if not is_used(config, ReadRequest):
+            return role
+        return replace(role, reads=draw(_reads(config, persistent, role)))
+    leader = draw(st.sampled_from([None, *peers])) if persistent.current_term > 0 else None
+    may_have_restarted = config.lease_reads and persistent.current_term > 0
+    may_have_contact = may_have_restarted or (leader is not None and is_used(config, ContactLost))
+    return Follower(leader, may_have_contact and draw(st.booleans()))
+
+
+@st.composite
+def _reads(draw: st.DrawFn, config: Config, persistent: PersistentState, leader: Leader) -> Reads:
+    last = draw(st.integers(0, MAX_ROUND))
+    confirmed = draw(st.integers(0, last)) if config.peers else last
+    answered = {}
+    if confirmed < last:
+        peers, later = st.sampled_from(config.peers), st.integers(confirmed + 1, last)
+        answered = draw(st.dictionaries(peers, later, max_size=len(config.servers) // 2 - 1))
+    committed, _ = _committable(persistent, leader)
+    first = confirmed + 1 if persistent.log.term_at(committed) == persistent.current_term else 1
+    rounds = draw(st.lists(st.integers(first, last), max_size=2)) if first <= last else []
+    has_transferred = config.transfer and (leader.transferee is not None or draw(st.booleans()))
+    return Reads(
+        waiting=tuple(WaitingRead(*each) for each in enumerate(sorted(rounds), start=1)),
+        round=last,
+        confirmed=confirmed,
+        answered=IndexMap(tuple(sorted(answered.items()))),
+        expired=draw(st.integers(0, last)) if config.lease_reads else 0,
+        has_transferred=config.lease_reads and has_transferred,
+    )
+
+
+@st.composite
+def node_states(
+    draw: st.DrawFn, config: Config, *, among: Collection[RoleType] = ROLE_TYPES
+) -> NodeState:
+    """Consistent states of servers in one of the roles ``among``.
+
+    Raises:
+        ValueError: if the cluster can have no server in these roles. This is only so for candidates
+            in a cluster of one server, which has a majority at once, and for pre-candidates there
+            or without pre-vote.
+    """
+    possible = [kind for kind in ROLE_TYPES if kind in among and is_used(config, kind)]
+    if not possible:
+        raise ValueError(f"a cluster of {len(config.servers)} has no server in a role among these")
+    kind = draw(st.sampled_from(possible))
+    persistent = draw(persistent_states(config, kind))
+    role = draw(_roles(config, persistent, kind))
+    committed = draw(st.integers(*_committable(persistent, role)))
+    return NodeState(persistent, role, commit_index=committed, last_applied=committed)
+
+
+def _committable(persistent: PersistentState, role: Role) -> tuple[Index, Index]:
+    """The lowest and the highest commit index with which the state is consistent."""
+    log = persistent.log
+    if not isinstance(role, Leader):
+        return log.snapshot_index, log.last_index
+    held = sorted([log.last_index, *role.match_index.values()], reverse=True)
+    held_by_majority = held[len(held) // 2]
+    first_of_term = log.first_index_of(persistent.current_term)
+    if held_by_majority >= first_of_term:
+        return held_by_majority, held_by_majority
+    return log.snapshot_index, first_of_term - 1

@@ -1,0 +1,330 @@
+"""Strategies for messages, events, outputs and transitions."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from functools import lru_cache
+from typing import assert_never
+
+from hypothesis import strategies as st
+
+from model_check.raft.strategies.states import (
+    MAX_LENGTH,
+    MAX_ROUND,
+    MAX_TERM,
+    ROLE_TYPES,
+    RoleType,
+    commands,
+    entries,
+    in_order,
+    is_used,
+    node_states,
+    runs_of_entries,
+    with_noops,
+)
+from raft_ref import (
+    Appended,
+    AppendEntries,
+    AppendEntriesReply,
+    Apply,
+    ClientRequest,
+    Compact,
+    Config,
+    ConflictHint,
+    ContactLost,
+    ElectionTimeout,
+    Entry,
+    Event,
+    HeartbeatTimeout,
+    Index,
+    InstallSnapshot,
+    LeaseExpired,
+    Log,
+    Message,
+    NodeId,
+    NodeState,
+    NotLeader,
+    Output,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
+    Receive,
+    RequestVote,
+    RequestVoteReply,
+    ResetElectionTimer,
+    Restart,
+    Restore,
+    Send,
+    Term,
+    TimeoutNow,
+    TransferRequest,
+    TransferTimeout,
+    Transition,
+)
+from raft_ref.members import Members
+
+MESSAGE_TYPES: tuple[type[Message], ...] = (
+    RequestVoteReply,
+    AppendEntriesReply,
+    RequestVote,
+    AppendEntries,
+    PreVote,
+    PreVoteReply,
+    TimeoutNow,
+    InstallSnapshot,
+)
+
+_TERMS = st.integers(1, MAX_TERM)
+_INDEXES = st.integers(0, 2 * MAX_LENGTH)
+
+# --- messages ----------------------------------------------------------------------------------
+
+
+def messages(
+    config: Config, *, among: Collection[type[Message]] = MESSAGE_TYPES
+) -> st.SearchStrategy[Message]:
+    """Messages that are well formed for this receiver: `raft_ref.step` accepts them in every state.
+
+    They are of the types ``among``. They may contradict entries that the server has committed;
+    those of `messages_to` do not. Empty if the server has no peers.
+    """
+    if not config.peers:
+        return st.nothing()
+    return _messages(config, st.sampled_from(config.peers), st.just(config.id), _TERMS, among)
+
+
+@st.composite
+def _messages(
+    draw: st.DrawFn,
+    config: Config,
+    sources: st.SearchStrategy[NodeId],
+    destinations: st.SearchStrategy[NodeId],
+    terms: st.SearchStrategy[Term],
+    among: Collection[type[Message]] = MESSAGE_TYPES,
+) -> Message:
+    """Messages that are well formed if their source and destination are."""
+    kinds = [kind for kind in MESSAGE_TYPES if kind in among and is_used(config, kind)]
+    kind = draw(st.sampled_from(kinds))
+    term = draw(terms)
+    common = {"source": draw(sources), "destination": draw(destinations), "term": term}
+    if kind is RequestVoteReply:
+        return RequestVoteReply(**common, vote_granted=draw(st.booleans()), committed=None)
+    if kind is PreVoteReply:
+        return PreVoteReply(**common, vote_granted=draw(st.booleans()))
+    if kind is TimeoutNow:
+        return TimeoutNow(**common)
+    if kind is InstallSnapshot:
+        return InstallSnapshot(
+            **common,
+            last_included_index=draw(st.integers(1, 2 * MAX_LENGTH)),
+            last_included_term=draw(st.integers(1, term)),
+            members=draw(st.sampled_from([None, Members.all_voting(config.servers)])),
+        )
+    if kind in (AppendEntries, AppendEntriesReply) and is_used(config, ReadRequest):
+        common["round"] = draw(st.integers(0, MAX_ROUND))
+    if kind is AppendEntriesReply:
+        if draw(st.booleans()):
+            return AppendEntriesReply(**common, success=True, match_index=draw(_INDEXES), hint=None)
+        hint = draw(st.none() | _hints(term))
+        return AppendEntriesReply(**common, success=False, match_index=0, hint=hint)
+    index, index_term = draw(_positions(term))
+    if kind is RequestVote:
+        marked = config.transfer and draw(st.booleans())
+        return RequestVote(
+            **common,
+            last_log_index=index,
+            last_log_term=index_term,
+            by_transfer=marked,
+            committed=None,
+        )
+    if kind is PreVote:
+        return PreVote(**common, last_log_index=index, last_log_term=index_term)
+    return AppendEntries(
+        **common,
+        prev_log_index=index,
+        prev_log_term=index_term,
+        entries=draw(with_noops(config, draw(runs_of_entries(index_term, term)))),
+        leader_commit=draw(_INDEXES),
+    )
+
+
+@lru_cache
+def _hints(max_term: Term) -> st.SearchStrategy[ConflictHint]:
+    return st.builds(
+        ConflictHint, st.integers(1, 2 * MAX_LENGTH), st.none() | st.integers(1, max_term)
+    )
+
+
+@lru_cache
+def _positions(
+    max_term: Term, max_index: Index = 2 * MAX_LENGTH
+) -> st.SearchStrategy[tuple[Index, Term]]:
+    """Indexes, each with the term that an entry there can have; 0 for index 0."""
+    drawn = st.tuples(st.integers(0, max_index), st.integers(1, max_term))
+    return drawn.map(lambda position: position if position[0] > 0 else (0, 0))
+
+
+def messages_to(
+    config: Config, state: NodeState, *, among: Collection[type[Message]] = MESSAGE_TYPES
+) -> st.SearchStrategy[Message]:
+    """Well-formed messages that are relevant to a consistent ``state``, and contradict no committed
+    entry.
+
+    Terms and indexes are close to the server's own. An AppendEntries or InstallSnapshot of its term
+    or a later one comes from a log that has all entries that the server has committed. Empty if the
+    server has no peers.
+    """
+    return _messages_to(config, state, among) if config.peers else st.nothing()
+
+
+@st.composite
+def _messages_to(
+    draw: st.DrawFn, config: Config, state: NodeState, among: Collection[type[Message]]
+) -> Message:
+    current = max(state.current_term, 1)
+    terms = st.just(current) | st.integers(max(current - 1, 1), current + 1)
+    sources, destination = st.sampled_from(config.peers), st.just(config.id)
+    message = draw(_messages(config, sources, destination, terms, among))
+    last_index, last_term = state.log.last_index, state.log.last_term
+    match message:
+        case RequestVote(term=term) | PreVote(term=term):
+            positions = _positions(term, last_index + 1)
+            if last_term <= term:
+                positions = st.just((last_index, last_term)) | positions
+            index, index_term = draw(positions)
+            return replace(message, last_log_index=index, last_log_term=index_term)
+        case AppendEntriesReply(success=True):
+            return replace(message, match_index=draw(st.integers(0, last_index + 1)))
+        case AppendEntries(term=term) if term >= state.current_term:
+            return draw(_appends_from_a_log_like(state, message))
+        case InstallSnapshot(term=term) if term >= state.current_term:
+            _, sender = draw(_logs_like(state, term))
+            index = draw(st.integers(1, sender.last_index + 1))
+            index_term = sender.term_at(index) or term
+            return replace(message, last_included_index=index, last_included_term=index_term)
+        case (
+            RequestVoteReply()
+            | InstallSnapshot()
+            | AppendEntries()
+            | AppendEntriesReply()
+            | PreVoteReply()
+            | TimeoutNow()
+        ):
+            return message
+        case _:
+            assert_never(message)
+
+
+@st.composite
+def _logs_like(draw: st.DrawFn, state: NodeState, term: Term) -> tuple[Index, Log]:
+    """An index from the commit index on, and a log of the leader of ``term`` that equals the log of
+    ``state`` up to there."""
+    log = state.log
+    held = draw(st.integers(state.commit_index, log.last_index))
+    kept = log.between(log.snapshot_index, held)
+    covered: tuple[Entry, ...] = ()
+    if log.snapshot_index > 0:
+        # The sender may still hold, and send, entries that the receiver's snapshot covers.
+        older, count = entries(max_term=log.snapshot_term), log.snapshot_index - 1
+        last = entries(min_term=log.snapshot_term, max_term=log.snapshot_term)
+        covered = in_order(draw(st.lists(older, min_size=count, max_size=count)))
+        covered += (draw(last),)
+    # An entry of the sender's term, where the receiver may have an older one: the most likely
+    # conflict.
+    own = st.tuples(entries(min_term=term, max_term=term))
+    after = kept[-1].term if kept else log.snapshot_term
+    return held, Log(covered + kept + draw(own | runs_of_entries(after, term)))
+
+
+@st.composite
+def _appends_from_a_log_like(
+    draw: st.DrawFn, state: NodeState, message: AppendEntries
+) -> AppendEntries:
+    """``message`` with entries from a log that has all entries committed in ``state``."""
+    held, sender = draw(_logs_like(state, message.term))
+    prev_log_index = draw(st.just(held) | st.integers(0, sender.last_index))
+    until = draw(st.just(sender.last_index) | st.integers(prev_log_index, sender.last_index))
+    return replace(
+        message,
+        prev_log_index=prev_log_index,
+        prev_log_term=sender.term_at(prev_log_index) or 0,
+        entries=sender.between(prev_log_index, until),
+        leader_commit=draw(st.integers(0, sender.last_index + 1)),
+    )
+
+
+# --- events, outputs and transitions -----------------------------------------------------------
+
+
+def events(config: Config) -> st.SearchStrategy[Event]:
+    """Events with the messages of `messages`."""
+    return _events(config, messages(config))
+
+
+def events_at(config: Config, state: NodeState) -> st.SearchStrategy[Event]:
+    """Events that are relevant to a consistent ``state``, and keep it consistent; see
+    `messages_to`."""
+    return _events(config, messages_to(config, state))
+
+
+@st.composite
+def _events(draw: st.DrawFn, config: Config, received: st.SearchStrategy[Message]) -> Event:
+    added: dict[type, tuple[st.SearchStrategy[int], ...]] = {
+        ContactLost: (),
+        QuorumCheck: (),
+        TransferTimeout: (),
+        TransferRequest: (st.sampled_from(sorted(config.servers)),),
+        Compact: (_INDEXES,),
+        ReadRequest: (st.integers(1, MAX_ROUND),),
+        LeaseExpired: (st.integers(1, MAX_ROUND),),
+    }
+    used = [kind for kind in added if is_used(config, kind)]
+    if used and draw(st.integers(0, 3)) == 3:
+        kind = draw(st.sampled_from(used))
+        return draw(st.builds(kind, *added[kind]))
+    # Kinds of events with more variety are drawn more often.
+    bare: list[Event] = [ElectionTimeout(), HeartbeatTimeout(), Restart()]
+    choice = draw(st.integers(0, 4 if received.is_empty else 14))
+    if choice < 3:
+        return bare[choice]
+    return ClientRequest(draw(commands())) if choice < 5 else Receive(draw(received))
+
+
+@st.composite
+def situations(
+    draw: st.DrawFn, config: Config, *, among: Collection[RoleType] = ROLE_TYPES
+) -> tuple[NodeState, Event]:
+    """Pairs of a consistent state and an event relevant to it; see `node_states` and
+    `events_at`."""
+    state = draw(node_states(config, among=among))
+    return state, draw(events_at(config, state))
+
+
+def outputs(config: Config) -> st.SearchStrategy[Output]:
+    """Outputs of this server. Messages are well formed for their receivers."""
+    indexes = st.integers(1, 2 * MAX_LENGTH)
+    choices: list[st.SearchStrategy[Output]] = [
+        st.just(ResetElectionTimer()),
+        st.builds(NotLeader, st.sampled_from([None, *config.peers])),
+        st.builds(Appended, indexes, _TERMS),
+        st.builds(Apply, indexes, entries()),
+    ]
+    if is_used(config, Restore):
+        choices.append(st.builds(Restore, indexes, _TERMS))
+    if is_used(config, ReadReady):
+        reads = st.integers(1, MAX_ROUND)
+        choices += [st.builds(ReadReady, reads, _INDEXES), st.builds(ReadLost, reads)]
+    if config.peers:
+        peers = st.sampled_from(config.peers)
+        choices.append(st.builds(Send, _messages(config, st.just(config.id), peers, _TERMS)))
+    return st.one_of(choices)
+
+
+def transitions(config: Config) -> st.SearchStrategy[Transition]:
+    """Transitions to a consistent state, with arbitrary outputs."""
+    some_outputs = st.lists(outputs(config), max_size=3).map(tuple)
+    return st.builds(Transition, node_states(config), some_outputs)
