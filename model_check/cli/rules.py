@@ -205,7 +205,7 @@ def necessary_command(
 ) -> int:
     """Take away one rule at a time: what breaks? With --id, also show the run.
 
-    Safety needs no rule of a feature such as pre-vote. For these, a mutant that breaks only that
+    Safety needs no rule of pre-vote, contact or transfer. For these, a mutant that breaks only that
     rule must have a fair cycle without a stable leader, where the core has none.
 
     Exit codes: 0 the same breaks as raft-ref rules says; 1 something else; 2 usage; 4 inconclusive:
@@ -214,7 +214,7 @@ def necessary_command(
     require_writable(json_path)
     chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
     bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.serves_liveness}
-    of_safety = [each for each in chosen if not each.features]
+    of_safety = [each for each in chosen if not each.serves_liveness]
     runs = list(in_turn(of_safety, "without {.id}", find_need, deadline))
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], deadline)
     cycles = dict(zip(bugs, found, strict=False))

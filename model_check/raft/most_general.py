@@ -23,10 +23,12 @@ from raft_ref import Message, NodeId, NodeState, Output, Receive, Restart, Send
 from raft_ref.disk import AsyncDisk, ServerEvent
 from raft_ref.members import Members
 from spec.monitor.run import MonitoredStep
+from spec.most_general.reads import ONE_READ
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS, MostGeneralServer
 from spec.observation.disk import DiskState, disk_of, with_disk
 from spec.observation.evidence import MonitorState
+from spec.properties.clocks import BoundedClockDrift
 from spec.property_forms import Milestone, Property, Renaming
 from spec.renaming import rename
 from spec.rules.rule import Rule
@@ -74,7 +76,7 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
         return monitored(state, self._server.initial_evidence)
 
     def events(self, node: NodeId, state: NodeState) -> Iterator[ServerEvent]:
-        return self._server.events(state)
+        return self._server.events(self._known(node, state))
 
     def outcomes(
         self, node: NodeId, state: NodeState, event: ServerEvent
@@ -138,10 +140,12 @@ def most_general_system(
     milestones: Iterable[Milestone[NodeState, ServerEvent, Output]] = (),
 ) -> MostGeneralSystem:
     """Most general servers that obey ``guards``, on a network that keeps every message."""
+    properties = (*properties, BoundedClockDrift()) if scope.leases else properties
+    limits = (ONE_READ,) if scope.rounds else ()
     watch: PropertyMonitor[NodeState, ServerEvent, Output, SentMessage] = (
-        DiskMonitor(properties, milestones)
+        DiskMonitor(properties, milestones, limits)
         if scope.asynchronous_disks
-        else PropertyMonitor(properties, milestones)
+        else PropertyMonitor(properties, milestones, limits)
     )
     network = cast("Network[SentMessage, Hashable]", Replayable())
     return System(MostGeneralNode(scope, guards), network, watch)

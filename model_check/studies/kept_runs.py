@@ -29,7 +29,7 @@ from model_check.raft.system import AnyDiskAction
 from model_check.studies.necessity import NECESSITY
 from raft_ref.disk import ServerEvent
 from spec.most_general.server import GUARDS
-from spec.properties import PROPERTIES
+from spec.properties import ALL_PROPERTIES
 from spec.rules.rule import Rule
 
 KeptAction: TypeAlias = Action[ServerEvent, SentMessage]
@@ -73,7 +73,7 @@ def run_without(rule: Rule) -> MostGeneralRun | None:
     known = NECESSITY[rule.id]
     if known.breaks is None:
         return None
-    broken = [each for each in PROPERTIES if each.name == known.breaks]
+    broken = [each for each in ALL_PROPERTIES if each.name == known.breaks]
     guards = [guard for guard in GUARDS if guard is not rule]
     run = replay(most_general_system(known.searches[0], broken, guards), kept_actions(rule.id))
     if run.violation is None or len(run.moments) != known.steps:

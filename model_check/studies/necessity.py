@@ -9,14 +9,14 @@ Some rules show their purpose only with five servers, where one quorum can miss 
 no rule is called redundant before five servers and four terms were searched.
 
 The property that breaks must be one of several servers: those of Figure 3 except Leader
-Append-Only, which is itself a rule. All searches use the network `replayable`, and are complete
-within their scope.
+Append-Only, which is itself a rule; or one of snapshots or reads. All searches use the network
+`replayable`, and are complete within their scope.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from typing import Literal, TypeAlias
 
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
@@ -26,19 +26,27 @@ from raft_ref import NodeState, Output
 from raft_ref.disk import ServerEvent
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS
-from spec.properties import PROPERTIES
-from spec.property_forms import Milestone, Property
+from spec.properties import PROPERTY_NAMES, properties_of
+from spec.property_forms import Milestone
 from spec.rules.rule import Rule
 
 Need: TypeAlias = Literal["needed", "redundant", "inconclusive"]
 """`needed`: a property breaks without the rule. `redundant`: nothing breaks within the
 scopes that were searched. `inconclusive`: a budget ran out first."""
 
-OF_SEVERAL_SERVERS = ("ElectionSafety", "LogMatching", "LeaderCompleteness", "StateMachineSafety")
+OF_SEVERAL_SERVERS = (
+    "ElectionSafety",
+    "LogMatching",
+    "LeaderCompleteness",
+    "StateMachineSafety",
+    "SnapshotsAreCommitted",
+    "LinearizableReads",
+)
 ITS_PROPERTY: Mapping[str, tuple[str, ...]] = {
     "COMMIT-STABLE": ("CommitStability",),  # it is no guard anyway
     # State Machine Safety is not violated by an entry that is left out, or applied twice.
     "APPLY-ORDER": ("StateMachineOrder",),
+    "SNAPSHOT-APPLIED": ("StateMachineOrder",),
     "REDIRECT-LEADER": ("ClientRedirection",),
 }
 """By rule, a further property that may break without it."""
@@ -57,7 +65,7 @@ class SearchScope(Scope):
         said = (
             (item.name, getattr(self, item.name))
             for item in fields(Scope)
-            if getattr(self, item.name) is not False and getattr(self, item.name) != ()
+            if getattr(self, item.name) is not False and getattr(self, item.name) not in ((), None)
         )
         named = (name if value is True else f"{name} {_shown(value)}" for name, value in said)
         return ", ".join(named).replace("_", " ")
@@ -119,6 +127,13 @@ _FIGURE_8 = SearchScope(max_term=4, restarts=False, candidates=(1, 2, 1, 2), red
 _DISKS = SearchScope(max_term=1, max_log=0, asynchronous_disks=True)
 _REDIRECTS = SearchScope(restarts=False, redirects=True)
 _IN_ANOTHERS_NAME = SearchScope(servers=5, max_term=1, max_log=0, restarts=False, reduced=True)
+_SNAPSHOTS = SearchScope(max_term=1, restarts=False, snapshots=True)
+_TWO_LEADERS = SearchScope(
+    restarts=False, candidates=(1, 2), participants=((1, 3), (2, 3)), reduced=True
+)
+_READS = SearchScope(max_term=1, restarts=False, rounds=1, candidates=(1,))
+_STALE_READS = replace(_TWO_LEADERS, rounds=1)
+_LEASES = replace(_STALE_READS, leases=True)
 
 NECESSITY: Mapping[str, Necessity] = {
     "TERM-MONOTONIC": Necessity((_SMALL,), "ElectionSafety", 9),
@@ -175,6 +190,25 @@ NECESSITY: Mapping[str, Necessity] = {
     ),
     "REDIRECT-LEADER": Necessity((_REDIRECTS,), "ClientRedirection", 1),
     "MESSAGE-WELL-FORMED": Necessity((_IN_ANOTHERS_NAME,), "ElectionSafety", 10),
+    "SNAPSHOT-COMMITTED": Necessity((_SNAPSHOTS,), "SnapshotsAreCommitted", 6),
+    "SNAPSHOT-APPLIED": Necessity((_SNAPSHOTS,), "StateMachineOrder", 9),
+    "SNAPSHOT-TRUTHFUL": Necessity((_SNAPSHOTS,), "SnapshotsAreCommitted", 2),
+    "SNAPSHOT-SOURCE": Necessity((_SNAPSHOTS,), "SnapshotsAreCommitted", 1),
+    "SNAPSHOT-AHEAD": Necessity((replace(_TWO_LEADERS, snapshots=True),), "StateMachineSafety", 10),
+    "SNAPSHOT-KEEPS": Necessity(
+        (replace(_SNAPSHOTS, servers=2, max_log=2, values=2, candidates=(1,)),), "LogMatching", 9
+    ),
+    "READ-LEADER": Necessity((_READS,), "LinearizableReads", 10),
+    "READ-OWN-TERM": Necessity(
+        (replace(_READS, servers=2, max_term=2, candidates=(1, 2)),), "LinearizableReads", 17
+    ),
+    "READ-INDEX": Necessity((_READS,), "LinearizableReads", 13),
+    "READ-CONFIRMED": Necessity((_STALE_READS,), "LinearizableReads", 14),
+    "READ-ROUND": Necessity((_STALE_READS,), "LinearizableReads", 15),
+    "READ-APPLIED": Necessity((_READS,), "LinearizableReads", 9),
+    "LEASE-GRANT": Necessity((_LEASES,), "LinearizableReads", 14),
+    "LEASE-KEPT": Necessity((_LEASES,), "LinearizableReads", 17),
+    "LEASE-TRANSFER": Necessity((replace(_LEASES, transfers=True),), "X", 0),
 }
 """By rule, the expected result of `find_need`."""
 
@@ -246,7 +280,8 @@ def explore_most_general(
     milestones: Iterable[Milestone[NodeState, ServerEvent, Output]] = (),
 ) -> Explored:
     """Explore a cluster of most general servers that obey ``guards``; replay a violation."""
-    chosen: list[Property] = [item for item in PROPERTIES if item.name in set(properties)]
+    names = set(properties)
+    chosen = [item for item in properties_of(search.features) if item.name in names]
     system = most_general_system(search, chosen, guards, milestones)
     means = Means(eager=search.reduced, forget=search.reduced)
     found = explore_system(system, budget, means, on_progress)
@@ -276,6 +311,4 @@ def find_sufficiency(
     on_progress: Callable[[Figures], None] = ignore,
 ) -> Explored:
     """Check all properties on servers that obey all rules."""
-    return explore_most_general(
-        search, GUARDS, [item.name for item in PROPERTIES], budget, on_progress
-    )
+    return explore_most_general(search, GUARDS, PROPERTY_NAMES, budget, on_progress)

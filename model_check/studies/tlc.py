@@ -96,6 +96,10 @@ def configuration(setup: Setup) -> str:
         "Sticky": str(bounds.sticky).upper(),
         "CheckQuorum": str(bounds.check_quorum).upper(),
         "Transfer": str(bounds.transfer).upper(),
+        "Snapshots": str(bounds.snapshots).upper(),
+        "Reads": f'"{bounds.reads}"',
+        "MaxRounds": str(bounds.max_rounds),
+        "Clocks": str(bool(bounds.assumptions)).upper(),
         "MaxWrites": str(bounds.max_writes if is_asynchronous else 0),
         "Restarts": str(bounds.restarts).upper(),
         "Network": f'"{setup.network}"',
@@ -112,7 +116,13 @@ def configuration(setup: Setup) -> str:
     return "\n".join(lines) + "\n"
 
 
-INVARIANTS = ("ElectionSafety", "LogMatching", "LeaderCompleteness", "StateMachineSafety")
+INVARIANTS = (
+    "ElectionSafety",
+    "LogMatching",
+    "LeaderCompleteness",
+    "StateMachineSafety",
+    "LeaseReadsAreCurrent",
+)
 """The invariants that `raft.tla` defines."""
 
 

@@ -107,8 +107,8 @@ class Profile:
 
     @property
     def safety_departures(self) -> tuple[Departure, ...]:
-        """The departures that must be explored: safety needs no rule of a feature."""
-        return tuple(each for each in self.departures if not each.rule.features)
+        """The departures that must be explored: all but those from rules of liveness."""
+        return tuple(each for each in self.departures if not each.rule.serves_liveness)
 
     @property
     def weakened(self) -> frozenset[str]:

@@ -12,11 +12,16 @@ from functools import cache
 from itertools import product
 from typing import assert_never
 
-from raft_ref.events import HeartbeatTimeout, Receive, Send
+from raft_ref.events import (
+    HeartbeatTimeout,
+    Receive,
+    Send,
+)
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     CommitClaim,
+    InstallSnapshot,
     Message,
     PreVote,
     PreVoteReply,
@@ -28,6 +33,7 @@ from raft_ref.types import Leader, NodeId, Term
 from spec.most_general.scope import Scope
 from spec.observation.evidence import Evidence, MonitorState
 from spec.observation.observed_step import ObservedStep
+from spec.observation.reads import LeaseEvidence, ReadEvidence
 from spec.rules.rule import Rule
 
 
@@ -39,17 +45,20 @@ class AllowedMessages:
         self._guards = [rule for rule in guards if "outputs" in rule.observes]
         self._rules = frozenset(rule.id for rule in self._guards)
         self._indexes = range(scope.max_log + 1)
-        self._positions = ((0, 0), *product(self._indexes[1:], scope.terms[1:]))
+        self._positions = scope.positions
         self._strongest = cache(self._find_strongest)
 
     def messages(self, after: MonitorState) -> tuple[Message, ...]:
         """All messages that a server in this state may send, without those that another one
-        subsumes.
-
-        Of the evidence, only the confirmed index matters.
-        """
-        confirmed = Evidence(confirmed_index=after.evidence.confirmed_index)
-        return self._strongest(replace(after, evidence=confirmed))
+        subsumes."""
+        known = after.evidence
+        relevant = Evidence(
+            confirmed_index=known.confirmed_index,
+            highest_applied=known.highest_applied if self._scope.snapshots else 0,
+            reads=known.reads and ReadEvidence(received=known.reads.received),
+            lease=known.lease and LeaseEvidence(is_transferee=known.lease.is_transferee),
+        )
+        return self._strongest(replace(after, evidence=relevant))
 
     def replies(self, after: MonitorState, arrival: Receive) -> Iterator[Message]:
         """The replies that only the arrival of a request allows."""
@@ -93,6 +102,40 @@ class AllowedMessages:
             yield from self._of_extensions(source, peer)
         if self._scope.commit_claims:
             yield from self._claims(source, peer)
+        if self._scope.snapshots:
+            yield from self._snapshots(after, source, peer)
+        yield from self._answered_rounds(after, source, peer)
+        if self._scope.transfers:
+            requests = self._vote_requests(after, source, peer)
+            yield from (replace(each, by_transfer=True) for each in requests)
+
+    def _snapshots(
+        self, after: MonitorState, source: NodeId, peer: NodeId
+    ) -> Iterator[InstallSnapshot]:
+        for term in self._terms("SNAPSHOT-TRUTHFUL", after):
+            for index, last_term in self._positions[1:]:
+                yield InstallSnapshot(
+                    source=source,
+                    destination=peer,
+                    term=term,
+                    last_included_index=index,
+                    last_included_term=last_term,
+                )
+
+    def _answered_rounds(
+        self, after: MonitorState, source: NodeId, peer: NodeId
+    ) -> Iterator[AppendEntriesReply]:
+        for number in range(1, (self._scope.rounds or 0) + 1):
+            for term in self._terms("READ-ROUND", after):
+                if self._scope.may_stand(peer, term):
+                    yield AppendEntriesReply(
+                        source=source,
+                        destination=peer,
+                        term=term,
+                        success=False,
+                        match_index=0,
+                        round=number,
+                    )
 
     def _claims(self, source: NodeId, peer: NodeId) -> Iterator[RequestVoteReply]:
         """Every claim, in a refusal of any term: no rule restricts those. Another vote message with
@@ -196,7 +239,7 @@ def _is_subsumed_by(message: Message, other: Message) -> bool:
                 other.last_log_term,
                 other.last_log_index,
             )
-        case RequestVoteReply() | PreVoteReply() | TimeoutNow():
+        case RequestVoteReply() | PreVoteReply() | TimeoutNow() | InstallSnapshot():
             return False  # none says more than another of its kind
         case AppendEntries():
             return (
@@ -205,6 +248,10 @@ def _is_subsumed_by(message: Message, other: Message) -> bool:
                 and replace(message, leader_commit=other.leader_commit) == other
             )
         case AppendEntriesReply():
-            return isinstance(other, AppendEntriesReply) and message.match_index < other.match_index
+            return (
+                isinstance(other, AppendEntriesReply)
+                and message.match_index <= other.match_index
+                and message.round <= other.round
+            )
         case _:
             assert_never(message)

@@ -9,14 +9,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from itertools import chain, product
 
-from raft_ref.types import NOOP, Command, Entry, Log, NodeId, Term
+from raft_ref.types import NOOP, Command, Entry, Index, Log, NodeId, Term
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scope:
     """The values that there are of everything.
 
-    Raises: ValueError: if a bound is below its minimum, or a candidate is not one of the servers.
+    Raises:
+        ValueError: if a bound is below its minimum or lacks one that it needs, or a candidate is
+            not one of the servers.
     """
 
     servers: int = 3
@@ -31,6 +33,14 @@ class Scope:
     election_extensions: bool = False
     """Whether there are also pre-candidates, no-op entries, and the messages of pre-vote and
     leadership transfer."""
+    snapshots: bool = False
+    """Whether servers compact their logs and send snapshots."""
+    rounds: int | None = None
+    """If there are reads: the most rounds in a term."""
+    leases: bool = False
+    """Whether reads may rely on leases. Then the clock assumption limits the runs."""
+    transfers: bool = False
+    """Whether there is TimeoutNow beside the leases."""
     direct_replies: bool = False
     """Whether a reply may depend on the request that has just arrived, as in some departures."""
     commit_claims: bool = False
@@ -47,9 +57,23 @@ class Scope:
             if getattr(self, bound) < minimum:
                 value = getattr(self, bound)
                 raise ValueError(f"{bound} must be at least {minimum}, not {value}")
+        if (self.leases and not self.rounds) or (self.transfers and not self.leases):
+            raise ValueError("leases need rounds, and transfers need leases")
         for server in chain(self.candidates, *self.participants):
             if not 1 <= server <= self.servers:
                 raise ValueError(f"there is no server {server}")
+
+    @property
+    def features(self) -> frozenset[str]:
+        """The features that have rules or properties of safety (`raft_ref.features`)."""
+        reads = "lease_reads" if self.leases else "read_index"
+        are_on = {"snapshots": self.snapshots, reads: self.rounds}
+        return frozenset(name for name, is_on in are_on.items() if is_on)
+
+    @property
+    def positions(self) -> tuple[tuple[Index, Term], ...]:
+        """The index and term of every entry; first, those of an empty log."""
+        return ((0, 0), *product(range(1, self.max_log + 1), self.terms[1:]))
 
     @property
     def terms(self) -> range:
@@ -70,8 +94,12 @@ class Scope:
     @property
     def logs(self) -> tuple[Log, ...]:
         """All logs, with any entries in any order."""
-        lengths = range(self.max_log + 1)
-        return tuple(Log(log) for length in lengths for log in product(self.entries, repeat=length))
+        return tuple(
+            Log(entries, index, term)
+            for index, term in (self.positions if self.snapshots else self.positions[:1])
+            for length in range(self.max_log - index + 1)
+            for entries in product(self.entries, repeat=length)
+        )
 
     def may_enter(self, server: NodeId, term: Term) -> bool:
         """Whether a server may enter a term."""

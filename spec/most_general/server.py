@@ -8,7 +8,7 @@ shows when it is taken away (*necessity*).
 It does not implement Raft. It finds what is allowed by trying: each field of the state takes each
 value within a small `Scope`, in the order of `FIELDS`, and every rule is checked as soon as all
 that it observes is chosen. Where trying everything would take too long, only candidates that may
-pass are tried (`MostGeneralServer._logs_from`, and `spec.most_general.messages`); the rules are
+pass are tried (`spec.most_general.logs` and `spec.most_general.messages`); the rules are
 checked all the same.
 
 Seven simplifications lose nothing:
@@ -31,6 +31,9 @@ Seven simplifications lose nothing:
 - *One lost write.* With an asynchronous disk, a write is either completed at once, or lost in the
   next crash with all that follow it. A write that is completed later lets its messages leave later,
   and those need not arrive at once anyway.
+
+With leases, a timeout is not free: the clock assumption delays it. There, a server may enter a later
+term at any step, as a rejection would allow it. See also `spec.most_general.reads`.
 """
 
 from __future__ import annotations
@@ -38,17 +41,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
-from itertools import product, starmap, takewhile
+from itertools import product, starmap
 from typing import assert_never
 
 from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
 from raft_ref.events import (
-    Apply,
     ClientRequest,
     Compact,
     ContactLost,
     ElectionTimeout,
     Event,
+    ExtensionEvent,
     HeartbeatTimeout,
     LeaseExpired,
     NotLeader,
@@ -64,6 +67,7 @@ from raft_ref.events import (
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
+    InstallSnapshot,
     Message,
     PreVote,
     PreVoteReply,
@@ -78,21 +82,23 @@ from raft_ref.types import (
     Follower,
     IndexMap,
     Leader,
-    Log,
     NodeState,
     PersistentState,
     Role,
 )
+from spec.most_general.logs import LogCandidates
 from spec.most_general.messages import AllowedMessages
+from spec.most_general.reads import read_events, read_outputs
 from spec.most_general.scope import Scope
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE, MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
-from spec.rules import RULES
+from spec.rules import SAFETY_RULES
 from spec.rules.commit import commit_stable
 from spec.rules.rule import Rule
+from spec.rules.term import term_adopt
 
-GUARDS: tuple[Rule, ...] = tuple(rule for rule in RULES if rule is not commit_stable)
+GUARDS: tuple[Rule, ...] = tuple(rule for rule in SAFETY_RULES if rule is not commit_stable)
 """The rules that the most general server obeys. COMMIT-STABLE follows from the others and is
 checked as a property; as a guard, it would hide that it does not follow."""
 
@@ -118,9 +124,10 @@ class MostGeneralServer:
         self.scope = scope
         guards = tuple(guards)
         self._rules = frozenset(rule.id for rule in guards)
-        self._all_logs = scope.logs
+        guards = self._guards = tuple(rule for rule in guards if _matters(rule, scope))
+        self._candidates = LogCandidates(scope, self._rules)
         self._messages = AllowedMessages(scope, guards)
-        of_states = [rule for rule in guards if rule.observes <= frozenset(FIELDS)]
+        of_states = [rule for rule in guards if rule.observes <= {*FIELDS, "contact_lost"}]
         self._of_states = of_states
         self._of_applying = [rule for rule in guards if "applied" in rule.observes]
         self._of_redirects = [rule for rule in guards if "redirect" in rule.observes]
@@ -140,16 +147,21 @@ class MostGeneralServer:
         )
         self._before_commit = cache(self._find_before_commit)
 
-    def events(self, state: NodeState) -> Iterator[ServerEvent]:
+    def events(self, server: MonitorState) -> Iterator[ServerEvent]:
         """The events that the environment may cause at a server in this state."""
         if self.scope.asynchronous_disks:
             yield WriteCompleted()
         yield HeartbeatTimeout()
         yield from map(ClientRequest, self.scope.commands)
-        if state.current_term < self.scope.max_term:
+        if server.state.current_term < self.scope.max_term:
             yield ElectionTimeout()
         if self.scope.restarts:
             yield Restart()
+        if self.scope.snapshots:
+            yield from map(
+                Compact, range(server.state.log.snapshot_index + 1, self.scope.max_log + 1)
+            )
+        yield from read_events(self.scope, server)
 
     def choices(self, before: MonitorState, event: ServerEvent) -> tuple[AllowedStep, ...]:
         """All steps that the server may take on ``event``, each with all messages that it may send.
@@ -161,13 +173,30 @@ class MostGeneralServer:
             return tuple(self._with_outputs(self._stored(before)))
         if isinstance(event, Restart) and before.disk is not None:
             before = replace(before.after_crash(), disk=AsyncDisk(before.durable))
-        if not isinstance(event, Receive):
-            return self._enabled_by(before, event)
+        if isinstance(event, Receive):
+            return self._on_arrival(before, event)
+        return (*self._enabled_by(before, event), *self._of_reads(before, event))
+
+    def _on_arrival(self, before: MonitorState, event: Receive) -> tuple[AllowedStep, ...]:
         noted = self._observe(before, event, before.state, ())
         spontaneous = self._spontaneous(noted.after)
         allowed: Iterable[NodeState]
         match event.message:
-            case RequestVote() | AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow():
+            case TimeoutNow() if self.scope.transfers:  # it matters how the next term is entered
+                allowed = [
+                    each
+                    for each in self._states(before, event)
+                    if each.current_term > before.state.current_term
+                ]
+                spontaneous = frozenset()
+            case (
+                RequestVote()
+                | AppendEntries()
+                | PreVote()
+                | PreVoteReply()
+                | TimeoutNow()
+                | InstallSnapshot()
+            ):
                 allowed = self._states(before, event)
             case RequestVoteReply() | AppendEntriesReply():
                 # Without a claim, a reply allows no state that an election timeout does not.
@@ -189,19 +218,24 @@ class MostGeneralServer:
         return (*self._with_outputs([noted]), *more)
 
     def _enabled_by(self, before: MonitorState, event: Event) -> tuple[AllowedStep, ...]:
+        if isinstance(event, ExtensionEvent) and not isinstance(event, Compact):
+            return ()
         steps = (self._observe(before, event, state, ()) for state in self._states(before, event))
         asks_non_leaders = self.scope.redirects
         return tuple(
             self._with_outputs(each for each in steps if _is_enabled_by(each, asks_non_leaders))
         )
 
+    def _of_reads(self, before: MonitorState, event: Event) -> Iterator[AllowedStep]:
+        for outputs in read_outputs(self.scope, before, event):
+            step = self._observe(before, event, before.state, outputs)
+            if _is_allowed(self._guards, step):
+                yield AllowedStep(step.after, outputs)
+
     def _find_spontaneous(self, before: MonitorState) -> frozenset[NodeState]:
         """The states that a server may enter without receiving a message."""
-        return frozenset(
-            state
-            for event in (HeartbeatTimeout(), ElectionTimeout())
-            for state in self._states(before, event)
-        )
+        timed_out = () if self.scope.leases else self._states(before, ElectionTimeout())
+        return frozenset((*self._states(before, HeartbeatTimeout()), *timed_out))
 
     def _states(self, before: MonitorState, event: Event) -> tuple[NodeState, ...]:
         """All states that the rules allow after ``event``."""
@@ -211,7 +245,9 @@ class MostGeneralServer:
         evidence = before.evidence.only(self._read_before_commit)
         found = []
         for chosen in self._before_commit(replace(before, state=bare, evidence=evidence), event):
-            step = self._observe(before, event, chosen, ())  # no evidence depends on a commit index
+            step = self._observe(
+                before, event, chosen, ()
+            )  # these rules read no evidence of a commit
             for index in range(self.scope.max_log + 1):
                 after = replace(chosen, commit_index=index, last_applied=state.last_applied)
                 tried = replace(step, after=replace(step.after, state=after))
@@ -264,10 +300,10 @@ class MostGeneralServer:
         state = before.state
         if not self._rules >= _RULES_ON_DEAD_MESSAGES or message.term > state.current_term:
             return False
-        if message.term < state.current_term:
-            return True
-        if claim_in(message):
+        if before.evidence.lease and before.evidence.lease.is_released_by(message):
             return False
+        if message.term < state.current_term or claim_in(message):
+            return message.term < state.current_term
         match message:
             case RequestVote():
                 is_final = "VOTE-ONCE" in self._rules and not self.scope.direct_replies
@@ -277,7 +313,7 @@ class MostGeneralServer:
                     return False  # a crash may return the server to this term, without evidence
                 noted = self._observe(before, Receive(message), state, ())
                 return noted.after.evidence == before.evidence
-            case AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow():
+            case AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow() | InstallSnapshot():
                 return False
             case _:
                 assert_never(message)
@@ -324,32 +360,8 @@ class MostGeneralServer:
             yield replace(chosen, role=BARE_ROLES["pre_candidate"])
 
     def _logs(self, chosen: NodeState, before: MonitorState, event: Event) -> Iterator[NodeState]:
-        for log in self._logs_from(chosen, before, event):
-            yield replace(chosen, persistent=replace(chosen.persistent, log=log))
-
-    def _logs_from(self, chosen: NodeState, before: MonitorState, event: Event) -> Iterable[Log]:
-        """All logs that the rules may allow; all logs of the scope, if one of the rules on logs is
-        missing."""
-        if not self._rules >= _RULES_OF_LOGS:
-            return self._all_logs
-        own = before.state.log
-        logs = {own: None}
-        match event:
-            case Receive(AppendEntries(prev_log_index=first, entries=entries)):
-                for kept in range(own.last_index + 1):
-                    for end in range(max(kept - first, 0), len(entries) + 1):
-                        new = entries[max(kept - first, 0) : end]
-                        if not new or first <= kept:
-                            logs[replace(own, entries=own.entries[:kept] + new)] = None
-            case _ if isinstance(chosen.role, Leader):  # spontaneously
-                lengths = range(1, self.scope.max_log - own.last_index + 1)
-                own_term = [each for each in self.scope.entries if each.term == chosen.current_term]
-                for length in lengths:
-                    for new in product(own_term, repeat=length):
-                        logs[own.append(*new)] = None
-            case _:
-                pass  # the log stays as it is
-        return [log for log in logs if log.last_index <= self.scope.max_log]
+        for log in self._candidates.logs(before.state.log, chosen, event):
+            yield chosen.with_log(log)
 
     # --- outputs -----------------------------------------------------------------------------
 
@@ -357,7 +369,7 @@ class MostGeneralServer:
         """The steps, with all messages that they may send and all that they may apply."""
         for step in steps:
             messages = tuple(map(Send, self._messages.messages(step.after)))
-            for applied in self._applied(step):
+            for applied in self._candidates.applied(step):
                 after = step.after
                 seen = self._observe(step.before, step.event, after.state, applied, after.disk)
                 if not _is_allowed(self._of_applying, seen):
@@ -377,36 +389,6 @@ class MostGeneralServer:
                 if _is_allowed(self._of_redirects, replace(step, outputs=answer)):
                     yield answer
 
-    def _applied(self, step: ObservedStep) -> Iterator[tuple[Apply, ...]]:
-        """The entries that a step may apply: all that it can; or any entry, if one of the rules on
-        applying is missing."""
-        after = step.after.state
-        first = 0 if step.is_restart else step.before.evidence.last_applied
-        last = max(after.commit_index, step.applied_before)
-        entries = ((index, after.log.entry_at(index)) for index in range(first + 1, last + 1))
-        held = takewhile(lambda each: each[1] is not None, entries)
-        yield tuple(Apply(index, entry) for index, entry in held if entry is not None)
-        if not self._rules >= _RULES_OF_APPLYING:
-            for index in range(1, self.scope.max_log + 1):
-                for entry in self.scope.entries:
-                    yield (Apply(index, entry),)
-
-
-_RULES_OF_APPLYING = frozenset({"APPLY-COMMITTED", "APPLY-ORDER"})
-"""With both of these, a server applies what `MostGeneralServer._applied` yields first, or less."""
-
-_RULES_OF_LOGS = frozenset(
-    {
-        "LEADER-APPEND-ONLY",
-        "LEADER-ENTRY-TERM",
-        "LOG-SOURCE",
-        "FOLLOWER-SPLICE-SOURCE",
-        "FOLLOWER-SPLICE-CONFLICT",
-        "RESTART-LOG",
-    }
-)
-"""With all of these, a log changes as `MostGeneralServer._logs_from` says, or less."""
-
 
 _RULES_ON_DEAD_MESSAGES = frozenset(
     {
@@ -416,14 +398,22 @@ _RULES_ON_DEAD_MESSAGES = frozenset(
         "VOTE-STORED-WITH-TERM",
         "LOG-SOURCE",
         "FOLLOWER-CURRENT-TERM",
+        "SNAPSHOT-SOURCE",
     }
 )
 """`MostGeneralServer.is_dead_message` relies on these."""
 
 
+def _matters(rule: Rule, scope: Scope) -> bool:
+    """Whether a rule is to be checked within a scope."""
+    if rule.group == "snapshot":
+        return scope.snapshots
+    return rule.applies_with(scope.features) and not (scope.leases and rule is term_adopt)
+
+
 def _settled_by(rule: Rule) -> int:
     """The number of the last field that a rule observes."""
-    return max(FIELDS.index(field) for field in rule.observes)
+    return max(FIELDS.index(field) for field in FIELDS if field in rule.observes)
 
 
 def _is_allowed(guards: Iterable[Rule], step: ObservedStep) -> bool:
@@ -446,10 +436,13 @@ def _is_enabled_by(step: ObservedStep, asks_non_leaders: bool) -> bool:
         case ElectionTimeout():
             return has_new_term
         case HeartbeatTimeout():
-            return not (step.leads and new is not None and new.payload is not NOOP)
+            is_request = step.leads and new is not None and new.payload is not NOOP
+            return not (is_request or step.advances_base)
+        case Compact(index):
+            return step.advances_base and after.log.snapshot_index == index
         case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
             return False
-        case Compact() | ReadRequest() | LeaseExpired():
+        case ReadRequest() | LeaseExpired():
             return False
         case Receive() | Restart() | WriteCompleted() | UnknownMessage():
             return True

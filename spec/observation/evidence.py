@@ -340,11 +340,9 @@ class Evidence:
 
     def includes(self, other: Evidence) -> bool:
         """Whether it allows a server at least what ``other`` allows."""
-        if (self.reads, self.lease, self.replaced_log) != (
-            other.reads,
-            other.lease,
-            other.replaced_log,
-        ):
+        if (self.lease, self.replaced_log) != (other.lease, other.replaced_log):
+            return False
+        if self.reads and other.reads and not self.reads.includes(other.reads):
             return False
         return (self.highest_commit or 0) >= (other.highest_commit or 0) and all(
             variable.includes(getattr(self, name), getattr(other, name))
@@ -490,10 +488,11 @@ def updated_evidence(
         evidence = replace(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
         evidence = _with_replaced_log(evidence, before, after.log)
-    if evidence.reads is not None:
+    if evidence.reads or evidence.lease:
         step = ReadStep(before.id, before.members, before.state, event, after, outputs)
         lease = evidence.lease and evidence.lease.updated(step)
-        evidence = replace(evidence, lease=lease, reads=evidence.reads.updated(step, lease))
+        reads = evidence.reads and evidence.reads.updated(step, lease)
+        evidence = replace(evidence, lease=lease, reads=reads)
     if isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
         event = Receive(as_append_entries(event.message))
     if evidence.expiring:

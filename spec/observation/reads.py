@@ -84,25 +84,30 @@ class LeaseEvidence:
         if has_led and not isinstance(step.after.role, Leader):
             expired = ALL_ROUNDS
         transfers = any(isinstance(each, TimeoutNow) for each in step.sent)
-        promised = _promised_term(self.promised_term, step)
+        promised = self._promised_after(step)
         return LeaseEvidence(expired, self.has_transferred or transfers, is_transferee, promised)
 
+    def is_released_by(self, message: Message) -> bool:
+        """Whether a message ends the promise, because it shows a transfer or a later leader."""
+        match message:
+            case _ if self.promised_term is None:
+                return False
+            case AppendEntries() | InstallSnapshot() | RequestVote(by_transfer=True):
+                return message.term > self.promised_term
+            case _:
+                return isinstance(message, TimeoutNow) and message.term >= self.promised_term
 
-def _promised_term(promised: Term | None, step: ReadStep) -> Term | None:
-    """A round begins the promise. A timeout, a transfer or a later leader ends it."""
-    match step.event:
-        case Receive(AppendEntries(term=term, round=number)) if (
-            number and term == step.after.current_term
-        ):
-            return term
-        case ContactLost() | ElectionTimeout():
-            return None
-        case Receive((AppendEntries() | InstallSnapshot() | RequestVote(by_transfer=True)) as sent):
-            return None if sent.term > (promised or 0) else promised
-        case Receive(TimeoutNow(term=term)):
-            return None if term >= (promised or 0) else promised
-        case _:
-            return promised
+    def _promised_after(self, step: ReadStep) -> Term | None:
+        term = step.after.current_term
+        match step.event:
+            case Receive(AppendEntries() as request) if request.round and request.term == term:
+                return term
+            case Receive(message) if self.is_released_by(message):
+                return None
+            case ContactLost() | ElectionTimeout():
+                return None
+            case _:
+                return self.promised_term
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +148,10 @@ class ReadEvidence:
         """The evidence when the term changes: unconfirmed reads begin anew."""
         kept = (each if each.is_confirmed else PendingRead(each.id) for each in self.pending)
         return ReadEvidence(pending=tuple(kept))
+
+    def includes(self, other: ReadEvidence) -> bool:
+        """Whether it allows a server at least what ``other`` allows, now and later."""
+        return self.received >= other.received and replace(self, received=other.received) == other
 
     def updated(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
         """The evidence after a step; ``lease`` is None if leases do not count."""

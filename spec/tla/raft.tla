@@ -31,6 +31,10 @@ CONSTANTS
     Sticky,      \* whether a server that has a leader ignores candidates (dissertation §4.2.3)
     CheckQuorum, \* whether a leader that no quorum answers steps down (dissertation §6.2)
     Transfer,    \* whether leaders are asked to hand over (dissertation §3.10)
+    Snapshots,   \* whether servers compact their logs, and leaders send snapshots (§7)
+    Reads,       \* "none", "index" (dissertation §6.4) or "lease" (§6.4.1)
+    MaxRounds,   \* the most rounds of heartbeats of a leader, and the most reads that wait
+    Clocks,      \* whether leases expire before the servers on which they depend time out
     MaxWrites,   \* the most outstanding writes of a server; 0 if each step is durable at once
     Restarts,    \* whether any server may crash and restart at any time
     Network,     \* "replayable", "once" or "fifo"
@@ -40,9 +44,10 @@ CONSTANTS
 VARIABLES
     server,      \* the state of each server
     disk,        \* the disk of each server; with MaxWrites = 0, it never changes
+    timers,      \* what the clock assumption needs to know of the past; constant without it
     network      \* the messages in flight
 
-vars == <<server, disk, network>>
+vars == <<server, disk, timers, network>>
 
 -----------------------------------------------------------------------------
 (* Values *)
@@ -62,8 +67,10 @@ IsMajority(S) == 2 * Cardinality(S) > Servers
 Follower(leader) == [kind |-> "follower", leader |-> leader, inContact |-> FALSE]
 PreCandidate(votes) == [kind |-> "pre_candidate", votesGranted |-> votes]
 Candidate(votes) == [kind |-> "candidate", votesGranted |-> votes]
+NoReads(peers) == [waiting |-> <<>>, round |-> 0, confirmed |-> 0, answered |-> [j \in peers |-> 0],
+                   expired |-> 0, hasTransferred |-> FALSE]
 Leader(next, match) == [kind |-> "leader", nextIndex |-> next, matchIndex |-> match,
-                        active |-> {}, transferee |-> Nil]
+                        active |-> {}, transferee |-> Nil, reads |-> NoReads(DOMAIN next)]
 
 Is(s, kind) == s.role.kind = kind
 
@@ -73,6 +80,13 @@ TermAt(log, index) == CASE index = 0 -> 0
                         [] OTHER -> -1
 LastTerm(log) == TermAt(log, Len(log))
 Between(log, after, until) == SubSeq(log, after + 1, Min(until, Len(log)))
+
+\* Entries that a snapshot has replaced keep their places. Only the last, the base, keeps its term.
+Discarded == -1
+Base(log) == Cardinality({k \in 1..Len(log) : log[k].value = Discarded})
+SnapshotUpTo(index, term) ==
+    [k \in 1..index |-> [term |-> IF k = index THEN term ELSE -1, value |-> Discarded]]
+Compacted(log, index) == SnapshotUpTo(index, log[index].term) \o Between(log, index, Len(log))
 
 InitialState == [currentTerm |-> 0, votedFor |-> Nil, log |-> <<>>,
                  role |-> Follower(Nil), commitIndex |-> 0]
@@ -107,15 +121,33 @@ AppendEntriesTo(i, s, j) ==
     LET prev == s.role.nextIndex[j] - 1
     IN [kind |-> "AppendEntries", source |-> i, destination |-> j, term |-> s.currentTerm,
         prevLogIndex |-> prev, prevLogTerm |-> TermAt(s.log, prev),
-        entries |-> Between(s.log, prev, prev + Room(s, j, prev)), leaderCommit |-> s.commitIndex]
+        entries |-> Between(s.log, prev, prev + Room(s, j, prev)), leaderCommit |-> s.commitIndex,
+        round |-> 0]
 
-ToAll(i, s) == {AppendEntriesTo(i, s, j) : j \in Peers(i)}
+\* If the next entry for j is discarded, it gets the snapshot (Fig. 13).
+MessageTo(i, s, j) ==
+    IF s.role.nextIndex[j] > Base(s.log) THEN AppendEntriesTo(i, s, j)
+    ELSE [kind |-> "InstallSnapshot", source |-> i, destination |-> j, term |-> s.currentTerm,
+          lastIncludedIndex |-> Base(s.log), lastIncludedTerm |-> TermAt(s.log, Base(s.log))]
+
+IsSnapshot(m) == m.kind = "InstallSnapshot"
+IsFromLeader(m) == m.kind = "AppendEntries" \/ IsSnapshot(m)
+HasEntries(m) == IF IsSnapshot(m) THEN TRUE ELSE m.entries # <<>>
+LastIndexIn(m) == IF IsSnapshot(m) THEN m.lastIncludedIndex ELSE m.prevLogIndex + Len(m.entries)
+
+\* An AppendEntries without entries, which says that the entry at prev is committed.
+Heartbeat(i, j, term, prev, prevTerm, round) ==
+    [kind |-> "AppendEntries", source |-> i, destination |-> j, term |-> term,
+     prevLogIndex |-> prev, prevLogTerm |-> prevTerm, entries |-> <<>>, leaderCommit |-> prev,
+     round |-> round]
+
+ToAll(i, s) == {MessageTo(i, s, j) : j \in Peers(i)}
 
 \* With pipelining (dissertation §10.2.1), nextIndex increases when entries are sent.
 CountedAsSent(s, messages) ==
     IF Window = 0 THEN s
     ELSE [s EXCEPT !.role.nextIndex = [j \in DOMAIN @ |->
-            Greatest({@[j]} \cup {m.prevLogIndex + Len(m.entries) + 1 :
+            Greatest({@[j]} \cup {LastIndexIn(m) + 1 :
                                     m \in {m \in messages : m.destination = j}})]]
 
 Send(s, messages) == To(CountedAsSent(s, messages), messages)
@@ -123,8 +155,8 @@ Send(s, messages) == To(CountedAsSent(s, messages), messages)
 \* The entries that j lacks, in one message; with pipelining, in as many as the window has room for.
 RECURSIVE MissingEntries(_, _, _)
 MissingEntries(i, s, j) ==
-    LET m == AppendEntriesTo(i, s, j)
-    IN IF m.entries = <<>> THEN {}
+    LET m == MessageTo(i, s, j)
+    IN IF ~HasEntries(m) THEN {}
        ELSE IF Window = 0 THEN {m}
        ELSE {m} \cup MissingEntries(i, CountedAsSent(s, {m}), j)
 
@@ -132,9 +164,7 @@ ClientRequest(i, s, value) ==
     LET appended == [s EXCEPT !.log = Append(@, [term |-> s.currentTerm, value |-> value])]
         after == Committed(i, appended)
     IN IF s.role.transferee # Nil THEN To(s, {})
-       ELSE Send(after, {m \in ToAll(i, after) : m.entries # <<>>})
-
-HeartbeatTimeout(i, s) == Send(s, ToAll(i, s))
+       ELSE Send(after, {m \in ToAll(i, after) : HasEntries(m)})
 
 \* If successful: update nextIndex and matchIndex for the follower. Neither decreases here.
 RecordMatch(i, s, j, index) ==
@@ -150,18 +180,19 @@ NoHint == <<>>
 
 \* The highest nextIndex such that, according to the hint, the logs can match before it.
 Lowered(log, next, hint) ==
-    LET last == Greatest({0} \cup {k \in 1..Len(log) : log[k].term <= hint[2]})
+    LET last == Greatest({Base(log)} \cup {k \in 1..Len(log) : log[k].term <= hint[2]})
     IN CASE hint = NoHint -> next - 1
          [] hint # NoHint /\ hint[2] = 0 -> Min(next, hint[1])
          [] OTHER -> IF TermAt(log, last) = hint[2] THEN Min(next, last + 1)
                      ELSE Min(next, Min(last + 1, hint[1]))
 
 \* If AppendEntries fails because of log inconsistency: decrement nextIndex and retry. It stays above
-\* matchIndex.
+\* matchIndex, and stops at the base.
 BackOff(i, s, j, hint) ==
-    LET next == Max(Lowered(s.log, s.role.nextIndex[j], hint), s.role.matchIndex[j] + 1)
+    LET next == Greatest({Lowered(s.log, s.role.nextIndex[j], hint), s.role.matchIndex[j] + 1,
+                          Base(s.log)})
         after == [s EXCEPT !.role.nextIndex[j] = next]
-    IN IF next >= s.role.nextIndex[j] THEN To(s, {}) ELSE To(after, {AppendEntriesTo(i, after, j)})
+    IN IF next >= s.role.nextIndex[j] THEN To(s, {}) ELSE To(after, {MessageTo(i, after, j)})
 
 AppendEntriesReply(i, s, m) ==
     IF ~Is(s, "leader") \/ m.term # s.currentTerm \/ m.matchIndex > Len(s.log) THEN To(s, {})
@@ -174,7 +205,8 @@ AppendEntriesReply(i, s, m) ==
 \* Receiver rules 3 and 4: delete the first conflicting entry and all that follow it, then append
 \* the new entries.
 Merge(log, prev, entries) ==
-    LET new == {k \in 1..Len(entries) : TermAt(log, prev + k) # entries[k].term}
+    LET new == {k \in 1..Len(entries) : /\ prev + k > Base(log)
+                                        /\ TermAt(log, prev + k) # entries[k].term}
         k == Least(new)
     IN IF new = {} THEN log
        ELSE SubSeq(log, 1, prev + k - 1) \o SubSeq(entries, k, Len(entries))
@@ -183,12 +215,12 @@ Merge(log, prev, entries) ==
 HintFor(log, prev) ==
     IF ~ConflictHints THEN NoHint
     ELSE IF prev > Len(log) THEN <<Len(log) + 1, 0>>
-    ELSE <<Least({k \in 1..prev : log[k].term = log[prev].term}), log[prev].term>>
+    ELSE <<Least({k \in Base(log) + 1 .. prev : log[k].term = log[prev].term}), log[prev].term>>
 
 Answer(i, s, m, success, matchIndex, hint) ==
     [kind |-> "AppendEntriesReply", source |-> i, destination |-> m.source,
      term |-> s.currentTerm, success |-> success, matchIndex |-> matchIndex,
-     hint |-> hint]
+     hint |-> hint, round |-> IF m.term = s.currentTerm THEN m.round ELSE 0]
 
 AppendEntries(i, s, m) ==
     LET follower == [s EXCEPT !.role = Follower(m.source)]
@@ -198,9 +230,69 @@ AppendEntries(i, s, m) ==
                     !.commitIndex = Max(@, Min(m.leaderCommit, confirmed))]
     IN CASE m.term < s.currentTerm -> To(s, {Answer(i, s, m, FALSE, 0, NoHint)})    \* rule 1
          [] m.term = s.currentTerm /\ Is(s, "leader") -> To(s, {})
-         [] TermAt(s.log, m.prevLogIndex) # m.prevLogTerm ->                        \* rule 2
+         [] /\ m.prevLogIndex >= Base(s.log)
+            /\ TermAt(s.log, m.prevLogIndex) # m.prevLogTerm ->                     \* rule 2
                 To(follower, {Answer(i, s, m, FALSE, 0, HintFor(s.log, m.prevLogIndex))})
          [] OTHER -> To(after, {Answer(i, s, m, TRUE, confirmed, NoHint)})    \* rules 3 to 5
+
+-----------------------------------------------------------------------------
+(* Snapshots (§7) *)
+
+Compact(s, index) ==
+    To(IF index <= s.commitIndex THEN [s EXCEPT !.log = Compacted(@, index)] ELSE s, {})
+
+\* Fig. 13, receiver rules 6 and 7. Then the snapshot is answered as if it were a heartbeat.
+InstallSnapshot(i, s, m) ==
+    LET index == m.lastIncludedIndex
+        term == m.lastIncludedTerm
+        log == IF TermAt(s.log, index) = term THEN Compacted(s.log, index)
+               ELSE SnapshotUpTo(index, term)
+        after == IF m.term # s.currentTerm \/ Is(s, "leader") \/ index <= s.commitIndex THEN s
+                 ELSE [s EXCEPT !.log = log, !.commitIndex = index]
+    IN AppendEntries(i, after, Heartbeat(m.source, i, m.term, index, term, 0))
+
+-----------------------------------------------------------------------------
+(* Reads and leases (dissertation §6.4, §6.4.1). r is a leader's record of reads. *)
+
+Leases == Reads = "lease"
+HoldsLease(r) == Leases /\ ~r.hasTransferred /\ r.confirmed > r.expired
+HasCommittedInTerm(s) == TermAt(s.log, s.commitIndex) = s.currentTerm
+
+\* Confirm the last round that a majority has answered. Only later answers are kept.
+CountAnswers(i, r) ==
+    LET isAnswered(n) == IsMajority({i} \cup {j \in Peers(i) : r.answered[j] >= n})
+        confirmed == Greatest({r.confirmed} \cup {n \in 1..r.round : isAnswered(n)})
+    IN [r EXCEPT !.confirmed = confirmed,
+                 !.answered = [j \in Peers(i) |-> IF @[j] > confirmed THEN @[j] ELSE 0]]
+
+BeginRound(i, r) == CountAnswers(i, [r EXCEPT !.round = @ + 1])
+
+ReadRequest(i, s, id) ==
+    LET waits(r, round) ==
+            [s EXCEPT !.role.reads = [r EXCEPT !.waiting = Append(@, [id |-> id, round |-> round])]]
+        begun == BeginRound(i, s.role.reads)
+    IN IF HoldsLease(s.role.reads) THEN To(waits(s.role.reads, s.role.reads.confirmed), {})
+       ELSE To(waits(begun, begun.round),
+               {Heartbeat(i, j, s.currentTerm, 0, 0, begun.round) : j \in Peers(i)})
+
+\* Heartbeats repeat an unconfirmed round. With leases, they begin a new one.
+HeartbeatTimeout(i, s) ==
+    LET r == IF Leases THEN BeginRound(i, s.role.reads) ELSE s.role.reads
+        numbered(m) == IF IsSnapshot(m) THEN m ELSE [m EXCEPT !.round = r.round]
+    IN IF r.confirmed = r.round THEN Send(s, ToAll(i, s))
+       ELSE Send([s EXCEPT !.role.reads = r], {numbered(m) : m \in ToAll(i, s)})
+
+WithAnswer(i, s, m) ==
+    IF ~Is(s, "leader") \/ m.term # s.currentTerm \/ m.round = 0 THEN s
+    ELSE [s EXCEPT !.role.reads = CountAnswers(i, [@ EXCEPT !.answered[m.source] = Max(@, m.round)])]
+
+\* After every step, a leader answers the reads that need not wait any more.
+WithReadsAnswered(s) ==
+    LET mustWait(read) == read.round > s.role.reads.confirmed
+    IN IF ~Is(s, "leader") \/ ~HasCommittedInTerm(s) THEN s
+       ELSE [s EXCEPT !.role.reads.waiting = SelectSeq(@, mustWait)]
+
+LeaseExpired(s) == To([s EXCEPT !.role.reads.expired = @ + 1], {})
 
 -----------------------------------------------------------------------------
 (* Elections (§5.2, §5.4.1) *)
@@ -252,7 +344,7 @@ Ignores(s, m) == /\ Sticky /\ HasLeader(s)
 \* The state once the server has noted that it heard from its leader, or from a follower.
 WithContact(s, m) ==
     IF m.term # s.currentTerm THEN s
-    ELSE IF (Sticky \/ PreVote) /\ Is(s, "follower") /\ m.kind = "AppendEntries"
+    ELSE IF (Sticky \/ PreVote \/ Leases) /\ Is(s, "follower") /\ IsFromLeader(m)
         THEN [s EXCEPT !.role.inContact = TRUE]
     ELSE IF CheckQuorum /\ Is(s, "leader") /\ m.kind = "AppendEntriesReply"
         THEN [s EXCEPT !.role.active = @ \cup {m.source}]
@@ -302,7 +394,8 @@ HandOver(i, s, step) ==
     ELSE [step EXCEPT !.sends = @ \cup {[kind |-> "TimeoutNow", source |-> i, term |-> s.currentTerm,
                                          destination |-> step.state.role.transferee]}]
 
-TransferRequest(i, s, target) == HandOver(i, s, To([s EXCEPT !.role.transferee = target], {}))
+TransferRequest(i, s, target) ==
+    HandOver(i, s, To([s EXCEPT !.role.transferee = target, !.role.reads.hasTransferred = Leases], {}))
 
 TransferTimeout(s) == To([s EXCEPT !.role.transferee = Nil], {})
 
@@ -323,18 +416,25 @@ Handle(i, s, m) ==
     CASE m.kind = "RequestVote" -> RequestVote(i, s, m)
       [] m.kind = "RequestVoteReply" -> RequestVoteReply(i, s, m)
       [] m.kind = "AppendEntries" -> AppendEntries(i, s, m)
-      [] m.kind = "AppendEntriesReply" -> HandOver(i, s, AppendEntriesReply(i, s, m))
+      [] m.kind = "AppendEntriesReply" -> HandOver(i, s, AppendEntriesReply(i, WithAnswer(i, s, m), m))
+      [] m.kind = "InstallSnapshot" -> InstallSnapshot(i, s, m)
       [] m.kind = "PreVote" -> AnswerPreVote(i, s, m)
       [] m.kind = "PreVoteReply" -> PreVoteReply(i, s, m)
       [] m.kind = "TimeoutNow" -> TimeoutNow(i, s, m)
 
+\* With leases, only a later leader or a transfer brings a follower in contact into a later term.
+ProtectsLease(s, m) == /\ Leases /\ Is(s, "follower") /\ s.role.inContact
+                       /\ m.term > s.currentTerm /\ ~ProposesTerm(m)
+                       /\ ~IsFromLeader(m) /\ ~(m.kind = "RequestVote" /\ m.byTransfer)
+
 Receive(i, m) ==
-    IF Ignores(server[i], m) THEN To(server[i], {})
+    IF Ignores(server[i], m) \/ ProtectsLease(server[i], m) THEN To(server[i], {})
     ELSE IF ProposesTerm(m) THEN Handle(i, server[i], m)
     ELSE [Handle(i, AdoptTerm(server[i], m.term), m) EXCEPT !.state = WithContact(@, m)]
 
 \* Term, vote and log are durable; everything else is lost (Fig. 2).
-Restarted(s) == [s EXCEPT !.role = Follower(Nil), !.commitIndex = 0]
+Restarted(s) == [s EXCEPT !.role = [Follower(Nil) EXCEPT !.inContact = Leases /\ s.currentTerm > 0],
+                          !.commitIndex = Base(s.log)]
 
 -----------------------------------------------------------------------------
 (* Asynchronous disks. A write is a persistent state, and the messages that wait for it. *)
@@ -384,19 +484,41 @@ AfterRestart(i) ==
     ELSE [j \in Server |-> [k \in Server |-> IF i \in {j, k} THEN <<>> ELSE network[j][k]]]
 
 -----------------------------------------------------------------------------
+(* The clock assumption: no server times out while the lease of a round that it has received runs. *)
+
+NoTimers == [expired |-> [term \in 1..MaxTerm |-> 0], received |-> {}]
+
+MayTimeOut(i) == \A each \in timers.received : each.server # i
+
+\* The timers after a step of i to the state s, in which it has received these rounds.
+TimersAfter(i, s, rounds) ==
+    LET term == server[i].currentTerm
+        expired == IF ~Is(server[i], "leader") THEN timers.expired
+                   ELSE [timers.expired EXCEPT
+                            ![term] = IF Is(s, "leader") THEN s.role.reads.expired ELSE MaxRounds + 1]
+        new == {[server |-> i, term |-> s.currentTerm, round |-> n] : n \in rounds}
+    IN IF ~Clocks THEN timers
+       ELSE [expired |-> expired,
+             received |-> {each \in timers.received \cup new : each.round > expired[each.term]}]
+
+-----------------------------------------------------------------------------
 (* Actions *)
 
 Init == /\ server = [i \in Server |-> InitialState]
         /\ disk = [i \in Server |-> [durable |-> Persistent(InitialState), writes |-> <<>>]]
+        /\ timers = NoTimers
         /\ network = NothingInFlight
 
 \* With too many outstanding writes, a server waits for its disk.
-TakesStep(i, step, inFlight) ==
+TakesStepWith(i, step, inFlight, rounds) ==
     LET after == Submitted(disk[i], Persistent(step.state), step.sends)
     IN /\ Len(after.disk.writes) <= MaxWrites
-       /\ server' = [server EXCEPT ![i] = step.state]
+       /\ server' = [server EXCEPT ![i] = WithReadsAnswered(step.state)]
+       /\ timers' = TimersAfter(i, step.state, rounds)
        /\ disk' = [disk EXCEPT ![i] = after.disk]
        /\ network' = AfterSending(inFlight, i, after.leaving)
+
+TakesStep(i, step, inFlight) == TakesStepWith(i, step, inFlight, {})
 
 CompletesWrite(i) ==
     LET writes == disk[i].writes
@@ -404,20 +526,21 @@ CompletesWrite(i) ==
        /\ disk' = [disk EXCEPT ![i] = [durable |-> Head(writes).persistent,
                                        writes |-> Tail(writes)]]
        /\ network' = AfterSending(network, i, Head(writes).messages)
-       /\ UNCHANGED server
+       /\ UNCHANGED <<server, timers>>
 
-TimesOut(i) == /\ ~Is(server[i], "leader")
+TimesOut(i) == /\ ~Is(server[i], "leader") /\ MayTimeOut(i)
                /\ server[i].currentTerm < MaxTerm
                /\ TakesStep(i, ElectionTimeout(i, server[i]), network)
 
 SendsHeartbeats(i) == /\ Is(server[i], "leader")
+                      /\ Leases => server[i].role.reads.round < MaxRounds
                       /\ TakesStep(i, HeartbeatTimeout(i, server[i]), network)
 
 ReceivesCommand(i, value) == /\ Is(server[i], "leader")
                              /\ Len(server[i].log) < MaxLog
                              /\ TakesStep(i, ClientRequest(i, server[i], value), network)
 
-LosesContact(i) == /\ Is(server[i], "follower") /\ server[i].role.inContact
+LosesContact(i) == /\ Is(server[i], "follower") /\ server[i].role.inContact /\ MayTimeOut(i)
                    /\ TakesStep(i, ContactLost(server[i]), network)
 
 ChecksQuorum(i) == /\ CheckQuorum /\ Is(server[i], "leader")
@@ -431,19 +554,38 @@ BeginsTransfer(i, j) == /\ Transfer /\ Is(server[i], "leader")
 AbandonsTransfer(i) == /\ Is(server[i], "leader") /\ server[i].role.transferee # Nil
                        /\ TakesStep(i, TransferTimeout(server[i]), network)
 
+Compacts(i) == /\ Snapshots
+               /\ \E index \in Base(server[i].log) + 1 .. Len(server[i].log) :
+                      TakesStep(i, Compact(server[i], index), network)
+
+ReceivesRead(i) ==
+    LET r == server[i].role.reads
+        free == (1..MaxRounds) \ {r.waiting[k].id : k \in DOMAIN r.waiting}
+    IN /\ Reads # "none" /\ Is(server[i], "leader") /\ free # {}
+       /\ r.round >= MaxRounds => HoldsLease(r)
+       /\ TakesStep(i, ReadRequest(i, server[i], Least(free)), network)
+
+LosesLease(i) == /\ Leases /\ Is(server[i], "leader")
+                 /\ server[i].role.reads.expired < server[i].role.reads.round
+                 /\ TakesStep(i, LeaseExpired(server[i]), network)
+
 \* What a crash leaves of the persistent state.
 Durable(i) == IF MaxWrites = 0 THEN Persistent(server[i]) ELSE disk[i].durable
 
 CrashesAndRestarts(i) == /\ Restarts
                          /\ server' = [server EXCEPT ![i] = Restarted(WithPersistent(@, Durable(i)))]
                          /\ disk' = [disk EXCEPT ![i].writes = <<>>]
+                         /\ timers' = TimersAfter(i, server'[i], {})
                          /\ network' = AfterRestart(i)
 
-Arrives(m) == TakesStep(m.destination, Receive(m.destination, m), Without(m))
+Arrives(m) ==
+    LET i == m.destination
+        isCurrent == m.kind = "AppendEntries" /\ m.term >= server[i].currentTerm
+    IN TakesStepWith(i, Receive(i, m), Without(m), IF isCurrent THEN {m.round} ELSE {})
 
 IsLost(m) == /\ Network = "fifo" /\ Loss
              /\ network' = Without(m)
-             /\ UNCHANGED <<server, disk>>
+             /\ UNCHANGED <<server, disk, timers>>
 
 Next == \/ \E i \in Server : \/ TimesOut(i)
                              \/ SendsHeartbeats(i)
@@ -452,6 +594,9 @@ Next == \/ \E i \in Server : \/ TimesOut(i)
                              \/ ChecksQuorum(i)
                              \/ \E j \in Peers(i) : BeginsTransfer(i, j)
                              \/ AbandonsTransfer(i)
+                             \/ Compacts(i)
+                             \/ ReceivesRead(i)
+                             \/ LosesLease(i)
                              \/ CrashesAndRestarts(i)
                              \/ CompletesWrite(i)
         \/ \E m \in Deliverable : Arrives(m) \/ IsLost(m)
@@ -460,6 +605,12 @@ Spec == Init /\ [][Next]_vars
 
 -----------------------------------------------------------------------------
 (* The properties of Fig. 3, as far as a single state can violate them *)
+
+\* Two logs are the same up to an index, as far as both still hold the entries.
+AgreeUpTo(a, b, index) ==
+    LET base == Max(Base(a), Base(b))
+    IN index >= base => /\ TermAt(a, base) = TermAt(b, base)
+                        /\ Between(a, base, index) = Between(b, base, index)
 
 ElectionSafety ==
     \A i, j \in Server :
@@ -471,7 +622,7 @@ LogMatching ==
         LET a == server[i].log
             b == server[j].log
         IN \A index \in 1..Min(Len(a), Len(b)) :
-               a[index].term = b[index].term => SubSeq(a, 1, index) = SubSeq(b, 1, index)
+               a[index].term = b[index].term => AgreeUpTo(a, b, index)
 
 \* Every leader of a later term has all entries that a server knows to be committed.
 LeaderCompleteness ==
@@ -479,12 +630,19 @@ LeaderCompleteness ==
         (/\ Is(server[j], "leader")
          /\ server[j].currentTerm > server[i].currentTerm) =>
             /\ Len(server[j].log) >= server[i].commitIndex
-            /\ SubSeq(server[j].log, 1, server[i].commitIndex)
-                 = SubSeq(server[i].log, 1, server[i].commitIndex)
+            /\ AgreeUpTo(server[i].log, server[j].log, server[i].commitIndex)
 
 StateMachineSafety ==
     \A i, j \in Server :
         LET known == Min(server[i].commitIndex, server[j].commitIndex)
-        IN SubSeq(server[i].log, 1, known) = SubSeq(server[j].log, 1, known)
+        IN AgreeUpTo(server[i].log, server[j].log, known)
+
+\* A leader that would answer a read at once knows of every commit. LinearizableReads for reads that
+\* wait needs the history of a run, and is not stated here.
+LeaseReadsAreCurrent ==
+    \A i, j \in Server :
+        (/\ Clocks /\ Is(server[i], "leader")
+         /\ HoldsLease(server[i].role.reads) /\ HasCommittedInTerm(server[i])) =>
+            server[i].commitIndex >= server[j].commitIndex
 
 =============================================================================

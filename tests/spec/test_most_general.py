@@ -126,7 +126,7 @@ def test_it_does_all_that_the_rules_allow(without: str | None) -> None:
             chosen = [_chosen(choice) for choice in server.choices(before, event)]
             if isinstance(event, HeartbeatTimeout):
                 for command in WORLD.commands:
-                    request = next(iter([e for e in server.events(state) if command in str(e)]))
+                    request = next(iter([e for e in server.events(before) if command in str(e)]))
                     chosen += [_chosen(each) for each in server.choices(before, request)]
             expected = allowed(guards, before, event) - by_itself
             if isinstance(event, ElectionTimeout):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from importlib.resources import files
 
 import pytest
@@ -56,17 +57,34 @@ ELECTIONS = [
     replace(TWO, transfer=True, sticky=True, noop=True),
 ]
 CONFIGURATIONS += [Setup(bounds=each, properties=()) for each in ELECTIONS]
-PRE_VOTES_IN_TWO_TERMS = Setup(bounds=replace(TWO, pre_vote=True, noop=True), properties=())
+SHORT_LINKS = partial(Setup, network="fifo", max_in_flight=1, properties=())
+CONFIGURATIONS += [
+    SHORT_LINKS(bounds=replace(TWO, reads="index", snapshots=True)),
+    SHORT_LINKS(bounds=replace(TWO, reads="lease", restarts=True)),
+]
+LARGER = [
+    replace(TWO, pre_vote=True, noop=True),
+    replace(TWO, snapshots=True, restarts=True),
+    replace(TWO, snapshots=True, servers=3, max_term=1),
+    replace(TWO, snapshots=True, conflict_hints=True, window=1, noop=True),
+    replace(TWO, reads="index", max_term=1, max_rounds=2),
+    replace(TWO, reads="lease", max_log=0, transfer=True),
+    replace(TWO, reads="lease", max_term=1, max_rounds=2),
+    replace(THREE, reads="lease"),
+]
+SLOW = [pytest.param(Setup(bounds=each, properties=()), marks=pytest.mark.slow) for each in LARGER]
 
 
 def describe(setup: Setup) -> str:
-    return f"{setup.network}-{'-'.join(str(value) for value in setup.described_bounds().values())}"
+    defaults = Setup(bounds=Bounds()).described_bounds()
+    changed = (each for each in setup.described_bounds().items() if each not in defaults.items())
+    return "-".join([setup.network, *(f"{name}={value}" for name, value in changed)])
 
 
 @pytest.mark.tlc
 @pytest.mark.parametrize(
     "setup",
-    [*CONFIGURATIONS, pytest.param(PRE_VOTES_IN_TWO_TERMS, marks=pytest.mark.slow)],
+    [*CONFIGURATIONS, *SLOW],
     ids=describe,
 )
 def test_tlc_finds_as_many_states_and_transitions(setup: Setup) -> None:

@@ -17,13 +17,13 @@ from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
 from model_check.studies import kept_runs
 from model_check.studies.kept_runs import KeptAction, encode_kept, run_of_mutant, run_without
-from model_check.studies.necessity import find_need
+from model_check.studies.necessity import NECESSITY, find_need
 from spec.rules import RULES_BY_ID
 
 
 def stale() -> Iterator[str]:
     """The mutants and rules that lack a run to their violation."""
-    for name in (*MUTANTS, *RULES_BY_ID):
+    for name in (*MUTANTS, *NECESSITY):
         try:
             run_of_mutant(MUTANTS[name]) if name in MUTANTS else run_without(RULES_BY_ID[name])
         except LookupError:

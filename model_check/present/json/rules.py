@@ -40,7 +40,7 @@ class NecessityPart(ReportPart, frozen=True, kw_only=True):
 
 
 class LivenessNecessityPart(ReportPart, frozen=True, kw_only=True):
-    """The need for a rule of a feature: the failure of a mutant that breaks only this rule."""
+    """The need for a rule of liveness: the failure of a mutant that breaks only this rule."""
 
     failure: str
     mutant: str
@@ -67,7 +67,7 @@ class RulePart(ReportPart, frozen=True, kw_only=True):
     mutants: Sequence[str]
     """The mutants that break this rule before any other."""
     necessity: NecessityPart | None
-    """Null for a rule of a feature, which safety does not need."""
+    """Null for a rule that serves only liveness."""
     liveness: LivenessNecessityPart | None
     """Null for the other rules."""
 

@@ -1,0 +1,79 @@
+"""The logs and the applied entries that the most general server tries in a step.
+
+With all rules on them, only few can pass; if one of these rules is missing, all are tried.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import product
+
+from raft_ref.events import Apply, Event, Receive, Restore
+from raft_ref.messages import AppendEntries, InstallSnapshot
+from raft_ref.types import Leader, Log, NodeState
+from spec.most_general.scope import Scope
+from spec.observation.observed_step import ObservedStep
+
+_RULES_OF_APPLYING = frozenset({"APPLY-COMMITTED", "APPLY-ORDER"})
+_RULES_OF_SNAPSHOTS = frozenset({"SNAPSHOT-SOURCE", "SNAPSHOT-AHEAD", "SNAPSHOT-KEEPS"})
+_RULES_OF_LOGS = frozenset(
+    {
+        "LEADER-APPEND-ONLY",
+        "LEADER-ENTRY-TERM",
+        "LOG-SOURCE",
+        "FOLLOWER-SPLICE-SOURCE",
+        "FOLLOWER-SPLICE-CONFLICT",
+        "RESTART-LOG",
+    }
+)
+
+
+class LogCandidates:
+    """The candidates of a server that obeys the ``rules`` with these ids, within a ``scope``."""
+
+    def __init__(self, scope: Scope, rules: frozenset[str]) -> None:
+        self._scope, self._rules = scope, rules
+        self._all_logs = None if rules >= _RULES_OF_LOGS | _RULES_OF_SNAPSHOTS else scope.logs
+
+    def logs(self, own: Log, chosen: NodeState, event: Event) -> Iterable[Log]:
+        """The logs that may follow ``own``, for a server with the term and role of ``chosen``."""
+        if self._all_logs is not None:
+            return self._all_logs
+        logs = dict.fromkeys((own, *self._changed(own, chosen, event)))
+        if self._scope.snapshots:
+            logs |= dict.fromkeys(map(own.compacted, range(own.snapshot_index, own.last_index + 1)))
+        return [log for log in logs if log.last_index <= self._scope.max_log]
+
+    def _changed(self, own: Log, chosen: NodeState, event: Event) -> Iterator[Log]:
+        match event:
+            case Receive(AppendEntries(prev_log_index=first, entries=entries)):
+                for kept in range(own.snapshot_index, own.last_index + 1):
+                    for end in range(max(kept - first, 0), len(entries) + 1):
+                        new = entries[max(kept - first, 0) : end]
+                        if not new or first <= kept:
+                            yield own.truncate_from(kept + 1).append(*new)
+            case Receive(InstallSnapshot(last_included_index=index, last_included_term=term)):
+                yield Log((), index, term)
+            case _ if isinstance(chosen.role, Leader):  # spontaneously
+                own_term = [
+                    each for each in self._scope.entries if each.term == chosen.current_term
+                ]
+                for length in range(1, self._scope.max_log - own.last_index + 1):
+                    yield from (own.append(*new) for new in product(own_term, repeat=length))
+            case _:
+                pass  # the log stays as it is
+
+    def applied(self, step: ObservedStep) -> Iterator[tuple[Apply | Restore, ...]]:
+        """The changes of the state machine in a step: first, all that it can apply."""
+        log = step.after.state.log
+        done = 0 if step.is_restart else step.before.evidence.last_applied
+        loads = step.advances_base and not step.compacts and log.snapshot_index > done
+        first = max(done, log.snapshot_index)
+        entries = log.between(first, max(step.after.state.commit_index, step.applied_before))
+        applied = tuple(Apply(index, each) for index, each in enumerate(entries, start=first + 1))
+        yield (Restore(*log.base), *applied) if loads else applied
+        if applied and self._scope.snapshots and "SNAPSHOT-APPLIED" not in self._rules:
+            yield ()
+        if not self._rules >= _RULES_OF_APPLYING:
+            for index, entry in product(range(1, self._scope.max_log + 1), self._scope.entries):
+                yield (Apply(index, entry),)

@@ -1,0 +1,89 @@
+"""The events and outputs of the most general server that concern reads and leases.
+
+Other messages are sent as early as possible, since that only allows more. A round is different: it
+confirms only reads that began before it. And TimeoutNow ends a lease. So each of these, and each
+answer to a read, is a step of its own, which leaves the state as it is.
+
+Two simplifications lose nothing:
+
+- *Rounds travel alone*, in an empty AppendEntries and in a rejection. A message that also carries
+  entries, or an acknowledgement, allows no more than the two that it combines.
+- *One read.* No rule allows anything because of another read. So a run that violates
+  LinearizableReads does so without all reads but one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import product
+
+from raft_ref.events import (
+    ContactLost,
+    Event,
+    HeartbeatTimeout,
+    LeaseExpired,
+    Output,
+    ReadReady,
+    ReadRequest,
+    Send,
+    TransferRequest,
+)
+from raft_ref.messages import AppendEntries, TimeoutNow
+from spec.most_general.scope import Scope
+from spec.observation.evidence import MonitorState
+from spec.property_forms import AtMost
+
+
+def _is_read(event: object) -> bool:
+    return isinstance(event, ReadRequest)
+
+
+ONE_READ = AtMost("max_reads", 1, _is_read)
+
+
+def read_events(scope: Scope, server: MonitorState) -> Iterator[Event]:
+    """The events that can change the evidence about reads."""
+    reads, lease = server.evidence.reads, server.evidence.lease
+    if reads is None:
+        return
+    yield ReadRequest(1)
+    if lease is not None and lease.expired < reads.sent:
+        yield LeaseExpired(lease.expired + 1)
+    if lease is not None and lease.promised_term is not None:
+        yield ContactLost()
+    if scope.transfers:
+        yield from map(TransferRequest, server.members.peers(server.id))
+
+
+def read_outputs(scope: Scope, server: MonitorState, event: Event) -> Iterator[tuple[Output, ...]]:
+    """The outputs to try on ``event``; the rules decide which are allowed."""
+    reads = server.evidence.reads
+    match event:
+        case ReadRequest() | LeaseExpired() | ContactLost():
+            yield ()
+        case TransferRequest(target):
+            for term in scope.terms[1:]:
+                yield (Send(TimeoutNow(source=server.id, destination=target, term=term)),)
+        case HeartbeatTimeout() if reads is not None:
+            if reads.sent < (scope.rounds or 0):
+                yield tuple(_round(server, reads.sent + 1))
+            for read, index in product(reads.pending, range(scope.max_log + 1)):
+                yield (ReadReady(read.id, index),)
+        case _:
+            pass
+
+
+def _round(server: MonitorState, number: int) -> Iterator[Send]:
+    for peer in server.members.peers(server.id):
+        yield Send(
+            AppendEntries(
+                source=server.id,
+                destination=peer,
+                term=server.state.current_term,
+                prev_log_index=0,
+                prev_log_term=0,
+                entries=(),
+                leader_commit=0,
+                round=number,
+            )
+        )
