@@ -270,8 +270,8 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
         decode_event,
         '{"type": null}',
         "at $.type: expected one of ElectionTimeout, HeartbeatTimeout, ClientRequest, Receive, "
-        "Restart, ContactLost, QuorumCheck, TransferRequest, TransferTimeout, Compact, ReadRequest, "
-        "LeaseExpired; found null",
+        "Restart, ContactLost, QuorumCheck, TransferRequest, TransferTimeout, Compact, "
+        "ReadRequest, LeaseExpired; found null",
     ),
     ("an array as tag", decode_output, '{"type": []}', "at $.type: expected one of Send, Apply, "),
     (
