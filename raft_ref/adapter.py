@@ -24,7 +24,9 @@ _NOT_SUPPORTED, _MALFORMED_REQUEST, _CRASH = 10, 12, 13
 _STATE_FIELDS = ("current_term", "voted_for", "role", "log", "commit_index")
 _EVENTS = ("election_timeout", "heartbeat_timeout", "propose", "restart")
 _TIMERS = ("contact_lost", "quorum_check", "transfer_timeout")
-_REPORTS = ("applied", "redirect", "transfer", *_TIMERS)
+_ARGUMENTS = {"transfer": "target", "compact": "index", "read": "read", "lease_expired": "round"}
+"""The events of features that have an argument, and its field in the request."""
+_REPORTS = ("applied", "redirect", *_ARGUMENTS, *_TIMERS)
 _OPTIONAL_FIELDS = ("disk", "in_contact", "transferee")
 
 
@@ -54,8 +56,9 @@ class AdapterServer(ABC):
     @abstractmethod
     def state(self) -> Json:
         """Those of ``current_term``, ``voted_for``, ``role``, ``log`` and ``commit_index`` that can
-        be observed; ``disk``, if the server goes on while it writes; and, optionally,
-        ``in_contact`` and ``transferee``."""
+        be observed; ``disk``, if the server goes on while it writes; ``snapshot_index`` and
+        ``snapshot_term``, if it has discarded entries; ``reads``, if it has `read`; and,
+        optionally, ``in_contact`` and ``transferee``."""
 
     @abstractmethod
     def fingerprint(self) -> str:
@@ -94,6 +97,26 @@ class AdapterServer(ABC):
     def transfer_timeout(self) -> list[Json]:
         """Let the timer of a leader's transfer fire."""
         raise Unsupported("the adapter has no method transfer_timeout")
+
+    def compact(self, index: int) -> list[Json]:
+        """Take a snapshot and discard the entries up to ``index``, if these are applied."""
+        raise Unsupported("the adapter has no method compact")
+
+    def restored(self) -> Json | None:
+        """``index`` and ``term`` of a leader's snapshot that was loaded since the last call."""
+        return None
+
+    def read(self, read: int) -> list[Json]:
+        """Pass a client's read to the server. No pending read has this number."""
+        raise Unsupported("the adapter has no method read")
+
+    def read_ready(self) -> list[Json]:
+        """The reads answered since the last call, each with ``read`` and ``index``."""
+        raise Unsupported("the adapter has a method read, but no method read_ready")
+
+    def lease_expired(self, number: int) -> list[Json]:
+        """Let the lease time pass since the leader first sent the round with this number."""
+        raise Unsupported("the adapter has no method lease_expired")
 
     def applied(self) -> list[Json]:
         """The entries applied since the last call, each with ``index``, ``term``, ``command``."""
@@ -196,20 +219,15 @@ class _AdapterHost:
                 messages = server.propose(request["command"])
             case "deliver":
                 messages = server.deliver(request["from"], request["payload"])
-            case "transfer":
-                messages = server.transfer(request["target"])
+            case _ if kind in _ARGUMENTS:
+                messages = getattr(server, kind)(request[_ARGUMENTS[kind]])
             case _ if kind in (*_EVENTS, *_TIMERS, "persist"):
                 messages = getattr(server, kind)()
             case _:
                 raise Unsupported(f"no request {kind!r}")
         if not isinstance(messages, list):
             raise Unsupported(f"{kind} must return the list of messages sent, not {messages!r}")
-        answer: Json = {"messages": _from(node, messages)}
-        if _reports(server, "applied"):
-            answer["applied"] = server.applied()
-        if kind == "propose" and _reports(server, "redirect"):
-            answer["redirect"] = server.redirect()
-        return answer
+        return {"messages": _from(node, messages)} | _outputs(server, kind)
 
     def _view(self, node: int) -> Json:
         server = self._servers[node]
@@ -218,6 +236,20 @@ class _AdapterHost:
             writes = [each | {"messages": _from(node, each["messages"])} for each in disk["writes"]]
             state = state | {"disk": disk | {"writes": writes}}
         return {"state": state, "fingerprint": server.fingerprint()}
+
+
+def _outputs(server: AdapterServer, event: str) -> Json:
+    """The optional fields of the reply to an event."""
+    outputs: Json = {}
+    if _reports(server, "applied"):
+        outputs["applied"] = server.applied()
+    if event == "propose" and _reports(server, "redirect"):
+        outputs["redirect"] = server.redirect()
+    if _reports(server, "restored"):
+        outputs["restored"] = server.restored()
+    if _reports(server, "read"):
+        outputs["read_ready"] = server.read_ready()
+    return outputs
 
 
 def _reports(server: AdapterServer, method: str) -> bool:

@@ -125,8 +125,9 @@ def _finding_options(command: _F) -> _F:
     "of raft-ref mutants. cover: runs that together take every step of the core within two "
     "terms. random: random walks that prefer steps rarely taken before. partitions: random "
     "runs with many changes of leader, so that logs diverge. elections: random runs in which "
-    "leaders time out, followers get commands, and the declared features are used; added to "
-    "other random runs if the adapter declares a feature.",
+    "leaders time out, followers get commands, and the declared features are used. snapshots: "
+    "followers fall behind a leader that compacts. reads: clients read at new and deposed leaders. "
+    "The last three are added to other random runs if the adapter declares such a feature.",
 )
 @options_from(Plan)
 @options_from(Bounds, "servers")

@@ -17,6 +17,7 @@ from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
 from spec.property_forms import Property
 from spec.rules import rules_of
+from spec.rules.rule import Rule
 
 ConformanceVerdict: TypeAlias = Literal[
     "conforms", "violates", "failed-step", "malformed", "adapter-failed", "inconclusive"
@@ -61,13 +62,32 @@ class ForeignSetup:
 
     def checker(self, hidden: frozenset[str]) -> RuleChecker:
         """Checks the rules that bind the implementation, as far as nothing is ``hidden``."""
-        return RuleChecker(self.profile, hidden, ignored=self.space.ignored, features=self.features)
+        return foreign_checker(self.space, self.profile, hidden)
+
+
+def foreign_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
+    """See `ForeignSetup.checker`."""
+    features = space.bounds.features
+    unreported = {*rules_of(features)} - {*_reported_rules(features)}
+    ignored = space.ignored.union(each.id for each in unreported if each.observes & hidden)
+    return RuleChecker(profile, hidden, ignored=ignored, features=features)
+
+
+def _reported_rules(features: frozenset[str]) -> list[Rule]:
+    """The rules that a report names if they are unobservable or not exercised. Those on snapshots
+    bind every server, but nothing is missing for one that takes none."""
+    return [
+        each for each in rules_of(features) if each.group != "snapshot" or "snapshots" in features
+    ]
 
 
 def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
     """``bounds`` with exactly these of the features that an adapter can declare."""
     switches: dict[str, Any] = {name: name in features for name in get_args(FeatureName)}
-    return replace(bounds, **switches)
+    by_index, by_lease = switches.pop("read_index"), switches.pop("lease_reads")
+    return replace(
+        bounds, reads="index" if by_index else "lease" if by_lease else "none", **switches
+    )
 
 
 def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
@@ -106,7 +126,7 @@ def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
 def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
     """The properties and rules that cannot be checked because of ``hidden`` fields, and which."""
     _, properties = judgeable(space.chosen_properties, hidden)
-    rules = rules_of(space.bounds.features) if space.rules else ()
+    rules = _reported_rules(space.bounds.features) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
     return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}
 
@@ -122,7 +142,7 @@ def judged_vacuously(
     if space.rules:
         # Without a disk, the state that an adapter reports counts as durable. Losing any of it
         # breaks a rule on restarts.
-        binding = rules_of(space.bounds.features)
+        binding = _reported_rules(space.bounds.features)
         rules = (each for each in binding if each.group != "disk" or "disk" not in hidden)
         items |= {rule.id: (rule.exercised_by,) for rule in rules if rule.exercised_by}
     lacking = unexercised(items, reached)

@@ -139,7 +139,9 @@ def _value(shape: Shape, data: Any) -> object:
             return tuple(_value(item, each) for each in data)
         case Record(value_type):
             return value_of(value_type, data)
-        case SetOf() | MapOf() | Sum():
+        case SetOf(item):
+            return frozenset(_value(item, each) for each in data)
+        case MapOf() | Sum():
             raise TypeError(f"no message has a field of such a shape: {shape}")
         case _:
             assert_never(shape)

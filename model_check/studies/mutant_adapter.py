@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, get_args, get_type_hints
 
@@ -27,18 +27,25 @@ from model_check.raft.system import RaftNode
 from raft_ref import (
     Apply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Follower,
     HeartbeatTimeout,
     Leader,
+    LeaseExpired,
     Message,
     NodeState,
     NotLeader,
+    Output,
     PersistentState,
     QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
     Receive,
     Restart,
+    Restore,
     TransferRequest,
     TransferTimeout,
     role_name,
@@ -47,6 +54,7 @@ from raft_ref.codec import decode_message, dumps, encode, parse
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.features import events_of
 from raft_ref.tracing import message_part
+from raft_ref.types import Reads
 from spec.observation.disk import disk_of
 
 COMMAND = (sys.executable, "-m", "model_check.studies.mutant_adapter")
@@ -84,13 +92,17 @@ class _Servers:
         reports = {"applied", "redirect", "in_contact", "transferee", *events_of(bounds.features)}
         reports |= {"contact_lost"} if bounds.pre_vote else set()
         reports |= {"disk"} if bounds.disk == "async" else set()
+        reports |= {"compact"} if bounds.snapshots else set()
+        self._has_reads = "read" in reports
+        self._pending = dict.fromkeys(self._states, frozenset[int]())
+        """The reads that clients wait for; a mutant may keep them anywhere, or forget them."""
         self.init = {
             "name": mutant.id if mutant else "raft-ref's reference core",
             "unobservable": [],
             "unsupported": [],
             "reports": sorted(reports),
             "features": sorted(bounds.features.intersection(get_args(FeatureName))),
-            "states": [{"node": node, **_view(state)} for node, state in self._states.items()],
+            "states": [{"node": node, **self._shown(node)} for node in self._states],
         }
 
     def answer(self, request: _Part) -> _Part:
@@ -100,10 +112,17 @@ class _Servers:
             return {}
         if request["type"] == "reset":
             self._states[node] = self._node.initial(node)
-            return {"messages": [], **_view(self._states[node])}
-        (outcome,) = self._node.outcomes(node, self._states[node], _event(request))
+            self._pending[node] = frozenset()
+            return {"messages": [], **self._shown(node)}
+        event = _event(request)
+        (outcome,) = self._node.outcomes(node, self._states[node], event)
         self._states[node] = outcome.state
-        reply = {"messages": list(map(_message, outcome.messages)), **_view(outcome.state)}
+        reply: _Part = {"messages": list(map(_message, outcome.messages))}
+        if self._has_reads:
+            reply["read_ready"] = self._answered(node, event, outcome.outputs)
+        for each in outcome.outputs:
+            if isinstance(each, Restore):
+                reply["restored"] = {"index": each.index, "term": each.term}
         reply["applied"] = [
             {"index": each.index, "term": each.entry.term, "command": each.entry.payload}
             for each in outcome.outputs
@@ -112,7 +131,22 @@ class _Servers:
         if request["type"] == "propose":
             named = (each.leader for each in outcome.outputs if isinstance(each, NotLeader))
             reply["redirect"] = next(named, None)
-        return reply
+        return reply | self._shown(node)
+
+    def _answered(self, node: int, event: ServerEvent, outputs: Iterable[Output]) -> list[_Part]:
+        pending = set() if isinstance(event, Restart) else {*self._pending[node]}
+        pending |= {event.id} if isinstance(event, ReadRequest) else set()
+        answers = []
+        for each in outputs:
+            if isinstance(each, ReadReady) and each.id in pending:
+                answers.append({"read": each.id, "index": each.index})
+            if isinstance(each, ReadReady | ReadLost):
+                pending.discard(each.id)
+        self._pending[node] = frozenset(pending)
+        return answers
+
+    def _shown(self, node: int) -> _Part:
+        return _view(self._states[node], self._pending[node] if self._has_reads else None)
 
 
 _EVENTS: Mapping[str, ServerEvent] = {
@@ -134,6 +168,12 @@ def _event(request: _Part) -> ServerEvent:
             return ClientRequest(request["command"])
         case "transfer":
             return TransferRequest(request["target"])
+        case "compact":
+            return Compact(request["index"])
+        case "read":
+            return ReadRequest(request["read"])
+        case "lease_expired":
+            return LeaseExpired(request["round"])
         case kind:
             return _EVENTS[kind]
 
@@ -149,7 +189,7 @@ def _message(message: Message) -> _Part:
 
 
 @lru_cache(maxsize=1 << 14)
-def _view(state: NodeState) -> _Part:
+def _view(state: NodeState, pending: frozenset[int] | None) -> _Part:
     shown = _stored(state.persistent)
     shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
     shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact
@@ -160,12 +200,20 @@ def _view(state: NodeState) -> _Part:
             for each in disk.writes
         ]
         shown["disk"] = {"durable": _stored(disk.durable), "writes": writes}
-    return {"state": shown, "fingerprint": repr(state)}
+    if pending is not None:
+        reads = state.role.reads if isinstance(state.role, Leader) else Reads()
+        shown["reads"] = {
+            "pending": sorted(pending),
+            "round": reads.round,
+            "expired": reads.expired,
+        }
+    return {"state": shown, "fingerprint": f"{state!r} {sorted(pending or ())}"}
 
 
 def _stored(state: PersistentState) -> _Part:
     log = [encode(entry) for entry in state.log.entries]
-    return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log}
+    base = {"snapshot_index": state.log.snapshot_index, "snapshot_term": state.log.snapshot_term}
+    return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log} | base
 
 
 def main() -> None:

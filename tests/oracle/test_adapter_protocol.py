@@ -15,14 +15,12 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import (
     AdapterProtocolError,
     DeliverOk,
-    DeliverRequest,
     EntryPart,
     ErrorReply,
     MessagePart,
     StatePart,
-    decode_reply,
-    encode_request,
 )
+from model_check.oracle.adapter.requests import DeliverRequest, decode_reply, encode_request
 from model_check.raft.bounds import Bounds
 from spec import formats
 from tests.oracle.test_conform import explore

@@ -8,14 +8,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from typing import get_args
 
 import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.protocol import FeatureName
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.play.elections import election_runs
@@ -51,7 +49,7 @@ from tests.support.trace_lines import (
 )
 from tests.support.trace_writer import recorded
 
-ALL: tuple[str, ...] = get_args(FeatureName)
+ALL: tuple[str, ...] = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
 BROKEN = (sys.executable, "-m", "tests.support.feature_bugs")
 REFERENCE = (sys.executable, str(PEERS / "reference/adapter.py"))
 

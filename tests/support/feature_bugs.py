@@ -1,5 +1,5 @@
-"""An adapter for the core with all features. ``--option breaks=RULE`` breaks a rule of one, and
-``--option lacks=EVENT`` withholds an event."""
+"""An adapter for the core with the features of elections. ``--option breaks=RULE`` breaks a rule of
+one, and ``--option lacks=EVENT`` withholds an event."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from raft_ref import (
     step,
 )
 from raft_ref.adapter import serve
-from tests.peers.reference.adapter import SWITCHES, ReferenceServer
+from tests.peers.reference.adapter import ELECTION_SWITCHES, ReferenceServer
 
 
 class BrokenServer(ReferenceServer):
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
-        super().__init__(node, nodes, dict.fromkeys(SWITCHES, "true"))
+        super().__init__(node, nodes, dict.fromkeys(ELECTION_SWITCHES, "true"))
         self._breaks, self._lacks = options.get("breaks"), options.get("lacks")
 
     def provides(self, method: str) -> bool:

@@ -22,7 +22,8 @@ from msgspec import UNSET, Meta, Struct
 from msgspec.inspect import DataclassType, StructType, multi_type_info
 
 from model_check.linearizability.format import AnyOperationLine
-from model_check.oracle.adapter.protocol import MESSAGE_FIELDS, AnyReply, AnyRequest
+from model_check.oracle.adapter.protocol import MESSAGE_FIELDS, AnyReply
+from model_check.oracle.adapter.requests import AnyRequest
 from model_check.oracle.adapter.schedule import SchedulePart
 from model_check.oracle.traces.native.lines import AnyTraceLine, ElidedEntriesFields, Header
 from model_check.oracle.vectors.format import VectorFile

@@ -15,17 +15,22 @@ from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Un
 from model_check.oracle.adapter.protocol import (
     PROTOCOL_VERSION,
     AnyReply,
+    ErrorReply,
+    EventReply,
+    InitOk,
+)
+from model_check.oracle.adapter.requests import (
     AnyRequest,
+    BeginReadRequest,
     BeginTransferRequest,
+    CompactRequest,
     ContactLostRequest,
     CrashRequest,
     DeliverRequest,
     ElectionTimeoutRequest,
-    ErrorReply,
-    EventReply,
     HeartbeatTimeoutRequest,
-    InitOk,
     InitRequest,
+    LeaseExpiredRequest,
     PersistRequest,
     ProposeRequest,
     QuorumCheckRequest,
@@ -35,11 +40,14 @@ from model_check.oracle.adapter.protocol import (
 )
 from raft_ref import (
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    LeaseExpired,
     NodeId,
     QuorumCheck,
+    ReadRequest,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -245,5 +253,11 @@ def _feature_request(msg_id: int, node: NodeId, event: ExtensionEvent) -> AnyReq
             return QuorumCheckRequest(msg_id=msg_id, node=node)
         case TransferTimeout():
             return TransferTimeoutRequest(msg_id=msg_id, node=node)
+        case Compact(index):
+            return CompactRequest(msg_id=msg_id, node=node, index=index)
+        case ReadRequest(read):
+            return BeginReadRequest(msg_id=msg_id, node=node, read=read)
+        case LeaseExpired(number):
+            return LeaseExpiredRequest(msg_id=msg_id, node=node, round=number)
         case _:
             assert_never(event)

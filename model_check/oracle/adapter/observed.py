@@ -26,6 +26,7 @@ from model_check.oracle.adapter.protocol import (
     EventReply,
     MessagePart,
     ProposeOk,
+    ReadProgress,
     ResetOk,
     StatePart,
     StoredPart,
@@ -33,14 +34,17 @@ from model_check.oracle.adapter.protocol import (
 )
 from model_check.raft.json_parts import value_of
 from raft_ref import (
+    AppendEntries,
     Apply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Entry,
     Follower,
     HeartbeatTimeout,
     Leader,
+    LeaseExpired,
     Log,
     Message,
     NodeId,
@@ -48,8 +52,12 @@ from raft_ref import (
     Output,
     PersistentState,
     QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
     Receive,
     Restart,
+    Restore,
     Role,
     Send,
     TransferRequest,
@@ -61,6 +69,8 @@ from spec.describe import servers_text
 from spec.observation.disk import ReportedState
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES
+
+NO_READS = ReadProgress(pending=frozenset(), round=0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +84,7 @@ class ObservedState(ReportedState):
     fingerprint: str = ""
     waiting: tuple[ForeignMessage, ...] = ()
     """The messages that wait for a write. `disk` has those of them that the rules can read."""
+    reads: ReadProgress = NO_READS
 
     @property
     def outstanding_writes(self) -> int:
@@ -126,10 +137,13 @@ EVENT_TYPES: dict[str, type[EnvironmentEvent]] = {
     "quorum_check": QuorumCheck,
     "transfer": TransferRequest,
     "transfer_timeout": TransferTimeout,
+    "compact": Compact,
+    "read": ReadRequest,
+    "lease_expired": LeaseExpired,
 }
 """The events that an adapter may provide, by name."""
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
-ForeignOutput: TypeAlias = ForeignSend | Apply | NotLeader
+ForeignOutput: TypeAlias = ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
 ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
 ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
@@ -149,6 +163,7 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
         role=_role(part),
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
+        reads=_value_or(part.reads, NO_READS),
     )
     if isinstance(part.disk, UnsetType):
         return state
@@ -183,18 +198,62 @@ def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> Persis
 
 def reported_outputs(
     reply: EventReply, provided: frozenset[str]
-) -> tuple[tuple[Apply, ...], NodeId | None]:
-    """The entries that the server applied, and the leader that it named to a client, if any.
+) -> tuple[tuple[Apply, ...], NodeId | None, Restore | None, tuple[ReadReady, ...]]:
+    """The entries that the server applied, the leader that it named to a client, the snapshot that
+    it loaded, and the reads that it answered.
 
     Raises:
         AdapterProtocolError: if ``reply`` lacks a field that the adapter provides, or has one that
             it does not.
     """
     if isinstance(reply, ResetOk):  # a reset is not an event: nothing is reported of it
-        return (), None
+        return (), None, None, ()
     _require_as_declared("the reply", reply, provided)
     applied = tuple(Apply(each.index, _entry(each)) for each in _value_or(reply.applied, []))
-    return applied, _value_or(reply.redirect, None) if isinstance(reply, ProposeOk) else None
+    redirect = _value_or(reply.redirect, None) if isinstance(reply, ProposeOk) else None
+    restored = Restore(reply.restored.index, reply.restored.term) if reply.restored else None
+    answers = tuple(ReadReady(each.read, each.index) for each in reply.read_ready)
+    return applied, redirect, restored, answers
+
+
+def lost_reads(
+    before: ObservedState, event: ForeignEvent, after: ObservedState, answers: Iterable[ReadReady]
+) -> tuple[ReadLost, ...]:
+    """The reads that a step has dropped without an answer, other than by a crash.
+
+    Raises:
+        AdapterProtocolError: if it answers or keeps a read that was not pending. Nothing could
+            check the answer to such a read.
+    """
+    left = set() if isinstance(event, Restart) else {*before.reads.pending}
+    if isinstance(event, ReadRequest):
+        left.add(event.id)
+    for read in (*(each.id for each in answers), *after.reads.pending):
+        if read not in left:
+            raise AdapterProtocolError(
+                f"read {read} is in read_ready or in state.reads.pending, but it has not begun, or "
+                "it was answered, dropped or lost in a crash"
+            )
+        left.remove(read)
+    return tuple(map(ReadLost, sorted(left)))
+
+
+def require_begun_rounds(state: ObservedState, sent: Iterable[ForeignMessage]) -> None:
+    """Check that a leader's state counts the rounds that it has ``sent``.
+
+    Raises:
+        AdapterProtocolError: if it does not. The lease of such a round could never expire.
+    """
+    for request in map(understood, sent if isinstance(state.role, Leader) else ()):
+        if (
+            isinstance(request, AppendEntries)
+            and request.term == state.current_term
+            and request.round > state.reads.round
+        ):
+            raise AdapterProtocolError(
+                f"server {request.source} sent round {request.round}, but state.reads.round is "
+                f"{state.reads.round}"
+            )
 
 
 def _require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> None:
@@ -205,12 +264,14 @@ def _require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> N
     """
     for field in _declarable_fields(type(part)):
         is_given = getattr(part, field) is not UNSET
-        if is_given != (field in provided):
+        declared = "read" if field == "reads" else field
+        if is_given != (declared in provided):
             is_basic = field in BASIC_NAMES
             raise AdapterProtocolError(
                 f"{name} {'has' if is_given else 'lacks'} the field {field!r}, which init_ok "
                 f"{'lists' if is_given == is_basic else 'does not list'} in "
                 f"{'unobservable' if is_basic else 'reports'}"
+                + ("" if declared == field else f" as {declared!r}")
             )
 
 
@@ -297,7 +358,7 @@ def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
 def as_core_output(output: ForeignOutput) -> Output | None:
     """``output`` as an output of the core; None for a message of an unknown kind, and for one that
     was made in an earlier step."""
-    if isinstance(output, Apply | NotLeader):
+    if not isinstance(output, ForeignSend):
         return output
     message = understood(output.message)
     return None if message is None or output.stage == "released" else Send(message)

@@ -17,11 +17,9 @@ from model_check.oracle.adapter.protocol import (
     AdapterProtocolError,
     AdapterReply,
     AnyReply,
-    AnyRequest,
-    decode_reply,
-    encode_request,
     looks_like_reply,
 )
+from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
 
 STEP_TIMEOUT = 10.0
 """Seconds within which an adapter must answer each request, by default."""

@@ -1,12 +1,13 @@
 """The lines of the adapter protocol as types; ``spec/formats/adapter_protocol.md`` explains them.
 
-Every request and reply is checked against these types, and the published schema
+Every line is checked against these types and those of `requests`, and the published schema
 ``spec/formats/schemas/adapter.schema.json`` is generated from them.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import count
 from typing import Annotated, ClassVar, Literal, TypeAlias, TypeVar, get_args
 
 import msgspec
@@ -43,12 +44,32 @@ OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
 An extension of the protocol adds its names here, never to the two lists above: adapters that were
 written before it do not list them, and keep working.
 """
-FeatureName: TypeAlias = Literal["noop", "pre_vote", "sticky", "check_quorum", "transfer"]
+FeatureName: TypeAlias = Literal[
+    "noop",
+    "pre_vote",
+    "sticky",
+    "check_quorum",
+    "transfer",
+    "snapshots",
+    "read_index",
+    "lease_reads",
+]
 """The features (`raft_ref.features`) that an adapter may declare, so that their rules bind it."""
 FeatureReport: TypeAlias = Literal[
-    "contact_lost", "quorum_check", "transfer", "transfer_timeout", "in_contact", "transferee"
+    "contact_lost",
+    "quorum_check",
+    "transfer",
+    "transfer_timeout",
+    "in_contact",
+    "transferee",
+    "compact",
+    "read",
+    "lease_expired",
 ]
-"""As `OptionalName`: the events and fields of features. Nothing is missing without the feature."""
+"""As `OptionalName`: the events and fields of features. Nothing is missing without the feature.
+
+``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply.
+"""
 
 BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *get_args(EventName)})
 _KNOWN_NAMES = {
@@ -57,109 +78,18 @@ _KNOWN_NAMES = {
     "reports": (*get_args(OptionalName), *get_args(FeatureReport)),
     "features": get_args(FeatureName),
 }
+_FEATURES_OF = {
+    "compact": ("snapshots",),
+    "read": ("read_index", "lease_reads"),
+    "lease_expired": ("lease_reads",),
+}
+"""Without one of these features, no property would check the effects of the event."""
+_FOR_CLOCKS = frozenset({"current_term", "role", "read", "lease_expired"})
 _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(StateField)})]
 _UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": get_args(EventName)})]
 _ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
 _DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": get_args(FeatureName)})]
 
-
-# --- requests --------------------------------------------------------------------------------
-
-
-class AdapterRequest(
-    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="type"
-):
-    """A request. Requests are answered in the order in which they are sent."""
-
-    msg_id: Natural
-
-
-class InitRequest(AdapterRequest, frozen=True, kw_only=True, tag="init"):
-    """Start the cluster."""
-
-    protocol_version: Literal[1]
-    nodes: list[NodeNumber]
-    options: dict[str, str]
-
-
-class NodeRequest(AdapterRequest, frozen=True, kw_only=True):
-    """A request to one server."""
-
-    node: NodeNumber
-
-
-class ResetRequest(NodeRequest, frozen=True, kw_only=True, tag="reset"):
-    """Put the server back into its state after `InitRequest`."""
-
-
-class ElectionTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="election_timeout"):
-    """Let the election timer fire."""
-
-
-class HeartbeatTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="heartbeat_timeout"):
-    """Let the heartbeat timer fire."""
-
-
-class ProposeRequest(NodeRequest, frozen=True, kw_only=True, tag="propose"):
-    """Pass a client's command to the server."""
-
-    command: str
-
-
-class DeliverRequest(
-    NodeRequest, frozen=True, kw_only=True, tag="deliver", rename={"source": "from"}
-):
-    """Pass a message to the server."""
-
-    source: NodeNumber
-    payload: str
-
-
-class PersistRequest(NodeRequest, frozen=True, kw_only=True, tag="persist"):
-    """Complete the server's oldest outstanding write."""
-
-
-class CrashRequest(NodeRequest, frozen=True, kw_only=True, tag="crash"):
-    """Stop the server and lose its volatile state."""
-
-
-class RestartRequest(NodeRequest, frozen=True, kw_only=True, tag="restart"):
-    """Start the server again with its durable state."""
-
-
-class ContactLostRequest(NodeRequest, frozen=True, kw_only=True, tag="contact_lost"):
-    """Let the minimum election timeout pass at a follower, without starting an election."""
-
-
-class QuorumCheckRequest(NodeRequest, frozen=True, kw_only=True, tag="quorum_check"):
-    """Let a leader check whether a quorum has answered it."""
-
-
-class BeginTransferRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer"):
-    """Ask a leader to hand over to another server."""
-
-    target: NodeNumber
-
-
-class TransferTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer_timeout"):
-    """Let the timer of a leader's transfer fire."""
-
-
-AnyRequest: TypeAlias = (
-    InitRequest
-    | ResetRequest
-    | ElectionTimeoutRequest
-    | HeartbeatTimeoutRequest
-    | ProposeRequest
-    | DeliverRequest
-    | PersistRequest
-    | CrashRequest
-    | RestartRequest
-    | ContactLostRequest
-    | QuorumCheckRequest
-    | BeginTransferRequest
-    | TransferTimeoutRequest
-)
 
 # --- parts of replies ------------------------------------------------------------------------
 
@@ -181,6 +111,35 @@ class AppliedPart(ProtocolPart, frozen=True, kw_only=True):
     index: Natural
     term: Natural
     command: str | None
+
+
+class RestoredPart(ProtocolPart, frozen=True, kw_only=True):
+    """The last entry of a leader's snapshot that has replaced the state machine."""
+
+    index: Natural
+    term: Natural
+
+
+class AnsweredRead(ProtocolPart, frozen=True, kw_only=True):
+    """A read that was answered from a state machine with the entries up to ``index``."""
+
+    read: Natural
+    index: Natural
+
+
+class ReadProgress(ProtocolPart, frozen=True, kw_only=True):
+    """The reads and rounds of a server. They determine which events can happen next."""
+
+    pending: frozenset[Natural]
+    """The reads that it may still answer. One that disappears without an answer is lost."""
+    round: Natural
+    """The last round that it has begun in its term."""
+    expired: Natural = 0
+    """The last round of its term whose lease has expired."""
+
+    def free_id(self) -> int:
+        """The lowest number that no pending read has."""
+        return next(each for each in count(1) if each not in self.pending)
 
 
 class MessagePart(
@@ -231,6 +190,7 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     disk: DiskPart | UnsetType = UNSET
     in_contact: bool | UnsetType = UNSET
     transferee: NodeNumber | UnsetType | None = UNSET
+    reads: ReadProgress | UnsetType = UNSET
 
 
 FORMAT = Format(
@@ -276,7 +236,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     states: list[InitialState]
 
     def __post_init__(self) -> None:
-        """Refuse names that this version does not know.
+        """Refuse names that this version does not know, and those that do not fit together.
 
         Raises:
             ValueError: with the unknown name, the known ones, and what to do.
@@ -289,6 +249,21 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
                         f"only {', '.join(known)} there: correct the name, leave it out, or use a "
                         f"newer raft-ref"
                     )
+        self._check_features()
+
+    def _check_features(self) -> None:
+        if {"read_index", "lease_reads"} <= {*self.features}:
+            raise ValueError("init_ok lists both read_index and lease_reads: choose one")
+        for event, features in _FEATURES_OF.items():
+            if event in self.reports and {*features}.isdisjoint(self.features):
+                raise ValueError(
+                    f"init_ok lists {event!r} in reports: add {' or '.join(features)} to features"
+                )
+        if "lease_reads" in self.features and (missing := _FOR_CLOCKS - self.provided):
+            raise ValueError(
+                f"init_ok lists 'lease_reads', but does not provide {', '.join(sorted(missing))}: "
+                "leases are safe only if their timers can be fired in time"
+            )
 
     @property
     def provided(self) -> frozenset[str]:
@@ -304,6 +279,8 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     fingerprint: str
     applied: list[AppliedPart] | UnsetType = UNSET
     """The entries that it has passed to its state machine, in order."""
+    restored: RestoredPart | None = None
+    read_ready: tuple[AnsweredRead, ...] = ()
 
 
 class ResetOk(EventReply, frozen=True, kw_only=True, tag="reset_ok"):
@@ -357,6 +334,18 @@ class TransferTimeoutOk(EventReply, frozen=True, kw_only=True, tag="transfer_tim
     """The timer of the transfer has fired."""
 
 
+class CompactOk(EventReply, frozen=True, kw_only=True, tag="compact_ok"):
+    """The server has compacted its log, as far as it can."""
+
+
+class BeginReadOk(EventReply, frozen=True, kw_only=True, tag="read_ok"):
+    """The server has received the read."""
+
+
+class LeaseExpiredOk(EventReply, frozen=True, kw_only=True, tag="lease_expired_ok"):
+    """The lease time has passed."""
+
+
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     """The request failed."""
 
@@ -379,40 +368,13 @@ AnyEventReply: TypeAlias = (
     | QuorumCheckOk
     | BeginTransferOk
     | TransferTimeoutOk
+    | CompactOk
+    | BeginReadOk
+    | LeaseExpiredOk
 )
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 
 _T = TypeVar("_T")
-
-_ENCODER = msgspec.json.Encoder()
-_REPLIES: msgspec.json.Decoder[AnyReply] = msgspec.json.Decoder(AnyReply)
-
-
-def encode_request(request: AnyRequest) -> bytes:
-    """``request`` as a line."""
-    return _ENCODER.encode(request) + b"\n"
-
-
-def decode_reply(line: bytes, request: AnyRequest) -> AnyReply:
-    """Decode ``line``, which must be the reply to ``request``.
-
-    Raises:
-        AdapterProtocolError: if it is not.
-    """
-    reply = decode_strictly(line, _REPLIES)
-    if reply.in_reply_to != request.msg_id:
-        raise AdapterProtocolError(
-            f"expected the reply to request {request.msg_id}, got a reply to request "
-            f"{reply.in_reply_to}"
-        )
-    if _type_name(reply) not in (f"{_type_name(request)}_ok", "error"):
-        raise AdapterProtocolError(f"{_type_name(reply)} is not a reply to {_type_name(request)}")
-    return reply
-
-
-def _type_name(line: AdapterRequest | AdapterReply) -> str:
-    """The ``type`` of a line."""
-    return str(line.__struct_config__.tag)
 
 
 def looks_like_reply(line: bytes) -> bool:

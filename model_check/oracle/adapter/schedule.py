@@ -22,16 +22,20 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.protocol import (
     AdapterProtocolError,
     MessagePart,
+    Natural,
     NodeNumber,
     decode_strictly,
 )
 from raft_ref import (
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    LeaseExpired,
     NodeId,
     QuorumCheck,
+    ReadRequest,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -103,6 +107,24 @@ class TransferTimeoutPart(EventPart, frozen=True, kw_only=True, tag="transfer_ti
     """A transfer times out."""
 
 
+class CompactPart(EventPart, frozen=True, kw_only=True, tag="compact"):
+    """The server is asked to compact its log."""
+
+    index: Natural
+
+
+class BeginReadPart(EventPart, frozen=True, kw_only=True, tag="read"):
+    """A client begins a read."""
+
+    read: Natural
+
+
+class LeaseExpiredPart(EventPart, frozen=True, kw_only=True, tag="lease_expired"):
+    """The lease of a round expires."""
+
+    round: Natural
+
+
 class ScheduledDelivery(
     ScheduleValue, frozen=True, kw_only=True, tag_field="action", tag="deliver"
 ):
@@ -117,16 +139,22 @@ class ScheduledLoss(ScheduleValue, frozen=True, kw_only=True, tag_field="action"
     message: MessagePart
 
 
+_FeatureEventPart: TypeAlias = (
+    ContactLostPart
+    | QuorumCheckPart
+    | BeginTransferPart
+    | TransferTimeoutPart
+    | CompactPart
+    | BeginReadPart
+    | LeaseExpiredPart
+)
 ScheduledEvent: TypeAlias = (
     ElectionTimeoutPart
     | HeartbeatTimeoutPart
     | ProposePart
     | RestartPart
     | PersistPart
-    | ContactLostPart
-    | QuorumCheckPart
-    | BeginTransferPart
-    | TransferTimeoutPart
+    | _FeatureEventPart
 )
 ScheduledAction: TypeAlias = ScheduledEvent | ScheduledDelivery | ScheduledLoss
 
@@ -194,6 +222,12 @@ def _feature_part(node: int, event: ExtensionEvent) -> ScheduledEvent:
             return TransferTimeoutPart(node=node)
         case TransferRequest(target):
             return BeginTransferPart(node=node, target=target)
+        case Compact(index):
+            return CompactPart(node=node, index=index)
+        case ReadRequest(read):
+            return BeginReadPart(node=node, read=read)
+        case LeaseExpired(number):
+            return LeaseExpiredPart(node=node, round=number)
         case _:
             assert_never(event)
 
@@ -228,9 +262,6 @@ def _decode_event(part: ScheduledEvent, servers: int) -> ForeignEvent:
     match part:
         case ProposePart(command=command):
             return ClientRequest(command)
-        case BeginTransferPart(target=target):
-            _require_server(target, servers)
-            return TransferRequest(target)
         case PersistPart():
             return WriteCompleted()
         case ElectionTimeoutPart():
@@ -239,12 +270,27 @@ def _decode_event(part: ScheduledEvent, servers: int) -> ForeignEvent:
             return HeartbeatTimeout()
         case RestartPart():
             return Restart()
+        case _:
+            return _decode_feature_event(part, servers)
+
+
+def _decode_feature_event(part: _FeatureEventPart, servers: int) -> ExtensionEvent:
+    match part:
+        case BeginTransferPart(target=target):
+            _require_server(target, servers)
+            return TransferRequest(target)
         case ContactLostPart():
             return ContactLost()
         case QuorumCheckPart():
             return QuorumCheck()
         case TransferTimeoutPart():
             return TransferTimeout()
+        case CompactPart(index=index):
+            return Compact(index)
+        case BeginReadPart(read=read):
+            return ReadRequest(read)
+        case LeaseExpiredPart(round=number):
+            return LeaseExpired(number)
 
 
 def _decode_message(part: MessagePart, servers: int) -> ForeignMessage:

@@ -8,6 +8,8 @@ from dataclasses import replace
 from itertools import zip_longest
 from typing import get_args
 
+import msgspec
+
 from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, ObservedState
 from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.describe import describe_action
@@ -71,6 +73,8 @@ def _as_reply(step: LearntStep) -> dict[str, object]:
             for each in step.applied
         ],
         "redirect": step.redirect,
+        "restored": msgspec.to_builtins(step.restored),
+        "read_ready": [{"read": each.id, "index": each.index} for each in step.answers],
         "fingerprint": step.state.fingerprint,
     }
 
@@ -86,6 +90,7 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         volatile["in_contact"] = True
     if isinstance(state.role, Leader) and state.role.transferee is not None:
         volatile["transferee"] = state.role.transferee
+    volatile["reads"] = msgspec.to_builtins(state.reads, order="deterministic")
     in_order = dict.fromkeys(get_args(StateField))
     return {**in_order, **_as_stored(state.persistent), **volatile}
 

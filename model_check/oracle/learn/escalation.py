@@ -2,8 +2,9 @@
 
 A broken rule does not show what harm it does. For every necessary rule, the catalogue of mutants
 has a run in which breaking it violates a property. The implementation is explored with the
-environment of that run as a script: the same timeouts, client requests and restarts, in the same
-order. Only the network is free, so the implementation may send other messages than the mutant did.
+environment of that run as a script: the same timeouts, client requests, reads, compactions and
+restarts, in the same order. Only the network is free, so the implementation may send other messages
+than the mutant did.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from model_check.oracle.learn.foreign_node import ForeignNode, foreign_system, i
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import MonitoredForeignNode
 from model_check.oracle.learn.witness import Explore
+from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds, scripted
 from model_check.raft.check import Setup, replayed
 from model_check.raft.known_runs import recorded_runs
@@ -36,8 +38,8 @@ from model_check.raft.mutants.catalogue import breaking
 from model_check.raft.system import RaftAction
 from raft_ref import NodeId, NodeState, Restart
 from spec.monitor.checker import RuleChecker
+from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, READ_EVIDENCE
 from spec.property_forms import Property, Step
-from spec.rules import RULES
 from spec.rules.rule import Mismatch, Rule
 
 UNBOUNDED = 1 << 30
@@ -64,7 +66,7 @@ def escalation(
     """
     if rule.serves_liveness:
         return None
-    scripts = sorted(_scripts(rule, space.bounds.servers), key=lambda bounds: len(bounds.script))
+    scripts = sorted(_scripts(rule, space.bounds), key=lambda bounds: len(bounds.script))
     for max_states, bounds in product((FIRST_LOOK, None), dict.fromkeys(scripts)):
         node = ForeignNode(learner, bounds)
         scripted_space = replace(space, bounds=bounds)
@@ -80,10 +82,13 @@ class _ObeyingOtherRules(MonitoredForeignNode):
     """Servers without the steps that break any rule but ``broken``."""
 
     def __init__(self, node: ForeignNode, checker: RuleChecker, broken: Rule) -> None:
-        self._rules = [rule for rule in RULES if rule is not broken]
+        self._rules = [
+            rule for rule in checker.rules if rule is not broken and not rule.serves_liveness
+        ]
         self._checker = StepChecker(node.count, checker)
         server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
-        super().__init__(server, observed_event)
+        evidence = MESSAGE_EVIDENCE | APPLY_EVIDENCE | (checker.evidence & READ_EVIDENCE)
+        super().__init__(server, observed_event, evidence)
 
     def outcomes(
         self, node: NodeId, state: NodeState, event: ForeignEvent
@@ -106,13 +111,16 @@ class _ObeyingOtherRules(MonitoredForeignNode):
         return not any(isinstance(verdict, Mismatch) for verdict in verdicts)
 
 
-def _scripts(rule: Rule, servers: int) -> Iterator[Bounds]:
+def _scripts(rule: Rule, given: Bounds) -> Iterator[Bounds]:
     """Bounds with the environment of each mutant that breaks ``rule`` first as a script."""
     for name in breaking(rule):
         run, bounds = recorded_runs().get(name), MUTANTS[name].bounds
-        if run is not None and bounds.servers == servers:
-            yield Bounds(
-                servers=servers,
+        is_possible = bounds.snapshots <= given.snapshots and bounds.reads in ("none", given.reads)
+        if run is not None and bounds.servers == given.servers and is_possible:
+            scripted_bounds = Bounds(
+                servers=given.servers,
+                max_rounds=bounds.max_rounds if bounds.reads != "none" else given.max_rounds,
+                clocks=given.clocks,
                 max_term=UNBOUNDED,
                 max_log=UNBOUNDED,
                 values=bounds.values,
@@ -120,6 +128,7 @@ def _scripts(rule: Rule, servers: int) -> Iterator[Bounds]:
                 redirects=bounds.redirects,
                 script=(*_environment(run), "heartbeats"),
             )
+            yield with_features(scripted_bounds, given.features)
 
 
 def _environment(run: Iterable[RaftAction]) -> Iterator[str]:

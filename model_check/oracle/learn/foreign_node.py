@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from itertools import takewhile
 from math import inf
 from typing import TypeAlias, TypeVar, cast
 
@@ -24,9 +25,13 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
     as_core_output,
     leaving,
+    lost_reads,
     observed_event,
+    require_begun_rounds,
     understood,
 )
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.table import LearntStep, LocalEvent, Table, kind_of_failure
 from model_check.oracle.setup import foreign_milestones
@@ -34,15 +39,21 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import environment_events
 from raft_ref import (
+    Apply,
+    Compact,
     ContactLost,
     Follower,
+    HeartbeatTimeout,
     Leader,
+    LeaseExpired,
     NodeId,
     NodeState,
     NotLeader,
     Output,
     QuorumCheck,
+    ReadRequest,
     Restart,
+    Restore,
     TransferRequest,
     TransferTimeout,
 )
@@ -103,6 +114,7 @@ class ForeignNode(ForeignServers):
         self._bounds = bounds
         self._most_writes: float = bounds.max_writes
         self._most_entries = bounds.max_log if bounds.redirects else inf
+        self._most_rounds: float = bounds.max_rounds
         self.failing: str | None = None
         """The kind of failure that counts as a violation. Steps that fail otherwise have no effect.
         """
@@ -121,6 +133,8 @@ class ForeignNode(ForeignServers):
         role = state.role
         if isinstance(role, Follower) and (role.in_contact or "in_contact" not in self._provided):
             yield ContactLost()
+        yield from self._compactions(state)
+        yield from self._read_events(state)
         if not isinstance(role, Leader):
             return
         yield QuorumCheck()
@@ -129,12 +143,32 @@ class ForeignNode(ForeignServers):
         if role.transferee is None and state.current_term < self._bounds.max_term:
             yield from (TransferRequest(each) for each in range(1, self.count + 1) if each != node)
 
+    def _compactions(self, state: ObservedState) -> Iterator[Compact]:
+        """A server must refuse uncommitted entries. Such attempts would use up a limit."""
+        log, most = state.log, self._bounds.max_compactions
+        tries_all = most is None or "commit_index" not in self._provided
+        last = log.last_index if tries_all else min(state.commit_index, log.last_index)
+        if most != 0:
+            yield from map(Compact, range(log.snapshot_index + 1, last + 1))
+
+    def _read_events(self, state: ObservedState) -> Iterator[ReadRequest | LeaseExpired]:
+        bounds, reads, leads = self._bounds, state.reads, isinstance(state.role, Leader)
+        has_room = len(reads.pending) < bounds.max_rounds and bounds.max_reads != 0
+        if has_room and (leads or bounds.redirects):
+            yield ReadRequest(reads.free_id())
+        if leads and reads.expired < reads.round:
+            yield LeaseExpired(reads.expired + 1)
+
     def outcomes(
         self, node: NodeId, state: ObservedState, event: ForeignEvent
     ) -> tuple[ForeignOutcome, ...]:
         """A step that submits a write is not enabled once the bound on writes is reached, nor a
-        forwarded command once the leader's log is full."""
+        forwarded command once the leader's log is full, nor a read or heartbeat that begins a round
+        too many."""
         outcome = self.step(node, state, event)
+        is_extra_round = self._most_rounds <= state.reads.round < outcome.state.reads.round
+        if is_extra_round and isinstance(event, ReadRequest | HeartbeatTimeout):
+            return ()
         if isinstance(event, Arrival) and stays_leader(state, outcome.state):
             is_beyond = self._most_entries <= state.log.last_index < outcome.state.log.last_index
             if is_beyond and understood(event.message) is None:
@@ -155,7 +189,17 @@ class ForeignNode(ForeignServers):
 
 
 def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
-    """Whether the protocol allows ``event``: only an outstanding write can be completed."""
+    """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
+    entry of the log compacted, only a leader's lease expire; and a read needs a free number."""
+    if isinstance(event, Compact):
+        return state.log.snapshot_index < event.index <= state.log.last_index
+    if isinstance(event, ReadRequest):
+        return event.id not in state.reads.pending
+    if isinstance(event, LeaseExpired):
+        return (
+            isinstance(state.role, Leader)
+            and state.reads.expired < event.round <= state.reads.round
+        )
     return state.outstanding_writes > 0 or not isinstance(event, WriteCompleted)
 
 
@@ -166,14 +210,38 @@ def outcome_of(
 
     A message to an address outside the cluster is an output, so it is checked, but the network does
     not carry it.
+
+    Raises:
+        AdapterFailed: if the step answers or keeps a read that was not pending, or sends a round
+            that has not begun.
     """
+    try:
+        require_begun_rounds(learnt.state, learnt.messages)
+        lost = lost_reads(before, event, learnt.state, learnt.answers)
+    except AdapterProtocolError as error:
+        raise AdapterFailed(str(error)) from None
     carried = tuple(each for each in learnt.messages if each.destination <= servers)
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
     waited = () if isinstance(event, Restart) else before.waiting
     sent = [ForeignSend(each, "released" if each in waited else "sent") for each in learnt.messages]
     sent += [ForeignSend(each, "waiting") for each in learnt.state.waiting if each not in waited]
-    outputs: tuple[ForeignOutput, ...] = (*sent, *learnt.applied, *redirects)
+    outputs: tuple[ForeignOutput, ...] = (
+        *sent,
+        *_to_state_machine(learnt),
+        *redirects,
+        *learnt.answers,
+        *lost,
+    )
     return Outcome(learnt.state, outputs, carried)
+
+
+def _to_state_machine(learnt: LearntStep) -> tuple[Apply | Restore, ...]:
+    """The entries applied, with a restored snapshot before the first that it does not cover."""
+    applied, restored = learnt.applied, learnt.restored
+    if restored is None:
+        return applied
+    covered = [*takewhile(lambda each: each.index <= restored.index, applied)]
+    return (*covered, restored, *applied[len(covered) :])
 
 
 _EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
@@ -189,7 +257,7 @@ class ScheduledNode(ForeignNode):
         actions: Iterable[Action[ForeignEvent, ForeignMessage]],
     ) -> None:
         super().__init__(learner, bounds)
-        self._most_writes = self._most_entries = inf
+        self._most_writes = self._most_entries = self._most_rounds = inf
         self._events = {
             (action.node, action.event)
             for action in actions
@@ -238,4 +306,5 @@ def foreign_system(
     of_core = foreign_milestones(space.bounds.features, has_disk=has_disk)
     # `ForeignMonitor` translates each step before a milestone sees it.
     milestones = cast("tuple[ForeignMilestone, ...]", of_core)
+    properties = (*properties, *space.bounds.assumptions)
     return System(node, network, ForeignMonitor(properties, milestones, space.bounds.limits))

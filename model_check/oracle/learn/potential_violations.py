@@ -94,7 +94,9 @@ def check_rules(
     # Rules that need the same evidence are checked together: more evidence means more states.
     for evidence in dict.fromkeys(map(checker.profile.evidence_for, checker.rules)):
         group = tuple(
-            rule for rule in checker.rules if checker.profile.evidence_for(rule) == evidence
+            rule
+            for rule in checker.rules
+            if checker.profile.evidence_for(rule) == evidence and rule.id not in checker.ignored
         )
         hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in group}
         result.undecided |= {rule: fields for rule, fields in hidden.items() if fields}

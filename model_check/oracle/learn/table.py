@@ -16,6 +16,7 @@ import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.observed import (
+    NO_READS,
     ForeignEvent,
     ForeignMessage,
     ForeignOutcome,
@@ -35,7 +36,15 @@ from model_check.oracle.adapter.protocol import (
     decode_strictly,
 )
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
-from raft_ref import Apply, NodeId, NotLeader, role_name
+from model_check.oracle.describe import describe_log
+from raft_ref import (
+    Apply,
+    NodeId,
+    NotLeader,
+    ReadReady,
+    Restore,
+    role_name,
+)
 from raft_ref.features import events_of
 
 TABLE_VERSION = "2"
@@ -57,6 +66,8 @@ class LearntStep:
     applied: tuple[Apply, ...] = ()
     redirect: NodeId | None = None
     """The leader that the server named to a client."""
+    restored: Restore | None = None
+    answers: tuple[ReadReady, ...] = ()
     failure: str | None = None
     """How the server failed, if it did. The step has no other effect then."""
 
@@ -70,6 +81,8 @@ def learnt_from(outcome: ForeignOutcome) -> LearntStep:
         leaving(outputs),
         tuple(output for output in outputs if isinstance(output, Apply)),
         next(named, None),
+        next((output for output in outputs if isinstance(output, Restore)), None),
+        tuple(output for output in outputs if isinstance(output, ReadReady)),
         outcome.failure,
     )
 
@@ -177,9 +190,8 @@ class Table:
                 )
             state = known
         messages = (foreign_message(part, node) for part in reply.messages)
-        applied, redirect = reported_outputs(reply, self._provided)
         interned = tuple(self._messages.setdefault(each, each) for each in messages)
-        return LearntStep(state, interned, applied, redirect)
+        return LearntStep(state, interned, *reported_outputs(reply, self._provided))
 
     def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> LearntStep:
         """As `read`; ``reply`` is the last one of ``cluster``.
@@ -282,8 +294,8 @@ _INSERT = "INSERT INTO steps (node, origin, event, reply, failure) VALUES (?, ?,
 
 def _describe(state: ObservedState) -> str:
     role = role_name(state.role)
-    entries = " ".join(f"{entry.term}:{entry.payload}" for entry in state.log.entries)
+    reads = "" if state.reads == NO_READS else f", reads {msgspec.to_builtins(state.reads)}"
     return (
-        f"{role} of term {state.current_term}, voted for {state.voted_for}, log [{entries}], "
-        f"commit {state.commit_index}"
+        f"{role} of term {state.current_term}, voted for {state.voted_for}, "
+        f"log {describe_log(state.log)}, commit {state.commit_index}{reads}"
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from typing import cast
 
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment, Replay
@@ -22,14 +23,23 @@ from model_check.oracle.coverage import Coverage
 from model_check.oracle.learn.foreign_node import ForeignSystem, in_core_terms
 from model_check.oracle.play.live_servers import LiveServers
 from model_check.raft.monitored import step_of
-from raft_ref import NodeId
+from raft_ref import (
+    ContactLost,
+    ElectionTimeout,
+    Leader,
+    LeaseExpired,
+    NodeId,
+)
 from raft_ref.disk import WriteCompleted
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation, RunMonitor
+from spec.properties import RaftStep
+from spec.properties.clocks import BoundedClockDrift
 from spec.property_forms import Step
 
 MOST_WRITES = 64
 """How many writes of a server are completed in a row, since each may cause another one."""
+_CLOCKS = BoundedClockDrift()
 
 
 class LiveRun:
@@ -63,6 +73,8 @@ class LiveRun:
         self.unknown: dict[ForeignMessage, int] = {}
         """Messages outside Figure 2 that were not delivered since they were last sent, oldest
         first. Each has the number of actions before it was sent."""
+        self._has_leases = servers.unsupported(LeaseExpired(1)) is None
+        self._timers = _CLOCKS.initial()
 
     @property
     def nodes(self) -> tuple[ObservedState, ...]:
@@ -98,7 +110,22 @@ class LiveRun:
         self._record(action, servers.outcome, reached)
         if servers.outcome.failure is None and self._monitor is not None:
             self._check_rules(self._monitor, step_of(moment, event))
+        if self._has_leases:
+            fact = _CLOCKS.fact(cast(RaftStep, in_core_terms(step_of(moment, event))))
+            self._timers = _CLOCKS.remember(self._timers, fact) if fact else self._timers
         return self._violation is None and self.breach is None
+
+    def expiries(self, action: ForeignAction) -> Iterator[ForeignAction]:
+        """The expiries of leases that must precede ``action`` if clock drift is bounded."""
+        if not (
+            isinstance(action, Occur) and isinstance(action.event, ContactLost | ElectionTimeout)
+        ):
+            return
+        received = sorted(self._timers.received)
+        last = {term: number for server, term, number in received if server == action.node}
+        for node, state in enumerate(self.nodes, start=1):
+            if isinstance(state.role, Leader) and state.current_term in last:
+                yield Occur(node, LeaseExpired(last[state.current_term]))
 
     def _record(
         self,

@@ -8,7 +8,7 @@ servers, and ends at any moment. So logs diverge, and later leaders must repair 
 from __future__ import annotations
 
 import random
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.play.walks import BATCH
@@ -22,6 +22,7 @@ from raft_ref import (
     Event,
     HeartbeatTimeout,
     Leader,
+    LeaseExpired,
     Message,
     NodeId,
     QuorumCheck,
@@ -29,7 +30,6 @@ from raft_ref import (
     Restart,
 )
 
-PHASES = 5
 LATE, REORDERED, CRASH = 0.1, 0.2, 0.03
 """For each delivery, the probabilities that any earlier message arrives before it, that it
 overtakes others, and that a server restarts."""
@@ -47,6 +47,8 @@ def partitioned_runs(
 class PartitionedRun:
     """One random run of the core that ``bounds`` configure."""
 
+    phases = 5
+
     def __init__(self, bounds: Bounds, chance: random.Random) -> None:
         self._chance = chance
         self._core = RaftNode(bounds)
@@ -57,11 +59,23 @@ class PartitionedRun:
 
     def generate(self) -> list[RaftAction]:
         """Its actions."""
-        for _ in range(PHASES):
+        for _ in range(self.phases):
             self._phase()
         return self._actions
 
     def _phase(self) -> None:
+        chance, count = self._chance, len(self._states)
+        leader, others = self._elect()
+        for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
+            self._propose(leader, chance.randint(0, 2))
+            if chance.random() < 0.5:
+                self._in_flight.clear()
+                self._cause(leader, HeartbeatTimeout())
+            reached = chance.sample(others, chance.randrange(count))
+            self._deliver({leader, *reached}, chance.randint(1, 10) * len(reached))
+
+    def _elect(self) -> tuple[NodeId, list[NodeId]]:
+        """An election among a bare majority, which may fail; its candidate, and all others."""
         chance, count = self._chance, len(self._states)
         # A leader does not time out, so it comes last.
         leader, *others = sorted(
@@ -71,22 +85,33 @@ class PartitionedRun:
             if not self._leads(leader):
                 self._in_flight.clear()
                 self._campaign(leader, chance.sample(others, count // 2))
-        for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
-            for _ in range(chance.randint(0, 2)):
-                self._cause(leader, ClientRequest(chance.choice(("v1", "v2"))))
-            if chance.random() < 0.5:
-                self._in_flight.clear()
-                self._cause(leader, HeartbeatTimeout())
-            reached = chance.sample(others, chance.randrange(count))
-            self._deliver({leader, *reached}, chance.randint(1, 10) * len(reached))
+        return leader, others
+
+    def _propose(self, leader: NodeId, times: int) -> None:
+        for _ in range(times):
+            self._cause(leader, ClientRequest(self._chance.choice(("v1", "v2"))))
+
+    def _repeat(self, is_wanted: Callable[[Message], bool], most: int) -> None:
+        """Some of the wanted messages arrive, however long ago they were sent."""
+        wanted = [*dict.fromkeys(filter(is_wanted, self._sent))]
+        for message in self._chance.sample(wanted, min(most, len(wanted))):
+            self._cause(*self._core.arrival(message))
+
+    def _expire(self, node: NodeId) -> None:
+        """All leases of a server expire."""
+        role, has_leases = self._states[node].role, self._core.bounds.reads == "lease"
+        if has_leases and isinstance(role, Leader) and role.reads.expired < role.reads.round:
+            self._cause(node, LeaseExpired(role.reads.round))
 
     def _campaign(self, candidate: NodeId, voters: Collection[NodeId]) -> None:
         """An election, once the timers of the voters have ended their contact with a leader."""
         bounds = self._core.bounds
+        for node in self._states:
+            self._expire(node)
         for voter in voters:
             for _ in range(2 if bounds.check_quorum and self._leads(voter) else 0):
                 self._cause(voter, QuorumCheck())
-            if bounds.sticky or bounds.pre_vote:
+            if bounds.sticky or bounds.pre_vote or bounds.reads == "lease":
                 self._cause(voter, ContactLost())
         self._cause(candidate, ElectionTimeout())
         self._deliver({candidate, *voters}, len(voters) * (4 if bounds.pre_vote else 2))

@@ -1,9 +1,9 @@
 """Which runs to play on an implementation.
 
-There are five kinds: the runs that expose the mutants of the catalogue (`mutants`), runs of the
+The kinds are: the runs that expose the mutants of the catalogue (`mutants`), runs of the
 core that together take each of its local steps (`cover`), random walks of the core that prefer rare
-steps (`random`), random runs with many changes of leader (`partitions`), and random runs with the
-timers and features around elections (`elections`).
+steps (`random`), random runs with many changes of leader (`partitions`), and random runs for the
+features of an implementation (`elections`, `snapshots`, `reads`).
 """
 
 from __future__ import annotations
@@ -16,6 +16,8 @@ from typing import Literal, TypeAlias, get_args
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.play.elections import election_runs
 from model_check.oracle.play.partitions import partitioned_runs
+from model_check.oracle.play.reads import read_runs
+from model_check.oracle.play.snapshots import snapshot_runs
 from model_check.oracle.play.walks import BATCH, random_walks
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
@@ -24,9 +26,22 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import option
 from model_check.raft.system import RaftAction
 
-ScheduleKind: TypeAlias = Literal["mutants", "cover", "random", "partitions", "elections"]
+ScheduleKind: TypeAlias = Literal[
+    "mutants", "cover", "random", "partitions", "elections", "snapshots", "reads"
+]
 SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
-DEFAULT_KINDS = tuple(each for each in SCHEDULE_KINDS if each != "elections")
+_FOR_FEATURES: dict[ScheduleKind, set[str]] = {
+    "elections": {"pre_vote", "sticky", "check_quorum", "transfer"},
+    "snapshots": {"snapshots"},
+    "reads": {"read_index", "lease_reads"},
+}
+DEFAULT_KINDS = tuple(each for each in SCHEDULE_KINDS if each not in _FOR_FEATURES)
+_GENERATORS = {
+    "partitions": partitioned_runs,
+    "elections": election_runs,
+    "snapshots": snapshot_runs,
+    "reads": read_runs,
+}
 
 JOB = 20
 """The number of runs that a worker gets at once."""
@@ -54,9 +69,8 @@ class Plan:
     def for_features(self, features: frozenset[str]) -> Plan:
         """The plan for an implementation with these features: random runs also use them."""
         is_random = not {"random", "partitions"}.isdisjoint(self.kinds)
-        if features - {"noop"} and is_random and "elections" not in self.kinds:
-            return replace(self, kinds=(*self.kinds, "elections"), features=features)
-        return replace(self, features=features)
+        added = (kind for kind, names in _FOR_FEATURES.items() if is_random and names & features)
+        return replace(self, kinds=(*dict.fromkeys((*self.kinds, *added)),), features=features)
 
     def cover_bounds(self, servers: int) -> Bounds:
         """The bounds within which the runs of kind `cover` take all local steps of the core."""
@@ -114,7 +128,7 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
                 with deadline.phase("generating the covering runs"):
                     covering = cover(plan.cover_bounds(servers), deadline=deadline)
                 yield from _in_jobs(kind, covering.runs)
-            case "random" | "partitions" | "elections":
+            case "random" | "partitions" | "elections" | "snapshots" | "reads":
                 for batch, first in enumerate(range(0, plan.walks, BATCH)):
                     walks = min(BATCH, plan.walks - first)
                     yield Job(
@@ -128,8 +142,7 @@ def runs_of(job: Job, servers: int) -> Sequence[Sequence[RaftAction]]:
         return job.runs
     if job.kind == "random":
         return random_walks(servers, job.seed, job.batch)[: job.walks]
-    generate = election_runs if job.kind == "elections" else partitioned_runs
-    return generate(servers, job.features, job.seed, job.batch)[: job.walks]
+    return _GENERATORS[job.kind](servers, job.features, job.seed, job.batch)[: job.walks]
 
 
 def _in_jobs(kind: ScheduleKind, runs: Sequence[tuple[RaftAction, ...]]) -> Iterator[Job]:

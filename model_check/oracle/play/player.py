@@ -17,13 +17,18 @@ from model_check.oracle.learn.table import Table
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.live_servers import LiveServers
 from model_check.oracle.play.translation import Translation
-from model_check.oracle.setup import judgeable, with_features
+from model_check.oracle.setup import foreign_checker, judgeable, with_features
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
-from raft_ref import ClientRequest, Leader
+from raft_ref import (
+    ClientRequest,
+    Compact,
+    InstallSnapshot,
+    Leader,
+    ReadRequest,
+)
 from raft_ref.events import ExtensionEvent
 from raft_ref.messages import BasicMessage
-from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.monitor.run import RuleViolation
 
@@ -77,11 +82,13 @@ class Player:
         hidden = self.table.hidden
         features = frozenset(self.table.init.features)
         self._space = replace(self._space, bounds=with_features(self._space.bounds, features))
-        checker = RuleChecker(self._profile, hidden, ignored=self._space.ignored, features=features)
+        checker = foreign_checker(self._space, self._profile, hidden)
         self._checker = checker if self._space.rules else None
         self._servers = LiveServers(cluster, self.table)
         judged, _ = judgeable(self._space.chosen_properties, hidden)
-        self._system = foreign_system(self._servers, self._space, judged)
+        # A live step cannot be taken back. So leases expire before it: `LiveRun.expiries`.
+        bounds = replace(self._space.bounds, clocks="arbitrary")
+        self._system = foreign_system(self._servers, replace(self._space, bounds=bounds), judged)
         self._first_term = max(state.current_term for state in self.table.initial)
 
     def close(self) -> None:
@@ -101,9 +108,9 @@ class Player:
         servers also play a run of Figure 2 literally, in which they must ignore some candidates.
         ``before_each`` is called before each action, and may raise an exception.
         """
-        is_literal = any(map(_is_of_feature, actions))
+        is_literal = any(map(_is_of_election_feature, actions))
         variants = [] if "disk" in self.table.hidden else [(True, is_literal)]
-        if self._space.bounds.sticky and not is_literal:
+        if self._space.bounds.features & {"sticky", "lease_reads"} and not is_literal:
             variants.append((False, True))
         played = self._play(actions, before_each, slow_disks=False, is_literal=is_literal)
         coverage = played.coverage
@@ -167,7 +174,9 @@ class Player:
         return Played(replay, run.breach, run.coverage)
 
 
-def _is_of_feature(action: RaftAction) -> bool:
+def _is_of_election_feature(action: RaftAction) -> bool:
     if isinstance(action, Occur):
-        return isinstance(action.event, ExtensionEvent)
-    return not isinstance(action.message, BasicMessage)
+        return isinstance(action.event, ExtensionEvent) and not isinstance(
+            action.event, Compact | ReadRequest
+        )
+    return not isinstance(action.message, BasicMessage | InstallSnapshot)

@@ -9,6 +9,7 @@ from model_check.oracle.adapter.observed import ForeignMessage, understood
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    InstallSnapshot,
     Message,
     PreVote,
     PreVoteReply,
@@ -23,12 +24,14 @@ Similarity: TypeAlias = tuple[bool, int]
 
 First, whether they have the same effect: both grant or both refuse, both carry entries or neither
 does, both acknowledge entries or neither does. Then minus the distance between the log indexes that
-they name.
+they name, and between their rounds.
 """
 
 _FAR = 1 << 53
 """Added to the distance between an acknowledgement and a refusal, so that any two acknowledgements
 are more similar."""
+_ROUND = 1 << 20
+"""The distance between consecutive rounds, if one is wanted: it matters more than indexes."""
 
 
 def most_similar(
@@ -57,15 +60,23 @@ def _similarity(wanted: Message, known: Message) -> Similarity:
             return True, -abs(wanted.last_log_index - known.last_log_index)
         case TimeoutNow(), TimeoutNow():
             return True, 0
+        case InstallSnapshot(), InstallSnapshot():
+            return True, -abs(wanted.last_included_index - known.last_included_index)
         case RequestVoteReply() | PreVoteReply(), RequestVoteReply() | PreVoteReply():
             return wanted.vote_granted == known.vote_granted, 0
         case AppendEntries(), AppendEntries():
             ends = (each.prev_log_index + len(each.entries) for each in (wanted, known))
-            return bool(wanted.entries) == bool(known.entries), -abs(next(ends) - next(ends))
+            distance = abs(next(ends) - next(ends)) + _between_rounds(wanted.round, known.round)
+            return bool(wanted.entries) == bool(known.entries), -distance
         case AppendEntriesReply(), AppendEntriesReply():
             is_same = wanted.success == known.success
             acknowledges = bool(wanted.match_index) == bool(known.match_index)
             distance = abs(wanted.match_index - known.match_index)
+            distance += _between_rounds(wanted.round, known.round)
             return is_same and acknowledges, -distance if is_same else -_FAR - distance
         case _:
             raise AssertionError("messages of different kinds are not compared")
+
+
+def _between_rounds(wanted: int, known: int) -> int:
+    return _ROUND * abs(wanted - known) if wanted else min(known, 1)

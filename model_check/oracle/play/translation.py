@@ -14,11 +14,14 @@ delivered first where the wanted message may depend on them:
   is in flight.
 - After an election timeout, those between that server and all others, until it asks for votes.
   Otherwise its term would not rise as it does in the run of the core.
-- After a client's command at a non-leader, those that it has just sent: it may forward the command.
+- After a command or read at a non-leader, the messages that it has caused: it may be forwarded.
 
 In a run of Figure 2, pre-votes count among these messages. And a server with a leader would ignore
 the candidates of such a run, so its timers end that contact first. A run of a core that has these
 features itself is played *literally*, without either.
+
+A snapshot may take other steps than in the core, too; see `catch_up`. Before a server times out,
+the leases expire that depend on it.
 
 Runs of the core say nothing about asynchronous disks. A *fast* disk completes its writes after each
 action, so that the servers follow the core most closely. A *slow* one completes them only when a
@@ -32,9 +35,10 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import ForeignMessage, understood
+from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage, understood
 from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
+from model_check.oracle.play.catch_up import catch_up
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import Similarity, most_similar
 from model_check.raft.system import RaftAction
@@ -42,15 +46,19 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Follower,
     HeartbeatTimeout,
+    InstallSnapshot,
     Leader,
+    LeaseExpired,
     Message,
     NodeId,
     PreVote,
     QuorumCheck,
+    ReadRequest,
     Receive,
     RequestVote,
     Term,
@@ -83,6 +91,7 @@ class Translation:
     def actions_for(self, action: RaftAction) -> Iterator[ForeignAction]:
         """The actions that correspond to ``action``, each followed by the writes that are due."""
         for each in self._events_for(action):
+            yield from self._run.expiries(each)
             yield each
             happened = local_event(each)
             if happened is not None:
@@ -114,12 +123,14 @@ class Translation:
                 if unsupported is not None:
                     self._run.coverage.unsupported[unsupported] += 1
                     return
+                yield from self._occurrences(node, event)
+            case Deliver(InstallSnapshot() as snapshot):
+                self._run.coverage.deliveries += 1
                 start = len(self._run.moments)
-                yield Occur(node, event)
-                if isinstance(event, ElectionTimeout):
-                    yield from self._until_votes_requested(node, start)
-                if isinstance(event, ClientRequest) and not self._leads(node):
-                    yield from self._unknown_until(lambda: False, lambda _, sent: sent == start + 1)
+                yield from self._until_released(snapshot)
+                yield from catch_up(self._run, snapshot, self._first_term)
+                if len(self._run.moments) == start:
+                    self._skip(snapshot)
             case Deliver(message):
                 yield from self._deliveries(message)
             case Lose(message):
@@ -129,10 +140,41 @@ class Translation:
                 else:
                     self._run.coverage.left_out += 1
 
+    def _occurrences(self, node: NodeId, event: EnvironmentEvent) -> Iterator[ForeignAction]:
+        """The event with the numbers of the implementation, and what must follow it."""
+        start, before = len(self._run.moments), self._run.nodes[node - 1]
+        match event:
+            case Compact(index):
+                yield from self._compaction(node, index)
+            case ReadRequest():
+                yield Occur(node, ReadRequest(before.reads.free_id()))
+                if not self._leads(node):
+                    yield from self._unknown_until(lambda: False, lambda _, sent: sent > start)
+            case LeaseExpired(number):
+                yield Occur(node, LeaseExpired(min(number, before.reads.round)))
+            case _:
+                yield Occur(node, event)
+        if isinstance(event, ElectionTimeout):
+            yield from self._until_votes_requested(node, start)
+        if isinstance(event, ClientRequest) and not self._leads(node):
+            yield from self._unknown_until(lambda: False, lambda _, sent: sent == start + 1)
+
+    def _compaction(self, node: NodeId, index: int) -> Iterator[ForeignAction]:
+        """A compaction up to the core's ``index``, counted from the initial log."""
+        log = self._run.nodes[node - 1].log
+        index = min(index + self._run.servers.initial(node).log.last_index, log.last_index)
+        yield Occur(node, Compact(index))
+
+    def _skip(self, wanted: Message) -> None:
+        coverage = self._run.coverage
+        coverage.left_out += 1
+        coverage.deliveries_left_out += 1
+        was_sent = most_similar(wanted, self._run.sent, self._first_term) is not None
+        coverage.deliveries_gone += was_sent
+
     def _deliveries(self, wanted: Message) -> Iterator[ForeignAction]:
         """The delivery of the most similar message, after what may cause its sender to send it."""
-        coverage = self._run.coverage
-        coverage.deliveries += 1
+        self._run.coverage.deliveries += 1
         yield from self._until_released(wanted)
         found = self._most_similar(wanted)
         if not _has_same_effect(found):
@@ -150,10 +192,7 @@ class Translation:
         if found is not None:
             yield from self._delivery(found[0])
         else:
-            coverage.left_out += 1
-            coverage.deliveries_left_out += 1
-            was_sent = most_similar(wanted, self._run.sent, self._first_term) is not None
-            coverage.deliveries_gone += was_sent
+            self._skip(wanted)
 
     def _delivery(self, message: ForeignMessage) -> Iterator[ForeignAction]:
         yield from self._run.before_delivery(message)

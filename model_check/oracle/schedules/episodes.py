@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from contextlib import closing
 from dataclasses import replace
-from itertools import permutations
+from itertools import permutations, product
 from random import Random
 
 from model_check.kernel.deadline import Deadline
+from model_check.oracle.adapter.observed import EVENT_TYPES
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.learn.finding import Finding
@@ -49,6 +50,7 @@ def _episode(space: Setup, choices: Random, unsupported: Collection[str]) -> Ite
             yield f"deliver all {source} -> {to}"
     if choices.random() < 0.5 and "propose" not in unsupported:
         yield f"request {leader}"
+    yield from _snapshots_and_reads(space, choices, unsupported)
     for source, to in permutations(servers, 2):
         if choices.random() < 0.8 and space.loss:
             yield f"lose all {source} -> {to}"
@@ -58,6 +60,16 @@ def _episode(space: Setup, choices: Random, unsupported: Collection[str]) -> Ite
         yield "settle"
 
 
+def _snapshots_and_reads(
+    space: Setup, choices: Random, unsupported: Collection[str]
+) -> Iterator[str]:
+    """At any server, so also at new and at deposed leaders."""
+    is_on = {"compact": space.bounds.snapshots, "read": space.bounds.reads != "none"}
+    for word, server in product(is_on, range(1, space.bounds.servers + 1)):
+        if is_on[word] and word not in unsupported and choices.random() < 0.5:
+            yield f"{word} {server}"
+
+
 def _ends_of_contact(
     space: Setup, voters: list[int], unsupported: Collection[str]
 ) -> Iterator[str]:
@@ -65,7 +77,7 @@ def _ends_of_contact(
     for voter in voters:
         if space.bounds.check_quorum and "quorum_check" not in unsupported:
             yield f"quorum-check {voter} x2"
-        if space.bounds.sticky and "contact_lost" not in unsupported:
+        if space.bounds.features & {"sticky", "lease_reads"} and "contact_lost" not in unsupported:
             yield f"contact-lost {voter}"
 
 
@@ -81,7 +93,7 @@ def play_random_schedules(
     coverage = Coverage()
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         setup = setup.declaring(player.table.init.features)
-        unsupported = player.table.hidden.union(player.table.init.unsupported)
+        unsupported = EVENT_TYPES.keys() - player.table.init.provided
         for seed in range(count):
             schedule = random_schedule(setup.space, seed, unsupported)
             played = play_on(player, setup, schedule, deadline.check)

@@ -20,12 +20,14 @@ from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
 from model_check.oracle.learn.difference import first_difference
 from model_check.oracle.learn.finding import cut_after
+from model_check.oracle.learn.foreign_node import can_occur
 from model_check.oracle.learn.replay import ReplayResult
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
+    LEASES,
     OBSERVATIONS,
     WRITES,
     EventStep,
@@ -36,7 +38,12 @@ from model_check.oracle.schedules.steps import (
     TextSchedule,
 )
 from model_check.oracle.setup import ForeignSetup, judgeable, unjudged
-from raft_ref import ElectionTimeout, HeartbeatTimeout, Leader
+from raft_ref import (
+    ElectionTimeout,
+    HeartbeatTimeout,
+    Leader,
+    ReadRequest,
+)
 from raft_ref.disk import WriteCompleted
 
 ScheduleVerdict: TypeAlias = Literal[
@@ -141,6 +148,8 @@ class _Interpreter:
     def __init__(self, run: LiveRun, schedule: TextSchedule, hidden: frozenset[str]) -> None:
         self._run, self._manual, self._hidden = run, schedule.manual, hidden
         self._mailbox = Mailbox(schedule.network)
+        if run.servers.unsupported(ReadRequest(1)):
+            self._hidden |= {"read"}
 
     def is_foreign(self, step: ScheduleStep) -> bool:
         """Whether a step is about something that only another implementation has."""
@@ -172,7 +181,14 @@ class _Interpreter:
             raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
         if isinstance(step.event, WriteCompleted) and not run.nodes[node - 1].outstanding_writes:
             raise _EndOfRun("inconclusive", f"S{node} has no outstanding write")
-        self._take(Occur(node, step.event))
+        event = step.event_at(run.nodes[node - 1])
+        if not can_occur(event, run.nodes[node - 1]):
+            if isinstance(event, ReadRequest):
+                raise _EndOfRun("inconclusive", f"read {event.id} is still pending at S{node}")
+            return  # no such entry to compact, or no such lease: the event has no effect
+        for expiry in () if LEASES in self._manual else run.expiries(Occur(node, event)):
+            self._take(expiry)
+        self._take(Occur(node, event))
         if isinstance(step.event, ElectionTimeout):
             self._deliver_other_kinds(
                 lambda each: node in link_of(each) and each in run.sent_since(start),

@@ -9,6 +9,7 @@ from model_check.oracle.adapter.protocol import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     EVENT_WORDS,
+    NUMBERED_WORDS,
     OBSERVATIONS,
     WRITES,
     EventStep,
@@ -20,6 +21,7 @@ from model_check.oracle.schedules.steps import (
     SettleStep,
     TextSchedule,
 )
+from model_check.raft.json_parts import MOST
 from raft_ref import ClientRequest, TransferRequest
 from spec.observation.observed_step import BARE_ROLES
 
@@ -33,7 +35,7 @@ _SETTINGS = {
     "network": "replayable|once|fifo [CAPACITY] [lossless]",
     "option": "NAME=VALUE",
     "core": "NAME=VALUE",
-    "manual": "writes|KIND...",
+    "manual": "writes|leases|KIND...",
 }
 _FORMS = {
     **dict.fromkeys(EVENT_WORDS, "SERVER"),
@@ -42,9 +44,12 @@ _FORMS = {
         ("deliver", "redeliver", "lose"), "[oldest|newest|all] [KIND] FROM -> TO [FIELD=VALUE]..."
     ),
     "transfer": "SERVER -> TARGET",
+    "compact": "SERVER [INDEX]",
+    "read": "SERVER [NUMBER]",
+    "lease-expired": "SERVER [ROUND]",
     "settle": "[SERVER]...",
     "expect": "leader|candidate|pre_candidate|follower SERVER, or "
-    "term|vote|commit|last|log SERVER = VALUE",
+    "term|vote|commit|last|log|snapshot|reads SERVER = VALUE",
     **_SETTINGS,
 }
 """By first word, the rest of a line, for error messages."""
@@ -122,6 +127,9 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
     match words:
         case [word, node] if word in EVENT_WORDS:
             return EventStep(server(node), EVENT_WORDS[word])
+        case [word, node, *given] if word in NUMBERED_WORDS and len(given) <= 1:
+            number = _number(given[0], f"the last word of {word}", MOST) if given else 0
+            return EventStep(server(node), NUMBERED_WORDS[word](number))
         case ["request", node, command]:
             return EventStep(server(node), ClientRequest(_text(command)))
         case ["transfer", node, "->", target]:

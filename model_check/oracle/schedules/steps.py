@@ -7,17 +7,18 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, TypeAlias
 
-from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage
-from model_check.oracle.adapter.protocol import StateField
+from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage, ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from raft_ref import (
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    LeaseExpired,
     NodeId,
-    NodeState,
     QuorumCheck,
+    ReadRequest,
     Restart,
     TransferTimeout,
     role_name,
@@ -35,15 +36,25 @@ EVENT_WORDS: Mapping[str, EnvironmentEvent] = {
     "quorum-check": QuorumCheck(),
     "transfer-timeout": TransferTimeout(),
 }
+NUMBERED_WORDS: Mapping[str, type[Compact | ReadRequest | LeaseExpired]] = {
+    "compact": Compact,
+    "read": ReadRequest,
+    "lease-expired": LeaseExpired,
+}
+"""Events with an optional number, which is 0 if the line has none; see `EventStep.event_at`."""
+LEASES = "leases"
+"""In the setting ``manual``: leases expire only where the schedule says so, even too late."""
 WRITES = "writes"
 """In the setting ``manual``: writes are completed only where the schedule says so."""
 
-OBSERVATIONS: Mapping[str, tuple[StateField, Callable[[NodeState], object]]] = {
+OBSERVATIONS: Mapping[str, tuple[str, Callable[[ObservedState], object]]] = {
     "role": ("role", lambda state: role_name(state.role)),
     "term": ("current_term", lambda state: state.current_term),
     "vote": ("voted_for", lambda state: state.voted_for),
     "commit": ("commit_index", lambda state: state.commit_index),
     "last": ("log", lambda state: state.log.last_index),
+    "snapshot": ("log", lambda state: state.log.snapshot_index),
+    "reads": ("read", lambda state: len(state.reads.pending)),
     "log": ("log", lambda state: [entry.term for entry in state.log.entries]),
 }
 """By the word after ``expect``: the field that must be observable, and the value."""
@@ -70,11 +81,14 @@ class FieldTest(NamedTuple):
 
 def fields_of(message: ForeignMessage) -> dict[str, object]:
     """The fields that a line can test. An array stands for its length."""
-    return {
+    fields: dict[str, object] = {
         name: len(value) if isinstance(value, list) else value
         for name, value in json.loads(message.fields).items()
         if name.isidentifier() and name.isascii() and not isinstance(value, dict)
     }
+    if message.kind in ("AppendEntries", "AppendEntriesReply"):
+        fields.setdefault("round", 0)
+    return fields
 
 
 @dataclass(frozen=True)
@@ -83,6 +97,18 @@ class EventStep:
 
     node: NodeId
     event: EnvironmentEvent
+
+    def event_at(self, state: ObservedState) -> EnvironmentEvent:
+        """The event, with the default in ``state`` for a number that the line does not give."""
+        match self.event:
+            case Compact(0):
+                return Compact(state.commit_index)
+            case ReadRequest(0):
+                return ReadRequest(state.reads.free_id())
+            case LeaseExpired(0):
+                return LeaseExpired(state.reads.round)
+            case event:
+                return event
 
 
 @dataclass(frozen=True)
@@ -145,5 +171,5 @@ class TextSchedule:
     core: dict[str, str] = field(default_factory=dict)
     """For the reference core and its mutants."""
     manual: set[str] = field(default_factory=set)
-    """`WRITES`, and the kinds of messages that are not delivered unless a line says so."""
+    """`WRITES`, `LEASES`, and the kinds of messages that are delivered only if a line says so."""
     lines: list[ScheduleLine] = field(default_factory=list)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from dataclasses import astuple, replace
 from itertools import groupby
 from typing import cast
 
@@ -20,6 +20,8 @@ from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
     EVENT_WORDS,
+    LEASES,
+    NUMBERED_WORDS,
     WRITES,
     FieldTest,
     MessageStep,
@@ -57,6 +59,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
     mailbox, steps = Mailbox(network), []
     manual = {WRITES} if disk_of(run.initial[0]) is not None else set()
+    manual |= {LEASES} if space.bounds.clocks == "arbitrary" else set()
     for action, sent in _actions(run):
         steps.append(_line(action, mailbox))
         mailbox.record(action, sent)
@@ -102,6 +105,9 @@ def _line(action: ForeignAction, mailbox: Mailbox) -> str:
             return f"request {action.node} {_word(action.event.command)}"
         if isinstance(action.event, TransferRequest):
             return f"transfer {action.node} -> {action.event.target}"
+        for word, kind in NUMBERED_WORDS.items():
+            if isinstance(action.event, kind):
+                return f"{word} {action.node} {astuple(action.event)[0]}"
         word = next(word for word, event in EVENT_WORDS.items() if event == action.event)
         return f"{word} {action.node}"
     step = _describing(action, mailbox)

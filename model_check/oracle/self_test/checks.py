@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain
 from typing import Literal, TypeAlias
 
@@ -27,7 +28,7 @@ from model_check.oracle.describe import describe_event
 from model_check.oracle.learn.difference import difference
 from model_check.oracle.learn.table import LearntStep, Table
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
-from raft_ref import HeartbeatTimeout, Leader, NodeId, Restart
+from raft_ref import AppendEntriesReply, HeartbeatTimeout, Leader, NodeId, Restart
 from raft_ref.disk import WriteCompleted
 
 AdapterCheck: TypeAlias = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
@@ -128,11 +129,13 @@ def _record(
 ) -> tuple[list[list[RecordedStep]], tuple[str, ...]]:
     """The runs, up to the failure of a server; and that failure, as a shortfall."""
     runs: list[list[RecordedStep]] = []
+    plans: list[Callable[[RunRecorder], Iterator[RecordedStep]]] = [RunRecorder.orderly]
+    plans += [RunRecorder.lagging] if "snapshots" in cluster.init.features else []
+    plans += [partial(RunRecorder.random, seed=seed + 1) for seed in range(RANDOM_RUNS)]
     try:
-        for seed in range(RANDOM_RUNS + 1):
-            recorder = RunRecorder(cluster, initial)
+        for plan in plans:
             runs.append([])
-            for step in recorder.random(seed) if seed else recorder.orderly():
+            for step in plan(RunRecorder(cluster, initial)):
                 runs[-1].append(step)
                 check_time()
             for node in range(1, len(initial) + 1):
@@ -163,6 +166,23 @@ def _shortfalls(result: SelfTest) -> Iterator[str]:
             and "raft.TimeoutNow" not in result.kinds
         ):
             yield "the adapter declares transfer, but no leader sent a raft.TimeoutNow"
+        yield from _idle_events(result)
+
+
+def _idle_events(result: SelfTest) -> Iterator[str]:
+    """The compactions and reads that had no visible effect, so that their rules are not tested."""
+    steps = result.steps
+    if "compact" in result.events and all(
+        each.result.state.log.base == each.before.log.base for each in steps
+    ):
+        yield "the adapter provides compact, but no server's snapshot_index rose"
+    if "read" not in result.events:
+        return
+    sent = (understood(each) for step in steps for each in step.result.messages)
+    if not any(each.result.answers for each in steps):
+        yield "the adapter provides read, but no server answered one in read_ready"
+    elif not any(isinstance(each, AppendEntriesReply) and each.round for each in sent):
+        yield "reads were answered, but no AppendEntriesReply had a round to confirm them"
 
 
 class _Repeater:

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.observed import (
     Arrival,
+    EnvironmentEvent,
     ForeignEvent,
     ForeignMessage,
     ObservedState,
@@ -20,15 +21,19 @@ from model_check.oracle.adapter.observed import (
     reported_outputs,
 )
 from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply
+from model_check.oracle.learn.foreign_node import can_occur, outcome_of
 from model_check.oracle.learn.table import LearntStep
 from raft_ref import (
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
     Leader,
+    LeaseExpired,
     NodeId,
     QuorumCheck,
+    ReadRequest,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -39,18 +44,19 @@ MOST_DELIVERIES = 40
 """After one event, since some servers answer each other for ever."""
 RANDOM_STEPS = 40
 
-EVENTS: dict[str, ForeignEvent] = {
+EVENTS: dict[str, EnvironmentEvent] = {
     "election_timeout": ElectionTimeout(),
     "heartbeat_timeout": HeartbeatTimeout(),
     "propose": ClientRequest("v1"),
     "restart": Restart(),
 }
-_TIMERS: dict[str, ForeignEvent] = {
+_TIMERS: dict[str, EnvironmentEvent] = {
     "contact_lost": ContactLost(),
     "quorum_check": QuorumCheck(),
     "transfer_timeout": TransferTimeout(),
 }
-_OF_LEADERS = ("quorum_check", "transfer", "transfer_timeout")
+_OF_LEADERS = ("read", "lease_expired", "compact", "quorum_check", "transfer", "transfer_timeout")
+_OF_OTHERS = ("contact_lost", "read", "compact")
 
 
 class RecordedStep(NamedTuple):
@@ -100,11 +106,29 @@ class RunRecorder:
                 *self._provided(*_OF_LEADERS),
             ):
                 yield from self._cause(node, name)
-                for _ in range(MOST_DELIVERIES):
-                    yield from (self._take(*each) for each in self._pending()[:1])
+                yield from self._settle()
             for each in self._states:
                 yield from self._cause(each, "contact_lost")
                 yield from self._cause(each, "restart")
+                if "lease_reads" in self._cluster.init.features:  # it restarts in contact
+                    yield from self._cause(each, "contact_lost")
+
+    def lagging(self) -> Iterator[RecordedStep]:
+        """The last server is down while the first commits and compacts; then it catches up."""
+        last = len(self._states)
+        for name in ("election_timeout", *["propose", "heartbeat_timeout"] * 3, "compact"):
+            yield from self._cause(1, name)
+            yield from self._settle(without=last)
+        yield from self._cause(last, "restart")
+        for name in ("propose", *["heartbeat_timeout"] * 3):
+            yield from self._cause(1, name)
+            yield from self._settle()
+        yield from self._cause(last, "restart")
+
+    def _settle(self, without: NodeId | None = None) -> Iterator[RecordedStep]:
+        for _ in range(MOST_DELIVERIES):
+            pending = [each for each in self._pending() if each[0] != without]
+            yield from (self._take(*each) for each in pending[:1])
 
     def random(self, seed: int) -> Iterator[RecordedStep]:
         """A random walk, which reaches the same states in other ways."""
@@ -117,7 +141,7 @@ class RunRecorder:
             node = choices.choice([*self._states])
             leads = isinstance(self._states[node].role, Leader)
             names = ("propose", "heartbeat_timeout") if leads else ("election_timeout", "restart")
-            more = self._provided(*_OF_LEADERS) if leads else self._provided("contact_lost")
+            more = self._provided(*_OF_LEADERS) if leads else self._provided(*_OF_OTHERS)
             yield from self._cause(node, choices.choice((*names, *more)))
 
     def _provided(self, *names: str) -> list[str]:
@@ -135,9 +159,17 @@ class RunRecorder:
         ]
 
     def _cause(self, node: NodeId, name: str) -> Iterator[RecordedStep]:
-        if name in self._cluster.init.provided:
-            to_next = TransferRequest(node % len(self._states) + 1)
-            yield self._take(node, {**EVENTS, **_TIMERS, "transfer": to_next}[name])
+        state = self._states[node]
+        events: dict[str, EnvironmentEvent] = {
+            **EVENTS,
+            **_TIMERS,
+            "transfer": TransferRequest(node % len(self._states) + 1),
+            "compact": Compact(state.commit_index),
+            "read": ReadRequest(state.reads.free_id()),
+            "lease_expired": LeaseExpired(state.reads.round),
+        }
+        if name in self._cluster.init.provided and can_occur(events[name], state):
+            yield self._take(node, events[name])
 
     def _take(self, node: NodeId, event: ForeignEvent) -> RecordedStep:
         if isinstance(event, Arrival):
@@ -148,7 +180,7 @@ class RunRecorder:
             ]
         (reply,) = self._cluster.perform(node, [event], from_start=False)
         result = step_in(reply, node, self._cluster)
-        self._in_flight += (each for each in result.messages if each.destination in self._states)
+        self._in_flight += outcome_of(self._states[node], event, result, len(self._states)).messages
         self._histories[node] += (event,)
         before, self._states[node] = self._states[node], result.state
         return RecordedStep(node, before, self._histories[node], result)

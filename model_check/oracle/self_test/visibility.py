@@ -7,13 +7,14 @@ search comes upon the run is another question.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection
 from dataclasses import dataclass
 from functools import cache
 from typing import get_args
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
+from model_check.oracle.adapter.observed import EVENT_TYPES
 from model_check.oracle.adapter.protocol import BASIC_NAMES, OptionalName
 from model_check.oracle.self_test.recording import EVENTS
 from model_check.oracle.setup import JUDGED_AS_RULES, judgeable
@@ -22,7 +23,7 @@ from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from spec.monitor.run import RuleViolation, rule_violations
-from spec.properties import PROPERTIES
+from spec.properties import ALL_PROPERTIES
 from spec.rules import RULES_BY_ID
 
 _BUGS = tuple(each.id for each in MUTANTS.values() if each.kind == "bug")
@@ -40,12 +41,12 @@ class Visibility:
     """For each field or event that it lacks: the bugs that this lack alone would hide."""
 
 
-def visibility(provided: Iterable[str]) -> Visibility:
+def visibility(provided: Collection[str]) -> Visibility:
     """The visibility through an adapter that provides these fields and events."""
     lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
     return Visibility(
         known=len(_BUGS),
-        invisible=_invisible(lacking),
+        invisible=_invisible(lacking | (EVENT_TYPES.keys() - provided)),
         costs={name: _invisible(frozenset({name})) for name in sorted(lacking)},
     )
 
@@ -55,12 +56,20 @@ def _invisible(lacking: frozenset[str]) -> tuple[str, ...]:
 
 
 def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
+    bounds = MUTANTS[bug].bounds
+    needs = {
+        "compact": bounds.snapshots,
+        "read": bounds.reads != "none",
+        "lease_expired": bounds.reads == "lease",
+    }
+    if any(needs.get(name) for name in lacking):
+        return False
     if MUTANTS[bug].is_of_disk:  # recorded runs have no writes: go by the rule that it breaks
         return lacking.isdisjoint(
             {"disk", *EVENTS, *RULES_BY_ID[MUTANTS[bug].breaks or ""].observes}
         )
     run, breaches = _checked_run(bug)
-    unsupported = tuple(type(event) for name, event in EVENTS.items() if name in lacking)
+    unsupported = tuple(kind for name, kind in EVENT_TYPES.items() if name in lacking)
     is_possible = [
         not (isinstance(each.action, Occur) and isinstance(each.action.event, unsupported))
         for each in run.moments
@@ -69,7 +78,7 @@ def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
         all(is_possible[: each.action]) and not each.rule.observes & lacking for each in breaches
     ):
         return True
-    judged, _ = judgeable(PROPERTIES, lacking | {"last_applied"})
+    judged, _ = judgeable(ALL_PROPERTIES, lacking | {"last_applied"})
     names = {each.name for each in judged} - JUDGED_AS_RULES
     return all(is_possible) and run.violation is not None and run.violation.property in names
 
@@ -79,4 +88,4 @@ def _checked_run(bug: str) -> tuple[RaftReplay, tuple[RuleViolation, ...]]:
     mutant = MUTANTS[bug]
     setup = Setup(bounds=mutant.bounds, properties=mutant.violable, mutant=bug)
     run = replay(setup.system(), recorded_runs()[bug])
-    return run, tuple(rule_violations(run.initial, core_steps(run.moments)))
+    return run, tuple(rule_violations(run.initial, core_steps(run.moments), mutant.bounds.checker))

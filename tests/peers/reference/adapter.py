@@ -8,6 +8,7 @@ from typing import Any
 from raft_ref import (
     Apply,
     ClientRequest,
+    Compact,
     Config,
     ContactLost,
     ElectionTimeout,
@@ -15,11 +16,15 @@ from raft_ref import (
     Follower,
     HeartbeatTimeout,
     Leader,
+    LeaseExpired,
     NodeState,
     NotLeader,
     QuorumCheck,
+    ReadReady,
+    ReadRequest,
     Receive,
     Restart,
+    Restore,
     Send,
     TransferRequest,
     TransferTimeout,
@@ -31,8 +36,10 @@ from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 from raft_ref.codec import decode_message, dumps, encode, parse
 from raft_ref.features import events_of, features_of
 from raft_ref.tracing import message_part
+from raft_ref.types import Reads
 
-SWITCHES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
+ELECTION_SWITCHES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
+SWITCHES = (*ELECTION_SWITCHES, "snapshots", "read_index", "lease_reads")
 
 
 class ReferenceServer(AdapterServer):
@@ -53,6 +60,8 @@ class ReferenceServer(AdapterServer):
         self._state = NodeState()
         self._applied: list[Json] = []
         self._redirect: int | None = None
+        self._restored: Json | None = None
+        self._answers: list[Json] = []
 
     def election_timeout(self) -> list[Json]:
         return self._step(ElectionTimeout())
@@ -81,10 +90,21 @@ class ReferenceServer(AdapterServer):
     def transfer_timeout(self) -> list[Json]:
         return self._step(TransferTimeout())
 
+    def compact(self, index: int) -> list[Json]:
+        return self._step(Compact(index))
+
+    def read(self, read: int) -> list[Json]:
+        return self._step(ReadRequest(read))
+
+    def lease_expired(self, number: int) -> list[Json]:
+        return self._step(LeaseExpired(number))
+
     def features(self) -> list[str]:
         return features_of(self._config)
 
     def provides(self, method: str) -> bool:
+        if method == "compact":
+            return self._config.snapshots
         if method not in events_of(SWITCHES):
             return super().provides(method)
         is_for_pre_votes = method == "contact_lost" and self._config.pre_vote
@@ -92,15 +112,22 @@ class ReferenceServer(AdapterServer):
 
     def state(self) -> Json:
         state = self._state
-        return {
+        shown: Json = {
             "current_term": state.current_term,
             "voted_for": state.voted_for,
             "role": role_name(state.role),
             "log": [encode(entry) for entry in state.log.entries],
+            "snapshot_index": state.log.snapshot_index,
+            "snapshot_term": state.log.snapshot_term,
             "commit_index": state.commit_index,
             "in_contact": isinstance(state.role, Follower) and state.role.in_contact,
             "transferee": state.role.transferee if isinstance(state.role, Leader) else None,
         }
+        if self.provides("read"):
+            reads = state.role.reads if isinstance(state.role, Leader) else Reads()
+            pending = [each.id for each in reads.waiting]
+            shown["reads"] = {"pending": pending, "round": reads.round, "expired": reads.expired}
+        return shown
 
     def fingerprint(self) -> str:
         return dumps(self._state)
@@ -111,6 +138,14 @@ class ReferenceServer(AdapterServer):
 
     def redirect(self) -> int | None:
         return self._redirect
+
+    def restored(self) -> Json | None:
+        restored, self._restored = self._restored, None
+        return restored
+
+    def read_ready(self) -> list[Json]:
+        answers, self._answers = self._answers, []
+        return answers
 
     def _transition(self, event: Event) -> Transition:
         return step(self._config, self._state, event)
@@ -124,6 +159,10 @@ class ReferenceServer(AdapterServer):
             if isinstance(output, Apply):
                 entry = {"term": output.entry.term, "command": output.entry.payload}
                 self._applied.append({"index": output.index, **entry})
+            if isinstance(output, Restore):
+                self._restored = {"index": output.index, "term": output.term}
+            if isinstance(output, ReadReady):
+                self._answers.append({"read": output.id, "index": output.index})
             if isinstance(output, NotLeader):
                 self._redirect = output.leader
             if isinstance(output, Send):

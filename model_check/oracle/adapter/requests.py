@@ -1,0 +1,164 @@
+"""The requests of the adapter protocol as types; `protocol` has the replies."""
+
+from __future__ import annotations
+
+from typing import Literal, TypeAlias
+
+import msgspec
+from msgspec import Struct
+
+from model_check.oracle.adapter.protocol import (
+    AdapterProtocolError,
+    AdapterReply,
+    AnyReply,
+    Natural,
+    NodeNumber,
+    decode_strictly,
+)
+
+
+class AdapterRequest(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="type"
+):
+    """A request. Requests are answered in the order in which they are sent."""
+
+    msg_id: Natural
+
+
+class InitRequest(AdapterRequest, frozen=True, kw_only=True, tag="init"):
+    """Start the cluster."""
+
+    protocol_version: Literal[1]
+    nodes: list[NodeNumber]
+    options: dict[str, str]
+
+
+class NodeRequest(AdapterRequest, frozen=True, kw_only=True):
+    """A request to one server."""
+
+    node: NodeNumber
+
+
+class ResetRequest(NodeRequest, frozen=True, kw_only=True, tag="reset"):
+    """Put the server back into its state after `InitRequest`."""
+
+
+class ElectionTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="election_timeout"):
+    """Let the election timer fire."""
+
+
+class HeartbeatTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="heartbeat_timeout"):
+    """Let the heartbeat timer fire."""
+
+
+class ProposeRequest(NodeRequest, frozen=True, kw_only=True, tag="propose"):
+    """Pass a client's command to the server."""
+
+    command: str
+
+
+class DeliverRequest(
+    NodeRequest, frozen=True, kw_only=True, tag="deliver", rename={"source": "from"}
+):
+    """Pass a message to the server."""
+
+    source: NodeNumber
+    payload: str
+
+
+class PersistRequest(NodeRequest, frozen=True, kw_only=True, tag="persist"):
+    """Complete the server's oldest outstanding write."""
+
+
+class CrashRequest(NodeRequest, frozen=True, kw_only=True, tag="crash"):
+    """Stop the server and lose its volatile state."""
+
+
+class RestartRequest(NodeRequest, frozen=True, kw_only=True, tag="restart"):
+    """Start the server again with its durable state."""
+
+
+class ContactLostRequest(NodeRequest, frozen=True, kw_only=True, tag="contact_lost"):
+    """Let the minimum election timeout pass at a follower, without starting an election."""
+
+
+class QuorumCheckRequest(NodeRequest, frozen=True, kw_only=True, tag="quorum_check"):
+    """Let a leader check whether a quorum has answered it."""
+
+
+class BeginTransferRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer"):
+    """Ask a leader to hand over to another server."""
+
+    target: NodeNumber
+
+
+class TransferTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer_timeout"):
+    """Let the timer of a leader's transfer fire."""
+
+
+class CompactRequest(NodeRequest, frozen=True, kw_only=True, tag="compact"):
+    """Ask the server to take a snapshot, and to discard its entries up to an index."""
+
+    index: Natural
+
+
+class BeginReadRequest(NodeRequest, frozen=True, kw_only=True, tag="read"):
+    """Pass a client's read to the server."""
+
+    read: Natural
+
+
+class LeaseExpiredRequest(NodeRequest, frozen=True, kw_only=True, tag="lease_expired"):
+    """Let the lease time pass since a leader first sent this round."""
+
+    round: Natural
+
+
+AnyRequest: TypeAlias = (
+    InitRequest
+    | ResetRequest
+    | ElectionTimeoutRequest
+    | HeartbeatTimeoutRequest
+    | ProposeRequest
+    | DeliverRequest
+    | PersistRequest
+    | CrashRequest
+    | RestartRequest
+    | ContactLostRequest
+    | QuorumCheckRequest
+    | BeginTransferRequest
+    | TransferTimeoutRequest
+    | CompactRequest
+    | BeginReadRequest
+    | LeaseExpiredRequest
+)
+
+_ENCODER = msgspec.json.Encoder()
+_REPLIES: msgspec.json.Decoder[AnyReply] = msgspec.json.Decoder(AnyReply)
+
+
+def encode_request(request: AnyRequest) -> bytes:
+    """``request`` as a line."""
+    return _ENCODER.encode(request) + b"\n"
+
+
+def decode_reply(line: bytes, request: AnyRequest) -> AnyReply:
+    """Decode ``line``, which must be the reply to ``request``.
+
+    Raises:
+        AdapterProtocolError: if it is not.
+    """
+    reply = decode_strictly(line, _REPLIES)
+    if reply.in_reply_to != request.msg_id:
+        raise AdapterProtocolError(
+            f"expected the reply to request {request.msg_id}, got a reply to request "
+            f"{reply.in_reply_to}"
+        )
+    if _type_name(reply) not in (f"{_type_name(request)}_ok", "error"):
+        raise AdapterProtocolError(f"{_type_name(reply)} is not a reply to {_type_name(request)}")
+    return reply
+
+
+def _type_name(line: AdapterRequest | AdapterReply) -> str:
+    """The ``type`` of a line."""
+    return str(line.__struct_config__.tag)
