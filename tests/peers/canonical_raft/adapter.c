@@ -32,14 +32,21 @@ static const char *read_options(struct cluster *cluster, json_t *options)
     const char *name;
     json_t *value;
     json_object_foreach(options, name, value) {
+        const char *text = json_string_value(value);
+        if (strcmp(name, "snapshot_threshold") == 0) {
+            if (text == NULL || strspn(text, "0123456789") != strlen(text) ||
+                sscanf(text, "%9u", &cluster->options.snapshot_threshold) != 1) {
+                return "snapshot_threshold is a number";
+            }
+            continue;
+        }
         bool *option = strcmp(name, "pre_vote") == 0       ? &cluster->options.pre_vote
                        : strcmp(name, "check_quorum") == 0 ? &cluster->options.check_quorum
                        : strcmp(name, "transfer") == 0     ? &cluster->options.transfer
                                                            : NULL;
         if (option == NULL) {
-            return "there is no such option; there are pre_vote, check_quorum, transfer";
+            return "no such option; there are pre_vote, check_quorum, transfer, snapshot_threshold";
         }
-        const char *text = json_string_value(value);
         if (text == NULL || (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)) {
             return "an option is true or false";
         }
@@ -62,6 +69,7 @@ static void create_servers(struct cluster *cluster, json_t *nodes)
         cluster->servers[i].id = id;
         cluster->servers[i].options = &cluster->options;
         cluster->servers[i].sent = json_array();
+        cluster->servers[i].applied = json_array();
     }
 }
 
@@ -82,6 +90,10 @@ static void declare(const struct cluster_options *options, json_t *reply)
         json_array_append_new(features, json_string("transfer"));
         json_array_append_new(reports, json_string("transfer"));
         json_array_append_new(reports, json_string("transfer_timeout"));
+    }
+    if (options->snapshot_threshold > 0) {
+        json_array_append_new(features, json_string("snapshots"));
+        json_array_append_new(reports, json_string("applied"));
     }
     json_object_set_new(reply, "features", features);
     json_object_set_new(reply, "reports", reports);
@@ -276,9 +288,18 @@ static json_t *event_reply(struct server *server, const char *type, json_int_t m
     if (server->raft.state == RAFT_UNAVAILABLE) {
         return error_reply(msg_id, CRASH, "the server shut itself down (RAFT_UNAVAILABLE)");
     }
-    return json_pack("{s:s, s:I, s:O, s:o, s:o}", "type", type_ok, "in_reply_to", msg_id,
-                     "messages", server->sent, "state", observe(server), "fingerprint",
-                     fingerprint(server));
+    json_t *reply = json_pack("{s:s, s:I, s:O, s:o, s:o}", "type", type_ok, "in_reply_to", msg_id,
+                              "messages", server->sent, "state", observe(server), "fingerprint",
+                              fingerprint(server));
+    if (server->options->snapshot_threshold > 0) {
+        json_object_set_new(reply, "applied", json_copy(server->applied));
+    }
+    if (server->restored.index > 0) {
+        json_object_set_new(reply, "restored",
+                            json_pack("{s:I, s:I}", "index", (json_int_t)server->restored.index,
+                                      "term", (json_int_t)server->restored.term));
+    }
+    return reply;
 }
 
 static json_t *answer_event(struct cluster *cluster, json_t *request, const char *type,
@@ -301,6 +322,8 @@ static json_t *answer_event(struct cluster *cluster, json_t *request, const char
                                      : error_reply(msg_id, result.code, result.text);
     json_decref(server->sent);
     server->sent = json_array();
+    json_array_clear(server->applied);
+    server->restored = (struct position){0};
     return reply;
 }
 

@@ -1,6 +1,7 @@
 #include "messages.h"
 
 #include "server.h"
+#include "snapshots.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -259,9 +260,47 @@ static bool decode_timeout_now(json_t *payload, struct raft_message *message)
     return true;
 }
 
+static json_t *encode_install_snapshot(raft_id from, const struct raft_message *message)
+{
+    const struct raft_install_snapshot *args = &message->install_snapshot;
+    json_t *voters = json_array();
+    for (unsigned i = 0; i < args->conf.n; i++) {
+        json_array_append_new(voters, json_integer(NUMBER(args->conf.servers[i].id)));
+    }
+    json_t *fields =
+        json_pack("{s:I, s:I, s:I, s:{s:O, s:[], s:[]}}", "term", NUMBER(args->term),
+                  "last_included_index", NUMBER(args->last_index), "last_included_term",
+                  NUMBER(args->last_term), "members", "voters", voters, "outgoing", "learners");
+    json_t *payload =
+        json_pack("{s:i, s:I, s:I, s:I, s:I, s:o}", "type", message->type, "term",
+                  NUMBER(args->term), "last_index", NUMBER(args->last_index), "last_term",
+                  NUMBER(args->last_term), "conf_index", NUMBER(args->conf_index), "conf", voters);
+    return encode(from, message->server_id, "raft.InstallSnapshot", fields, payload);
+}
+
+static bool decode_install_snapshot(json_t *payload, struct raft_message *message)
+{
+    struct raft_install_snapshot *args = &message->install_snapshot;
+    json_int_t term, last_index, last_term, conf_index;
+    json_t *voters;
+    if (json_unpack(payload, "{s:I, s:I, s:I, s:I, s:o}", "term", &term, "last_index", &last_index,
+                    "last_term", &last_term, "conf_index", &conf_index, "conf", &voters) != 0) {
+        return false;
+    }
+    args->term = (raft_term)term;
+    args->last_index = (raft_index)last_index;
+    args->last_term = (raft_term)last_term;
+    args->conf_index = (raft_index)conf_index;
+    args->data = snapshot_data();
+    raft_configuration_init(&args->conf);
+    for (size_t i = 0; i < json_array_size(voters); i++) {
+        add_voter(&args->conf, (raft_id)json_integer_value(json_array_get(voters, i)));
+    }
+    return true;
+}
+
 /* --- all kinds ------------------------------------------------------------------------------ */
 
-/* Snapshots are missing, because no event causes them. */
 static const struct {
     json_t *(*encode)(raft_id from, const struct raft_message *message);
     bool (*decode)(json_t *payload, struct raft_message *message);
@@ -270,6 +309,7 @@ static const struct {
     [RAFT_IO_APPEND_ENTRIES_RESULT] = {encode_append_entries_result, decode_append_entries_result},
     [RAFT_IO_REQUEST_VOTE] = {encode_request_vote, decode_request_vote},
     [RAFT_IO_REQUEST_VOTE_RESULT] = {encode_request_vote_result, decode_request_vote_result},
+    [RAFT_IO_INSTALL_SNAPSHOT] = {encode_install_snapshot, decode_install_snapshot},
     [RAFT_IO_TIMEOUT_NOW] = {encode_timeout_now, decode_timeout_now},
 };
 

@@ -37,9 +37,13 @@ json_t *observe(const struct server *server)
     }
     json_t *voted_for =
         raft->voted_for == 0 ? json_null() : json_integer((json_int_t)raft->voted_for);
-    return json_pack("{s:I, s:o, s:s, s:o, s:I}", "current_term", (json_int_t)raft->current_term,
-                     "voted_for", voted_for, "role", role_of(raft), "log", log, "commit_index",
-                     (json_int_t)raft->commit_index);
+    /* The library forgets the term of the last discarded entry, unless its snapshot ends there. */
+    bool is_known = raft->log.offset == raft->log.snapshot.last_index;
+    raft_term base_term = is_known ? raft->log.snapshot.last_term : server->disk.base.term;
+    return json_pack("{s:I, s:o, s:s, s:o, s:I, s:I, s:I}", "current_term",
+                     (json_int_t)raft->current_term, "voted_for", voted_for, "role", role_of(raft),
+                     "log", log, "commit_index", (json_int_t)raft->commit_index, "snapshot_index",
+                     (json_int_t)raft->log.offset, "snapshot_term", (json_int_t)base_term);
 }
 
 /* --- the fingerprint ------------------------------------------------------------------------ */
@@ -62,7 +66,8 @@ static void write_log(FILE *out, const struct raft_log *log)
 
 static void write_disk(FILE *out, const struct disk *disk)
 {
-    fprintf(out, "disk={%llu %llu", disk->term, disk->voted_for);
+    fprintf(out, "disk={%llu %llu base=%llu,%llu snapshot=%llu,%llu", disk->term, disk->voted_for,
+            disk->base.index, disk->base.term, disk->snapshot.index, disk->snapshot.term);
     for (size_t i = 0; i < disk->n_entries; i++) {
         write_entry(out, &disk->entries[i]);
     }
@@ -94,7 +99,7 @@ static void write_leader(FILE *out, const struct server *server)
 /* These are omitted: what does not change after the start (the server's number, the timeouts, the
  * options); the start of the election timer, which is always now (see server.c); the clients'
  * requests that a leader has not answered, which influence only the answers; and the state of
- * configuration changes and snapshots, which never happen. */
+ * configuration changes, which never happen. */
 json_t *fingerprint(const struct server *server)
 {
     const struct raft *raft = &server->raft;

@@ -1,6 +1,7 @@
 #include "server.h"
 
 #include "messages.h"
+#include "snapshots.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -16,8 +17,7 @@
  * they had just been restarted, which is possible in an asynchronous system. */
 #define NOW ((raft_time)1000 * 1000)
 
-/* Aborts if an allocation has failed. */
-static void *checked(void *pointer)
+void *checked(void *pointer)
 {
     if (pointer == NULL) {
         fprintf(stderr, "out of memory\n");
@@ -70,7 +70,7 @@ static struct raft_entry *copy_entries(const struct raft_entry *entries, size_t 
 /* Remove the entry `index` and all entries after it. */
 static void disk_truncate(struct disk *disk, raft_index index)
 {
-    while (disk->n_entries >= index) {
+    while (disk->n_entries > 0 && disk->base.index + disk->n_entries >= index) {
         raft_free(disk->entries[--disk->n_entries].buf.base);
     }
 }
@@ -113,8 +113,8 @@ static int io_load(struct raft_io *io,
     const struct disk *disk = &server_of(io)->disk;
     *term = disk->term;
     *voted_for = disk->voted_for;
-    *snapshot = NULL;
-    *start_index = 1;
+    *snapshot = load_snapshot(server_of(io));
+    *start_index = disk->base.index + 1;
     *entries = copy_entries(disk->entries, disk->n_entries);
     *n_entries = disk->n_entries;
     return 0;
@@ -153,8 +153,7 @@ static int io_set_vote(struct raft_io *io, raft_id id)
     return 0;
 }
 
-/* The library must not be told that a request is complete before its own call has returned. */
-static void wait_for(struct server *server, struct request request)
+void wait_for(struct server *server, struct request request)
 {
     size_t size = (server->n_requests + 1) * sizeof *server->requests;
     server->requests = checked(realloc(server->requests, size));
@@ -216,29 +215,10 @@ static int io_random(struct raft_io *io, int min, int max)
     return min;
 }
 
-/* These are never called, because no snapshots are taken and no configuration is forced. */
-
+/* This is never called, because no configuration is forced. */
 static int io_recover(struct raft_io *io, const struct raft_configuration *configuration)
 {
     (void)io, (void)configuration;
-    return RAFT_INVALID;
-}
-
-static int io_snapshot_put(struct raft_io *io,
-                           unsigned trailing,
-                           struct raft_io_snapshot_put *req,
-                           const struct raft_snapshot *snapshot,
-                           raft_io_snapshot_put_cb cb)
-{
-    (void)io, (void)trailing, (void)req, (void)snapshot, (void)cb;
-    return RAFT_INVALID;
-}
-
-static int io_snapshot_get(struct raft_io *io,
-                           struct raft_io_snapshot_get *req,
-                           raft_io_snapshot_get_cb cb)
-{
-    (void)io, (void)req, (void)cb;
     return RAFT_INVALID;
 }
 
@@ -265,27 +245,6 @@ static struct raft_io io_of(struct server *server)
     };
 }
 
-/* --- the state machine, which ignores all commands ------------------------------------------- */
-
-static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *data, void **result)
-{
-    (void)fsm, (void)data;
-    *result = NULL;
-    return 0;
-}
-
-static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
-{
-    (void)fsm, (void)bufs, (void)n_bufs;
-    return RAFT_INVALID;
-}
-
-static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *data)
-{
-    (void)fsm, (void)data;
-    return RAFT_INVALID;
-}
-
 /* --- start and stop ------------------------------------------------------------------------- */
 
 /* Tell the library that its writes and messages are complete, including those that it requests in
@@ -296,29 +255,31 @@ static void run_to_end(struct server *server)
         struct request done = server->requests[i];
         if (done.append != NULL) {
             done.append->cb(done.append, 0);
+        } else if (done.put != NULL) {
+            done.put->cb(done.put, 0);
+        } else if (done.get != NULL) {
+            done.get->cb(done.get, load_snapshot(server), 0);
         } else if (done.send->cb != NULL) {
             done.send->cb(done.send, 0);
         }
     }
     server->n_requests = 0;
+    report_applied(server);
 }
 
 static int initialise(struct server *server)
 {
     char address[ADDRESS_SIZE];
     server->io = io_of(server);
-    server->fsm = (struct raft_fsm){
-        .version = 1,
-        .apply = fsm_apply,
-        .snapshot = fsm_snapshot,
-        .restore = fsm_restore,
-    };
+    server->fsm = empty_state_machine();
     int error = raft_init(&server->raft, &server->io, &server->fsm, server->id,
                           address_of(server->id, address));
     if (error == 0) {
         server->is_up = true;
         raft_set_pre_vote(&server->raft, server->options->pre_vote);
-        raft_set_snapshot_threshold(&server->raft, UINT_MAX);
+        unsigned threshold = server->options->snapshot_threshold;
+        raft_set_snapshot_threshold(&server->raft, threshold == 0 ? UINT_MAX : threshold);
+        raft_set_snapshot_trailing(&server->raft, 1); /* the least: 0 would discard the whole log */
     }
     return error;
 }
@@ -326,17 +287,8 @@ static int initialise(struct server *server)
 /* Write the configuration, in which all servers vote, to an empty disk. */
 static int bootstrap(struct server *server)
 {
-    struct raft_configuration configuration;
-    char address[ADDRESS_SIZE];
-    int error = 0;
-    raft_configuration_init(&configuration);
-    for (size_t i = 0; i < server->options->n_ids && error == 0; i++) {
-        raft_id id = server->options->ids[i];
-        error = raft_configuration_add(&configuration, id, address_of(id, address), RAFT_VOTER);
-    }
-    if (error == 0) {
-        error = raft_bootstrap(&server->raft, &configuration);
-    }
+    struct raft_configuration configuration = configuration_of(server->options);
+    int error = raft_bootstrap(&server->raft, &configuration);
     raft_configuration_close(&configuration);
     return error;
 }
@@ -344,6 +296,7 @@ static int bootstrap(struct server *server)
 static int start(struct server *server)
 {
     int error = raft_start(&server->raft);
+    server->last_reported = server->raft.last_applied;
     run_to_end(server);
     return error;
 }
@@ -366,6 +319,7 @@ int server_reset(struct server *server)
 {
     server_crash(server);
     disk_truncate(&server->disk, 1);
+    server->disk.base = server->disk.snapshot = (struct position){0};
     server->disk.term = 0;
     server->disk.voted_for = 0;
     int error = initialise(server);
@@ -387,12 +341,14 @@ void server_election_timeout(struct server *server)
     run_to_end(server);
 }
 
+/* Unanswered snapshots time out, too. */
 void server_heartbeat_timeout(struct server *server)
 {
     struct raft *raft = &server->raft;
     if (raft->state == RAFT_LEADER) {
         for (unsigned i = 0; i < raft->configuration.n; i++) {
             raft->leader_state.progress[i].last_send = NOW - raft->heartbeat_timeout;
+            raft->leader_state.progress[i].snapshot_last_send = NOW - raft->install_snapshot_timeout;
         }
         server->tick(&server->io);
         run_to_end(server);

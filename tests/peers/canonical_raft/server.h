@@ -16,20 +16,31 @@ struct cluster_options {
     /* The library always has these two. They say whether the adapter declares them. */
     bool check_quorum; /* with stickiness */
     bool transfer;
+    /* A server takes a snapshot whenever it has applied so many entries; 0 for never. */
+    unsigned snapshot_threshold;
 };
 
-/* The state that survives a crash. The first entry has index 1. */
+struct position {
+    raft_index index;
+    raft_term term;
+};
+
+/* The state that survives a crash. The first entry follows `base`. */
 struct disk {
     raft_term term;
     raft_id voted_for;
+    struct position base;     /* the last discarded entry */
+    struct position snapshot; /* the last entry of the snapshot */
     struct raft_entry *entries;
     size_t n_entries;
 };
 
-/* A write or a message for whose completion the library waits; exactly one of the two is set. */
+/* An operation for whose completion the library waits; exactly one field is set. */
 struct request {
     struct raft_io_append *append;
     struct raft_io_send *send;
+    struct raft_io_snapshot_put *put;
+    struct raft_io_snapshot_get *get;
 };
 
 struct server {
@@ -52,6 +63,10 @@ struct server {
 
     /* The messages sent during the current event, as the array `messages` of the reply. */
     json_t *sent;
+    /* Likewise `applied`, which has the entries up to `last_reported`, and `restored`. */
+    json_t *applied;
+    raft_index last_reported;
+    struct position restored;
 };
 
 /* Functions that return an int return 0 or an error code of raft.h. After an error, or after the
@@ -83,6 +98,12 @@ bool server_is_heartbeat_due(const struct server *server, raft_time last_send);
 
 /* The address of the server `id`, in `address`. */
 const char *address_of(raft_id id, char address[ADDRESS_SIZE]);
+
+/* Aborts if an allocation has failed. */
+void *checked(void *pointer);
+
+/* The library must not be told that a request is complete before its own call has returned. */
+void wait_for(struct server *server, struct request request);
 
 /* Allocate `n` entries with `size` bytes of data in total, in the form that the library requires:
  * one array, and one batch of data. Returns NULL if `n` is 0. */

@@ -43,6 +43,7 @@ type server struct {
 	node *raft.RawNode
 	// writing is the Ready that waits for the disk, if there is one.
 	writing *raft.Ready
+	reads
 }
 
 // cluster is the whole state of the adapter.
@@ -52,8 +53,8 @@ type cluster struct {
 	servers map[uint64]*server
 	lags    bool
 	early   string
-	// transfers is whether the environment may ask for leadership transfers.
-	transfers bool
+	// These say whether the environment may ask for transfers, compactions and reads.
+	transfers, compacts, hasReads bool
 }
 
 // reset puts a server back into its initial state, including its disk.
@@ -66,7 +67,8 @@ func (c *cluster) reset(id uint64) error {
 // start starts a server with the state on its disk.
 func (c *cluster) start(s *server) error {
 	config := c.config
-	config.ID, config.Storage = s.id, s.disk
+	snapshot, _ := s.disk.Snapshot()
+	config.ID, config.Storage, config.Applied = s.id, s.disk, snapshot.Metadata.Index
 	node, err := raft.NewRawNode(&config)
 	s.node = node
 	return err
@@ -74,6 +76,31 @@ func (c *cluster) start(s *server) error {
 
 // do causes an event at a server.
 func (c *cluster) do(s *server, r request, out *outputs) error {
+	switch r.Type {
+	case "persist":
+		return s.complete(out)
+	case "restart":
+		return c.start(s)
+	case "reset":
+		return c.reset(s.id)
+	}
+	bytes, err := hex.DecodeString(r.Payload)
+	if err != nil {
+		return err
+	}
+	var received raftpb.Message
+	if err := received.Unmarshal(bytes); err != nil {
+		return err
+	}
+	before, made := s.node.BasicStatus(), len(s.unsent())
+	err = c.step(s, r, received)
+	s.followLeader(before)
+	s.stampRounds(s.unsent()[made:], received)
+	return err
+}
+
+// step passes an event to a running node.
+func (c *cluster) step(s *server, r request, received raftpb.Message) error {
 	switch r.Type {
 	case "election_timeout":
 		return s.node.Campaign()
@@ -94,21 +121,12 @@ func (c *cluster) do(s *server, r request, out *outputs) error {
 	case "propose":
 		return s.node.Propose([]byte(r.Command))
 	case "deliver":
-		bytes, err := hex.DecodeString(r.Payload)
-		if err != nil {
-			return err
-		}
-		var m raftpb.Message
-		if err := m.Unmarshal(bytes); err != nil {
-			return err
-		}
-		return s.node.Step(m)
-	case "persist":
-		return s.complete(out)
-	case "restart":
-		return c.start(s)
-	case "reset":
-		return c.reset(s.id)
+		return s.node.Step(received)
+	case "compact":
+		return s.compact(r.Index)
+	case "read":
+		c.read(s, r.Read)
+		return nil
 	}
 	return unsupported{"no request " + r.Type}
 }
@@ -124,7 +142,7 @@ func (c *cluster) event(r request) (reply interface{}, err error) {
 		return nil, unsupported{fmt.Sprintf("no server %d", r.Node)}
 	}
 	if r.Type == "crash" {
-		s.node, s.writing = nil, nil
+		s.node, s.writing, s.pending = nil, nil, nil
 		return crashOk{r.Type + "_ok", r.MsgID}, nil
 	}
 	// A panic is a failure of the library. The server will be reset before its next event.
@@ -150,7 +168,7 @@ func (c *cluster) event(r request) (reply interface{}, err error) {
 	if r.Type == "propose" {
 		redirect = serverOrNull(s.knownLeader())
 	}
-	return eventOk{r.Type + "_ok", r.MsgID, encodeMessages(out.sent), handed, redirect, state, s.fingerprint(state)}, nil
+	return eventOk{r.Type + "_ok", r.MsgID, encodeMessages(out.sent), handed, redirect, out.answered, state, s.fingerprint(state)}, nil
 }
 
 func (c *cluster) init(r request) (interface{}, error) {
@@ -182,6 +200,12 @@ func (c *cluster) init(r request) (interface{}, error) {
 		features = append(features, "transfer")
 		reports = append(reports, "transfer", "transfer_timeout", "transferee")
 	}
+	if c.compacts {
+		features, reports = append(features, "snapshots"), append(reports, "compact")
+	}
+	if c.hasReads {
+		features, reports = append(features, "read_index"), append(reports, "read")
+	}
 	return initOk{"init_ok", r.MsgID, "etcd raft 3.4", []string{}, []string{}, reports, features, states}, nil
 }
 
@@ -205,6 +229,10 @@ func (c *cluster) configure(options map[string]string) error {
 			c.config.CheckQuorum, err = strconv.ParseBool(value)
 		case "transfer":
 			c.transfers, err = strconv.ParseBool(value)
+		case "snapshots":
+			c.compacts, err = strconv.ParseBool(value)
+		case "read_index":
+			c.hasReads, err = strconv.ParseBool(value)
 		case "forwarding":
 			var forwards bool
 			forwards, err = strconv.ParseBool(value)
@@ -219,7 +247,7 @@ func (c *cluster) configure(options map[string]string) error {
 				err = fmt.Errorf("early: no type of message %s; try MsgAppResp", value)
 			}
 		default:
-			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, forwarding, max_size_per_msg, async_disk, early", name)
+			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, snapshots, read_index, forwarding, max_size_per_msg, async_disk, early", name)
 		}
 		if err != nil {
 			return unsupported{err.Error()}

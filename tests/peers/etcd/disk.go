@@ -15,13 +15,19 @@ import (
 
 // outputs is what leaves a server in one event.
 type outputs struct {
-	sent    []raftpb.Message
-	applied []raftpb.Entry
+	sent     []raftpb.Message
+	applied  []raftpb.Entry
+	answered []answeredRead
 }
 
 // complete does what users of the library must do with a Ready: write, then send and apply.
 func (s *server) complete(out *outputs) error {
 	ready := *s.writing
+	if !raft.IsEmptySnap(ready.Snapshot) {
+		if err := s.disk.ApplySnapshot(ready.Snapshot); err != nil {
+			return err
+		}
+	}
 	if err := s.disk.Append(ready.Entries); err != nil {
 		return err
 	}
@@ -33,6 +39,7 @@ func (s *server) complete(out *outputs) error {
 	out.sent = append(out.sent, ready.Messages...)
 	out.applied = append(out.applied, ready.CommittedEntries...)
 	s.node.Advance(ready)
+	s.answerReads(ready.ReadStates, out)
 	s.writing = nil
 	return nil
 }
@@ -44,7 +51,7 @@ func (c *cluster) settle(s *server, out *outputs) error {
 		s.writing = &ready
 		if c.lags {
 			ready.Messages = c.holdBack(distinct(ready.Messages), out)
-			if ready.MustSync {
+			if ready.MustSync || !raft.IsEmptySnap(ready.Snapshot) {
 				return nil
 			}
 		}
@@ -87,30 +94,42 @@ func distinct(messages []raftpb.Message) (found []raftpb.Message) {
 // observeDisk describes the disk of a server whose persistent state in memory is given.
 func (s *server) observeDisk(inMemory stored) *diskState {
 	hard, _, _ := s.disk.InitialState()
-	observed := &diskState{encodeStored(hard, s.logWith(nil)), []outstanding{}}
+	observed := &diskState{encodeStored(hard, s.logWith(raftpb.Snapshot{}, nil)), []outstanding{}}
 	if s.writing == nil {
 		return observed
 	}
 	if !raft.IsEmptyHardState(s.writing.HardState) {
 		hard = s.writing.HardState
 	}
-	oldest := encodeStored(hard, s.logWith(s.writing.Entries))
+	oldest := encodeStored(hard, s.logWith(s.writing.Snapshot, s.writing.Entries))
 	observed.Writes = append(observed.Writes, outstanding{oldest, encodeMessages(s.writing.Messages)})
-	later := distinct(s.private("msgs").([]raftpb.Message))
+	later := distinct(s.unsent())
 	if len(later) > 0 || !reflect.DeepEqual(oldest, inMemory) {
 		observed.Writes = append(observed.Writes, outstanding{inMemory, encodeMessages(later)})
 	}
 	return observed
 }
 
-// logWith returns the log on the disk, as it would be with these entries written.
-func (s *server) logWith(entries []raftpb.Entry) []raftpb.Entry {
+// logWith returns the log on the disk, as it would be with this snapshot and these entries written.
+// Its first element is the base: the index and term of the last discarded entry.
+func (s *server) logWith(snapshot raftpb.Snapshot, entries []raftpb.Entry) []raftpb.Entry {
+	if !raft.IsEmptySnap(snapshot) {
+		base := raftpb.Entry{Index: snapshot.Metadata.Index, Term: snapshot.Metadata.Term}
+		return append([]raftpb.Entry{base}, entries...)
+	}
+	first, _ := s.disk.FirstIndex()
 	last, _ := s.disk.LastIndex()
 	if len(entries) > 0 {
 		last = entries[0].Index - 1
 	}
-	kept, _ := s.disk.Entries(1, last+1, 1<<62) // the only error is that there are none
-	return append(append([]raftpb.Entry{}, kept...), entries...)
+	term, _ := s.disk.Term(first - 1)
+	kept, _ := s.disk.Entries(first, last+1, 1<<62) // the only error is that there are none
+	return append(append([]raftpb.Entry{{Index: first - 1, Term: term}}, kept...), entries...)
+}
+
+// unsent returns the messages for the next Ready.
+func (s *server) unsent() []raftpb.Message {
+	return s.private("msgs").([]raftpb.Message)
 }
 
 // private reads a field of etcd's raft struct that the library does not export.

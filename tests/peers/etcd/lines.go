@@ -16,6 +16,8 @@ type request struct {
 	Options map[string]string `json:"options"`
 	Command string            `json:"command"`
 	Target  uint64            `json:"target"`
+	Index   uint64            `json:"index"`
+	Read    uint64            `json:"read"`
 	Payload string            `json:"payload"`
 }
 
@@ -29,10 +31,22 @@ type applied struct {
 	entry
 }
 
+type answeredRead struct {
+	Read  uint64 `json:"read"`
+	Index uint64 `json:"index"`
+}
+
+type readProgress struct {
+	Pending []uint64 `json:"pending"`
+	Round   uint64   `json:"round"`
+}
+
 type stored struct {
-	CurrentTerm uint64  `json:"current_term"`
-	VotedFor    *uint64 `json:"voted_for"`
-	Log         []entry `json:"log"`
+	CurrentTerm   uint64  `json:"current_term"`
+	VotedFor      *uint64 `json:"voted_for"`
+	Log           []entry `json:"log"`
+	SnapshotIndex uint64  `json:"snapshot_index,omitempty"`
+	SnapshotTerm  uint64  `json:"snapshot_term,omitempty"`
 }
 
 type outstanding struct {
@@ -51,6 +65,7 @@ type state struct {
 	CommitIndex uint64          `json:"commit_index"`
 	InContact   *bool           `json:"in_contact,omitempty"`
 	Transferee  json.RawMessage `json:"transferee,omitempty"`
+	Reads       *readProgress   `json:"reads,omitempty"`
 	Disk        *diskState      `json:"disk,omitempty"`
 }
 
@@ -85,6 +100,7 @@ type eventOk struct {
 	Messages    []message       `json:"messages"`
 	Applied     []applied       `json:"applied"`
 	Redirect    json.RawMessage `json:"redirect,omitempty"`
+	ReadReady   []answeredRead  `json:"read_ready,omitempty"`
 	State       state           `json:"state"`
 	Fingerprint string          `json:"fingerprint"`
 }
@@ -117,6 +133,9 @@ func encodeMessage(m raftpb.Message) message {
 		panic(err)
 	}
 	kind, fields := describe(m)
+	if isHeartbeat := m.Type == raftpb.MsgHeartbeat || m.Type == raftpb.MsgHeartbeatResp; isHeartbeat && m.Index > 0 {
+		fields["round"] = m.Index
+	}
 	return message{m.From, m.To, kind, fields, hex.EncodeToString(bytes)}
 }
 
@@ -128,8 +147,10 @@ func encodeMessages(messages []raftpb.Message) []message {
 	return encoded
 }
 
-func encodeStored(hard raftpb.HardState, entries []raftpb.Entry) stored {
-	encoded := stored{CurrentTerm: hard.Term, Log: encodeEntries(entries)}
+// encodeStored takes a log as logWith returns it.
+func encodeStored(hard raftpb.HardState, log []raftpb.Entry) stored {
+	encoded := stored{CurrentTerm: hard.Term, Log: encodeEntries(log[1:])}
+	encoded.SnapshotIndex, encoded.SnapshotTerm = log[0].Index, log[0].Term
 	if hard.Vote != 0 {
 		encoded.VotedFor = &hard.Vote
 	}
@@ -153,6 +174,12 @@ func describe(m raftpb.Message) (string, map[string]interface{}) {
 		return "raft.PreVoteReply", fields{"term": m.Term, "vote_granted": !m.Reject}
 	case raftpb.MsgTimeoutNow:
 		return "raft.TimeoutNow", fields{"term": m.Term}
+	case raftpb.MsgSnap:
+		last := m.Snapshot.Metadata
+		return "raft.InstallSnapshot", fields{
+			"term": m.Term, "last_included_index": last.Index, "last_included_term": last.Term,
+			"members": fields{"voters": last.ConfState.Voters, "outgoing": []uint64{}, "learners": []uint64{}},
+		}
 	case raftpb.MsgVoteResp:
 		return "RequestVoteReply", fields{"term": m.Term, "vote_granted": !m.Reject}
 	case raftpb.MsgApp:

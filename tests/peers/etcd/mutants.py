@@ -7,6 +7,8 @@ Each mutant consists of a file, a line in it, and the text that replaces the lin
 import sys
 from pathlib import Path
 
+_CONTAINS_SNAPSHOT = "if r.raftLog.matchTerm(s.Metadata.Index, s.Metadata.Term) {"
+
 MUTANTS = {
     # §5.4.1: a vote goes only to a candidate whose log is at least as up-to-date.
     "vote-without-log-check": (
@@ -80,6 +82,59 @@ MUTANTS = {
         "raft.go",
         "r.campaign(campaignTransfer)",
         "r.campaign(campaignPreElection)",
+    ),
+    # Figure 13, rule 6: a log that contains the snapshot's last entry is kept; and only such a log.
+    "snapshot-discards-suffix": ("raft.go", _CONTAINS_SNAPSHOT, "if false {"),
+    "snapshot-term-not-compared": (
+        "raft.go",
+        _CONTAINS_SNAPSHOT,
+        "if s.Metadata.Index <= r.raftLog.lastIndex() {",
+    ),
+    # §7: a snapshot confirms the entries that it covers, and no later ones.
+    "snapshot-acknowledges-suffix": (
+        "raft.go",
+        "if r.restore(m.Snapshot) {",
+        "if r.restore(m.Snapshot) || true {",
+    ),
+    # Dissertation §5.1: a late copy of a snapshot changes nothing.
+    "old-snapshot-restored": (
+        "raft.go",
+        "if s.Metadata.Index <= r.raftLog.committed {",
+        "if false {",
+    ),
+    # Figure 13: a snapshot has the term of its last entry, which is not the current term.
+    "snapshot-of-current-term": (
+        "raft.go",
+        "m.Snapshot = snapshot",
+        "m.Snapshot = snapshot; m.Snapshot.Metadata.Term = r.Term",
+    ),
+    "snapshot-restored-in-current-term": (
+        "raft.go",
+        "r.raftLog.restore(s)",
+        "s.Metadata.Term = r.Term; r.raftLog.restore(s)",
+    ),
+    # §6.4, step 1: a new leader first commits an entry of its term.
+    "read-before-own-commit": (
+        "raft.go",
+        "\t\tif !r.committedEntryInCurrentTerm() {",
+        "\t\tif false {",
+    ),
+    # Step 2: the read index is the commit index.
+    "read-index-too-low": (
+        "raft.go",
+        "addRequest(r.raftLog.committed, m)",
+        "addRequest(r.raftLog.committed-1, m)",
+    ),
+    # Step 3: a majority answers heartbeats that were sent after the read began.
+    "read-without-heartbeats": (
+        "raft.go",
+        "switch r.readOnly.option {",
+        "switch ReadOnlyLeaseBased {",
+    ),
+    "read-confirmed-by-any-answer": (
+        "raft.go",
+        "case pb.MsgHeartbeatResp:",
+        "case pb.MsgHeartbeatResp: m.Context = []byte(r.readOnly.lastPendingRequestCtx())",
     ),
 }
 

@@ -22,13 +22,16 @@ var roles = map[raft.StateType]string{
 func (c *cluster) observe(s *server) state {
 	status := s.node.BasicStatus()
 	unstable := s.private("raftLog", "unstable", "entries").([]raftpb.Entry)
-	inMemory := encodeStored(status.HardState, s.logWith(unstable))
+	inMemory := encodeStored(status.HardState, s.logWith(s.unwrittenSnapshot(), unstable))
 	observed := state{stored: inMemory, Role: roles[status.RaftState], CommitIndex: status.Commit}
 	if inContact := s.inContact(); c.config.CheckQuorum {
 		observed.InContact = &inContact
 	}
 	if c.transfers {
 		observed.Transferee = serverOrNull(status.LeadTransferee)
+	}
+	if c.hasReads {
+		observed.Reads = s.observeReads()
 	}
 	if c.lags {
 		observed.Disk = s.observeDisk(inMemory)
@@ -81,12 +84,14 @@ func (s *server) fingerprint(observed state) string {
 		out.WriteByte(' ')
 	}
 	hard, _, _ := s.disk.InitialState()
-	fmt.Fprintf(&out, "disk={%d %d %d %v}", hard.Term, hard.Vote, hard.Commit, s.logWith(nil))
+	fmt.Fprintf(&out, "disk={%d %d %d %v}", hard.Term, hard.Vote, hard.Commit, s.logWith(raftpb.Snapshot{}, nil))
+	snapshot, _ := s.disk.Snapshot()
+	fmt.Fprintf(&out, " snapshot=%d reads=%v", snapshot.Metadata.Index, s.reads)
 	fmt.Fprintf(&out, " contact=%t", s.inContact())
 	if s.writing != nil {
 		writes, _ := json.Marshal(observed.Disk.Writes)
-		fmt.Fprintf(&out, " writing={%s %d %d %d}", writes, s.writing.Commit,
-			len(s.writing.Entries), len(s.writing.CommittedEntries))
+		fmt.Fprintf(&out, " writing={%s %d %d %d %v}", writes, s.writing.Commit,
+			len(s.writing.Entries), len(s.writing.CommittedEntries), s.writing.ReadStates)
 	}
 	return out.String()
 }
@@ -99,6 +104,7 @@ func writeLog(out *strings.Builder, value reflect.Value) {
 	unstable := value.FieldByName("unstable")
 	fmt.Fprintf(out, "offset:%d,unstable:", unstable.FieldByName("offset").Uint())
 	write(out, unstable.FieldByName("entries"))
+	write(out, unstable.FieldByName("snapshot"))
 }
 
 // write writes a complete value. It follows pointers, and sorts maps by their keys.

@@ -14,10 +14,11 @@ func (s *server) leads() bool {
 	return s.node.BasicStatus().RaftState == raft.StateLeader
 }
 
-// heartbeatTimeout takes one tick.
+// heartbeatTimeout takes one tick, after which unanswered snapshots are sent again.
 func (s *server) heartbeatTimeout() {
 	if s.leads() {
 		s.node.Tick()
+		s.abandonSnapshots()
 	}
 }
 

@@ -57,7 +57,8 @@ class FaultyServer(ReferenceServer):
         return f"{super().fingerprint()} {self._late} {self._former}"
 
     def provides(self, method: str) -> bool:
-        return method not in ("applied", "redirect") or method in self._reports
+        is_chosen = method not in ("applied", "redirect") or method in self._reports
+        return is_chosen and super().provides(method)
 
 
 if __name__ == "__main__":
