@@ -1,7 +1,7 @@
 """The lines of a trace of the core, as JSON data; see ``spec/formats/trace_format.md``.
 
 Each step is a line with the state after it. Then follows a line for each message that is sent, each
-entry that is applied, and each leader that is named to a client.
+entry that is applied, each leader that is named to a client, and each read that ends.
 """
 
 from __future__ import annotations
@@ -150,10 +150,11 @@ def send_line(server: NodeId, message: TracePart) -> TracePart:
 def state_part(state: NodeState, *, start: Index, has_base: bool = False) -> TracePart:
     """A state after a step, with the entries of its log from index ``start`` on.
 
-    Before ``start``, the log has not changed. With ``has_base``, as at a start, the part also says
-    up to which entry a snapshot has replaced the log.
+    Before ``start``, the log has not changed. The base is shown if there is a snapshot, or with
+    ``has_base``.
     """
     log = state.log
+    start = max(start, log.snapshot_index + 1)
     base = {"snapshot_index": log.snapshot_index, "snapshot_term": log.snapshot_term}
     return {
         "current_term": state.current_term,
@@ -164,7 +165,7 @@ def state_part(state: NodeState, *, start: Index, has_base: bool = False) -> Tra
             "from": start,
             "entries": [encode(each) for each in log.between(start - 1, log.last_index)],
         },
-        **(base if has_base else {}),
+        **(base if has_base or log.snapshot_index else {}),
     }
 
 

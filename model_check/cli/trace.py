@@ -16,7 +16,7 @@ from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.profile_option import profile_option
 from model_check.kernel.deadline import enforced
 from model_check.oracle.describe import server_name
-from model_check.oracle.traces.claims import Claims
+from model_check.oracle.traces.claims import EVENT_NAMES, Claims
 from model_check.oracle.traces.describe import (
     describe_observed_fields,
     describe_sent,
@@ -137,7 +137,7 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
         rows.append(("may violate", _describe_potential(verdict.potential_violations)))
     yield from as_rows(rows)
     for rule, lacking in trace.unjudged.items():
-        needed = (each if each == "synchronous" else f"complete {each}" for each in lacking)
+        needed = (f"complete {each}" if each in EVENT_NAMES else each for each in lacking)
         yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
     for place in trace.torn:
         yield f"note: {place} is cut off in the middle, and was left out"

@@ -121,8 +121,9 @@ def _state_after(before: NodeState, step: TraceStep) -> NodeState:
 
 def _log_after(log: Log, seen: ObservedFields) -> Log:
     """The end of the log. Whole logs of all positions would take quadratic memory."""
-    if isinstance(seen.base, LogBase):
-        log = Log((), seen.base.index, seen.base.term)
+    if isinstance(seen.base, LogBase) and seen.base.index > log.snapshot_index:
+        index, term = seen.base.index, seen.base.term
+        log = log.compacted(index) if log.term_at(index) == term else Log((), index, term)
     if not isinstance(seen.log, LogChange):
         return log
     kept = seen.log.start - 1

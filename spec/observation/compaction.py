@@ -8,6 +8,7 @@ from raft_ref.events import Apply, Compact, Receive
 from raft_ref.messages import AppendEntries
 from raft_ref.types import Log
 from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.shared_log import SharedLog
 
 
 def before_compaction(
@@ -21,6 +22,8 @@ def before_compaction(
     first, last = before.snapshot_index + 1, after.snapshot_index
     if last < first or isinstance(event, Compact | UnknownMessage):
         return None
+    if isinstance(after, SharedLog) and after.chain.term_at(first - 1) == before.snapshot_term:
+        return SharedLog(after.chain, first - 1)  # it has only hidden them
     known = dict(enumerate(before.between(0, last), start=first))
     if before.term_at(last) != after.snapshot_term:
         known = {each.index: each.entry for each in outputs if isinstance(each, Apply)} | known

@@ -10,6 +10,7 @@ may be a file, and are loaded when a longer chain refers to them.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -114,6 +115,11 @@ class Chain:
         chain = self.until(index)
         return chain.entry if chain.last_index == index else None
 
+    def term_at(self, index: Index) -> Term | None:
+        """The term of the entry at ``index``, or of the beginning; None if it is not known."""
+        chain = self.until(index)
+        return chain.last_term if chain.last_index == index else None
+
     def between(self, after: Index, until: Index) -> tuple[Entry, ...]:
         """The entries with ``after < index <= until`` that the log holds."""
         found = [entry for _, entry in self.until(until).back_to(after)]
@@ -194,13 +200,13 @@ class SharedLog(Log):
     """A `Chain` with the interface of a `Log`, which it can replace everywhere.
 
     Two logs of the same `Chains` are compared in constant time. Appending or truncating returns a
-    plain `Log`.
+    plain `Log`. Compaction only hides the entries up to ``base``, so prefixes stay shared.
     """
 
     __slots__ = ("chain",)
 
-    def __init__(self, chain: Chain) -> None:
-        beginning = chain.beginning
+    def __init__(self, chain: Chain, base: Index = 0) -> None:
+        beginning = chain.until(base) if base else chain.beginning
         object.__setattr__(self, "chain", chain)
         object.__setattr__(self, "snapshot_index", beginning.last_index)
         object.__setattr__(self, "snapshot_term", beginning.last_term)
@@ -208,11 +214,13 @@ class SharedLog(Log):
     chain: Chain
 
     def __eq__(self, other: object) -> bool:
-        if isinstance(other, SharedLog) and self.chain.beginning is other.chain.beginning:
-            return self.chain is other.chain  # of the same `Chains`, which hold each log once
-        return isinstance(other, Log) and self.plain == (
-            other.plain if isinstance(other, SharedLog) else other
-        )
+        if not isinstance(other, Log):
+            return False
+        if (self.base, self.last_index) != (other.base, other.last_index):
+            return False
+        if isinstance(other, SharedLog) and self.chain is other.chain:
+            return True
+        return next(differences(self, other), None) is None
 
     def __hash__(self) -> int:
         return hash(self.plain)
@@ -239,11 +247,23 @@ class SharedLog(Log):
 
     def entry_at(self, index: Index) -> Entry | None:
         """The entry at ``index``."""
-        return self.chain.entry_at(index)
+        return self.chain.entry_at(index) if index > self.snapshot_index else None
 
     def between(self, after: Index, until: Index) -> tuple[Entry, ...]:
         """The entries with ``after < index <= until``."""
-        return self.chain.between(after, until)
+        return self.chain.between(max(after, self.snapshot_index), until)
+
+    def last_index_of(self, term: Term) -> Index:
+        """Index of the last entry of ``term`` or an earlier term, without collecting entries."""
+        held = range(self.snapshot_index + 1, self.last_index + 1)
+        earlier = bisect_right(held, term, key=lambda index: self.chain.until(index).last_term)
+        return self.snapshot_index + earlier
+
+    def compacted(self, index: Index) -> Log:
+        """This log with the entry at ``index`` as its base."""
+        if self.term_at(index) is None:
+            raise ValueError(f"the log has no entry {index}")
+        return SharedLog(self.chain, index)
 
     def append(self, *entries: Entry) -> Log:
         """This log with ``entries`` appended."""
@@ -256,9 +276,10 @@ class SharedLog(Log):
 
 def first_possible_difference(one: Log, other: Log) -> Index:
     """An index before which two logs are known to be equal without comparing entries."""
+    equal = max(one.snapshot_index, other.snapshot_index)
     if isinstance(one, SharedLog) and isinstance(other, SharedLog):
-        return one.chain.meeting(other.chain) + 1
-    return max(one.snapshot_index, other.snapshot_index) + 1
+        equal = max(equal, one.chain.meeting(other.chain))
+    return equal + 1
 
 
 def differences(before: Log, after: Log, until: Index | None = None) -> Iterator[Index]:

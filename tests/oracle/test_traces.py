@@ -211,7 +211,7 @@ def test_a_violation_says_what_raft_would_have_allowed() -> None:
                 "server": 1,
                 "message": {"from": 2, "to": 1, "kind": "InstallSnapshot", "fields": {"x": 1}},
             },
-            "snapshots",
+            "snapshot of another kind than raft.InstallSnapshot",
         ),
     ],
 )
@@ -346,7 +346,7 @@ def test_recorded_lines_match_the_schema() -> None:
         ),
         (
             [HEAD, START, {"event": "restart", "server": 1, "state": {"snapshot_index": 1}}],
-            "line 3: snapshot_index and snapshot_term belong to a start",
+            "line 3: log both snapshot_index and snapshot_term, or neither",
         ),
     ],
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator
+from dataclasses import replace
 
 import pytest
 
@@ -48,10 +49,12 @@ HEADER: Json = UNCLAIMED | {"servers": [1, 2, 3]}
 EVERYTHING: Json = HEADER | {"complete": [*EVENTS, "persist"]}
 
 
-def random_lines(seed: int, mutant: str | None = None, log: str = "log") -> Iterator[TracePart]:
+def random_lines(
+    seed: int, mutant: str | None = None, log: str = "log", bounds: Bounds = BOUNDS
+) -> Iterator[TracePart]:
     """The lines of a random run; those of writes show the ``log``, or its ``last_log_index``."""
     chance = random.Random(seed)  # noqa: S311
-    core = RaftNode(BOUNDS) if mutant is None else MutantNode(BOUNDS, MUTANTS[mutant])
+    core = RaftNode(bounds) if mutant is None else MutantNode(bounds, MUTANTS[mutant])
     node = with_disks(core, Replayable[Message]())
     states = {server: node.initial(server) for server in (1, 2, 3)}
     yield from (start_line(server, state_part(each, start=1)) for server, each in states.items())
@@ -75,12 +78,13 @@ def random_lines(seed: int, mutant: str | None = None, log: str = "log") -> Iter
 
 def line_of(server: int, event: ServerEvent, state: NodeState, log: str) -> TracePart:
     if not isinstance(event, WriteCompleted):
-        return event_line(server, event, state_part(state, start=1))
+        return event_line(server, event, state_part(state, start=1, has_base=True))
     disk = disk_of(state)
     assert disk is not None
     shown = dict(state_part(NodeState(disk.durable), start=1))
     shown["last_log_index"] = disk.durable.log.last_index
-    durable = {name: shown[name] for name in ("current_term", "voted_for", log)}
+    names = ("current_term", "voted_for", log, "snapshot_index", "snapshot_term")
+    durable = {name: shown[name] for name in names if name in shown}
     return {"event": "persist", "server": server, "durable": durable}
 
 
@@ -90,6 +94,18 @@ def line_of(server: int, event: ServerEvent, state: NodeState, log: str) -> Trac
 def test_a_correct_use_of_the_disk_is_not_accused(seed: int) -> None:
     mutant = "leader-writes-in-parallel" if seed & 1 else None
     lines = list(random_lines(seed, mutant, "log" if seed & 2 else "last_log_index"))
+    require_conformance(lines)
+
+
+@pytest.mark.parametrize(
+    "seed", [0, *(pytest.param(each, marks=pytest.mark.slow) for each in range(1, 24))]
+)
+def test_snapshots_that_a_crash_may_lose_are_not_accused(seed: int) -> None:
+    log = "log" if seed & 1 else "last_log_index"
+    require_conformance(list(random_lines(seed, None, log, replace(BOUNDS, snapshots=True))))
+
+
+def require_conformance(lines: list[TracePart]) -> None:
     without_writes = [line for line in lines if line["event"] != "persist"]
     for trace in (
         [EVERYTHING, *lines],

@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from model_check.oracle.traces.etcd import reader
-from model_check.oracle.traces.judge import NEVER_SENT, WITHIN, judge_trace
+from model_check.oracle.traces.judge import NEVER_SENT, THE_LOG, WITHIN, judge_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
 from spec.monitor.profiles import ETCD
@@ -167,23 +167,14 @@ def test_the_hard_state_is_read_after_the_start() -> None:
     assert found.name == "RESTART-TERM"
 
 
-@pytest.mark.parametrize(
-    ("change", "reason"),
-    [
-        (lambda event: event.update(name="ChangeConf"), "membership changes"),
-        (lambda event: event.get("msg", event).update(type="MsgSnap"), "snapshots"),
-    ],
-)
-def test_a_trace_is_judged_up_to_an_event_that_the_rules_do_not_cover(
-    change: Callable[[Json], None], reason: str
-) -> None:
+def test_a_trace_is_judged_up_to_an_event_that_the_rules_do_not_cover() -> None:
     lines = random_etcd_trace(3, 250, 3)
     number = where(lines, "SendAppendEntriesRequest")[3]
-    found = verdict_on(changed(lines, number, change))
+    found = verdict_on(changed(lines, number, lambda event: event.update(name="ChangeConf")))
     assert found.verdict == "inconclusive"
     assert found.inconclusive is not None
     assert found.inconclusive.step.place.number == number + 1
-    assert reason in found.inconclusive.reason
+    assert "membership changes" in found.inconclusive.reason
 
 
 @pytest.mark.parametrize(
@@ -256,7 +247,8 @@ KNOWN: dict[str, tuple[str, int, int | None]] = {
     "interaction_prevote": ("", 48, None),
     "interaction_probe_and_replicate": ("", 327, None),
     "interaction_single_node": ("", 4, None),
-    "interaction_snapshot_succeed_via_app_resp": ("snapshots", 17, 48),
+    "interaction_slow_follower_after_compaction": ("", 69, None),
+    "interaction_snapshot_succeed_via_app_resp": ("", 21, None),
 }
 """By trace: a feature that the rules do not cover, the number of steps before it, and its line."""
 
@@ -269,6 +261,33 @@ def test_traces_by_etcd_conform_as_far_as_the_rules_cover_them(name: str) -> Non
     assert found.matched == steps
     assert (found.inconclusive and found.inconclusive.step.place.number) == line
     assert found.inconclusive is None or found.inconclusive.reason.endswith(feature)
+
+
+@pytest.mark.parametrize(
+    ("line", "part", "fields", "fault"),
+    [
+        (176, "msg", {"entries": 19}, "SNAPSHOT-TRUTHFUL"),
+        (176, "msg", {"term": 2}, "SNAPSHOT-TRUTHFUL"),
+        (178, "msg", {"entries": 17}, NEVER_SENT),
+        (180, "msg", {"index": 19}, "ACK-CONFIRMED"),
+        (180, "state", {"commit": 19}, "COMMIT-CONFIRMED"),
+        (180, None, {"log": 17}, THE_LOG),
+        (180, None, {"log": 14}, "COMMIT-CONFIRMED"),
+    ],
+)
+def test_a_corrupted_snapshot_violates(
+    line: int, part: str | None, fields: Json, fault: str
+) -> None:
+    lines = written_by_etcd("interaction_slow_follower_after_compaction")
+    lines = changed(lines, line - 1, lambda event: (event[part] if part else event).update(fields))
+    found = verdict_on(lines).violation
+    assert (found and found.name) == fault
+
+
+def test_a_snapshot_whose_sender_has_no_lines_is_inconclusive() -> None:
+    lines = written_by_etcd("interaction_snapshot_succeed_via_app_resp")
+    found = verdict_on(lines[3:6] + [line for line in lines if b'"nid":"3"' in line])
+    assert "does not show the term of the last entry in S1's snapshot" in str(found.reason)
 
 
 @pytest.mark.parametrize(("server", "verdict"), [("1", "conforms"), ("2", "violates")])

@@ -47,7 +47,7 @@ def after(state: Json, *lines: Json) -> tuple[str, str]:
     [
         {"last_log_index": 4},
         {"log": {"from": 5, "entries": []}},
-        {"log": {"from": 4, "entries": [OLD] * 4}, "last_log_index": 7},
+        {"log": {"from": 4, "entries": [OLD | {"term": 3}] * 4}, "last_log_index": 7},
     ],
 )
 def test_a_log_that_ends_before_the_trace_is_inconclusive(shown: Json) -> None:

@@ -18,7 +18,8 @@ from tests.support.trace_writer import recorded
 def lines_of(name: str) -> tuple[bytes, ...]:
     """The trace of the recorded run of a mutant."""
     initial, steps = run_of(name)
-    return tuple(recorded(initial, steps))  # type: ignore[arg-type] # no message is unknown here
+    features = sorted(MUTANTS[name].bounds.features & {"read_index", "lease_reads"})
+    return tuple(recorded(initial, steps, features=features))  # type: ignore[arg-type] # no message is unknown here
 
 
 def run_of(name: str) -> tuple[tuple[NodeState, ...], list[MonitoredStep]]:

@@ -15,15 +15,19 @@ from typing import Any
 from model_check.oracle.traces.steps import Place
 from raft_ref import (
     ClientRequest,
+    Compact,
     Config,
+    ContactLost,
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
     Leader,
+    LeaseExpired,
     Message,
     NodeId,
     NodeState,
     Output,
+    ReadRequest,
     Receive,
     Restart,
     Send,
@@ -63,6 +67,9 @@ def random_run(
     in_flight: deque[Message] = deque(maxlen=100)
     for number in range(steps):
         server, event = _next(chance, states, in_flight, weather, number)
+        others = list(_feature_events(chance, configs[server], states[server], number))
+        if others and chance.random() < 0.2:
+            event = chance.choice(others)  # a message that was to arrive is lost
         if server in learners and isinstance(event, ElectionTimeout):
             event = HeartbeatTimeout()
         before = states[server]
@@ -84,6 +91,19 @@ def random_trace(
 def placed(lines: Iterable[bytes]) -> Iterator[tuple[Place, bytes]]:
     """``lines`` with their places in one file."""
     return ((Place(number), line) for number, line in enumerate(lines, start=1))
+
+
+def _feature_events(
+    chance: random.Random, config: Config, state: NodeState, number: int
+) -> Iterator[Event]:
+    """Some events of snapshots, reads and leases that may happen now. Clocks are arbitrary."""
+    if config.snapshots and state.log.snapshot_index < state.last_applied:
+        yield Compact(chance.randint(state.log.snapshot_index + 1, state.last_applied))
+    if config.read_index or config.lease_reads:
+        yield ReadRequest(number)
+    if config.lease_reads:
+        role = state.role
+        yield LeaseExpired(role.reads.round) if isinstance(role, Leader) else ContactLost()
 
 
 def _next(

@@ -67,13 +67,15 @@ def _lines(
     features: Sequence[str],
 ) -> Iterator[TracePart]:
     claims = (name for name in EVENTS if name != "apply" or "applied" not in unobservable)
-    yield header(range(1, len(initial) + 1), (*claims, *events_of(features)), features)
+    first = header(range(1, len(initial) + 1), (*claims, *events_of(features)), features)
+    yield {**first, "chronological": True} if "read" in events_of(features) else first
     for server, state in enumerate(initial, start=1):
         start = _first_change(Log(), state.log)
-        shown = state_part(state, start=start, has_base=state.log.snapshot_index > 0)
+        shown = state_part(state, start=start)
         yield start_line(server, _without(shown, unobservable))
     for step in steps:
-        shown = state_part(step.after, start=_first_change(step.before.log, step.after.log))
+        start = _first_change(step.before.log, step.after.log)
+        shown = state_part(step.after, start=start, has_base=step.before.log.snapshot_index > 0)
         yield _event_line(step.node, step.event, _without(shown, unobservable))
         for output in step.outputs:
             if isinstance(output, ForeignSend):
@@ -95,6 +97,8 @@ def _without(part: TracePart, names: frozenset[str]) -> TracePart:
 
 def _first_change(before: Log, after: Log) -> Index:
     """The first index at which a log has changed; the index after its end if none has."""
+    if before.base != after.base:
+        return after.snapshot_index + 1
     if after.entries[: len(before.entries)] == before.entries:  # the usual case, and faster
         return max(before.last_index, after.snapshot_index) + 1
     changed = next(differences(before, after))

@@ -24,11 +24,11 @@ a broken promise (`promises`), or two servers that contradict each other.
 
 **Cluster properties.** The properties of Figure 3 are about all servers together. They are checked
 on what all beliefs of a server agree on, in time linear in the length of the trace
-(`cluster_properties`).
+(`cluster_properties`). Reads are compared with the commits that happened before them (`reads`).
 
 **Memory.** Steps, messages and old entries are kept in temporary files (`spilling`).
 
 Read the modules in this order: `claims`, `steps`, `native.lines`, `native.reader`, `delivery`,
-`belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`, `promises`, `server`,
-`inconclusive`, `cluster_properties`, `judge`.
+`shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`, `promises`,
+`server`, `inconclusive`, `cluster_properties`, `reads`, `single_steps`, `judge`.
 """

@@ -7,7 +7,8 @@ from typing import TypeVar
 
 from msgspec import UNSET, UnsetType
 
-from model_check.oracle.traces.steps import ObservedFields, TraceStep
+from model_check.oracle.traces.shown_logs import changed_log, holds_entry, rebased_log
+from model_check.oracle.traces.steps import LogBase, ObservedFields, TraceStep
 from raft_ref import (
     Entry,
     Index,
@@ -44,12 +45,23 @@ class Belief:
     """Why a step that led here could not be checked completely; None if all could."""
     is_commit_guessed: bool = False
     """Whether no rule could check that the commit index is so high; it may be lower."""
+    base: Index = 0
+    """The last index that a snapshot is known to cover. ``log`` may still have these entries."""
+    is_installed: bool = False
+    """Whether ``log`` begins with a snapshot that was installed during the trace."""
+
+    @property
+    def unshown(self) -> Index:
+        """The last index of the entries that the server may have, but that no line has shown."""
+        return 0 if self.is_installed else self.log.beginning.last_index
 
     @property
     def state(self) -> NodeState:
         """The state as rules and properties look at it."""
         return NodeState(
-            persistent=PersistentState(self.current_term, self.voted_for, SharedLog(self.log)),
+            persistent=PersistentState(
+                self.current_term, self.voted_for, SharedLog(self.log, self.base)
+            ),
             role=BARE_ROLES[self.role],
             commit_index=self.commit_index,
             last_applied=self.commit_index,
@@ -58,11 +70,9 @@ class Belief:
 
 def first_belief(step: TraceStep, chains: Chains) -> Belief:
     """The state of a server at its start: as observed, otherwise that of a new server."""
-    seen, log = step.observed, chains.beginning()
-    if not isinstance(seen.base, UnsetType):
-        log = chains.beginning(seen.base.index, seen.base.term)
-    if not isinstance(seen.log, UnsetType):
-        log = chains.extended(log, *seen.log.entries)
+    seen, empty = step.observed, chains.beginning()
+    log = rebased_log(empty, _given(seen.base, LogBase(0, 0)), seen.log, chains)
+    log = log or _log_as_observed(empty, seen, 0, chains)
     term = _given(seen.current_term, 0)
     has_past = term > 0 or log.last_index > 0
     return Belief(
@@ -92,6 +102,9 @@ def recording(first: Belief, names: frozenset[str], servers: frozenset[NodeId]) 
     evidence = first.evidence.recording(names)
     if "pre_votes" in names and (evidence.unknown_messages or first.role == "pre_candidate"):
         evidence = replace(evidence, pre_votes=servers)
+    is_term_hidden = first.role == "leader" and first.log.beginning.last_term == first.current_term
+    if evidence.reads and is_term_hidden:  # its own term may begin at any of the entries not shown
+        evidence = replace(evidence, reads=replace(evidence.reads, inherited_index=0))
     return replace(first, evidence=evidence)
 
 
@@ -100,9 +113,15 @@ def as_observed(belief: Belief, seen: ObservedFields, chains: Chains) -> Belief:
     term = _given(seen.current_term, belief.current_term)
     keeps_term = term == belief.current_term
     log = _log_as_observed(belief.log, seen, term, chains)
+    base = seen.base.index if isinstance(seen.base, LogBase) else min(belief.base, log.last_index)
+    is_installed = belief.is_installed
+    if log.beginning is not belief.log.beginning:
+        is_installed = seen.base == LogBase(log.beginning.last_index, log.beginning.last_term)
     return replace(
         belief,
         log=log,
+        base=base,
+        is_installed=is_installed,
         current_term=term,
         voted_for=_given(seen.voted_for, belief.voted_for if keeps_term else None),
         role=_given(seen.role, belief.role if keeps_term else "follower"),
@@ -113,6 +132,14 @@ def as_observed(belief: Belief, seen: ObservedFields, chains: Chains) -> Belief:
 
 def _log_as_observed(log: Chain, seen: ObservedFields, term: Term, chains: Chains) -> Chain:
     """The log with its observed part. A snapshot stands for entries that were never shown."""
+    shown = changed_log(log, seen.log, chains)
+    if isinstance(seen.base, LogBase):
+        is_hidden = seen.base.index < log.beginning.last_index
+        if shown is None or not (is_hidden or holds_entry(shown, seen.base)):
+            shown = rebased_log(log, seen.base, seen.log, chains)
+    if shown is not None and seen.log is not UNSET:
+        return shown
+    log = shown or log
     entries: tuple[Entry, ...] = ()
     end = _given(seen.last_log_index, log.last_index)
     if not isinstance(seen.log, UnsetType):

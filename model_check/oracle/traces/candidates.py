@@ -2,10 +2,11 @@
 
 For each field that was not observed, these are the values that the event may have caused: a message
 may change the log, a request for a vote may change the vote, and so on. They include everything
-that Raft allows, with two restrictions that exclude no run:
+that Raft allows, with three restrictions that exclude no run:
 
 - A term that no message names rises by one at most.
 - The commit index is one that some rule may give as the highest, or the one that is observed next.
+- A log is compacted only when that shows, or when a snapshot arrives.
 
 Most candidates break a rule; `estimator` rejects those.
 """
@@ -21,21 +22,26 @@ from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.lookahead import Upcoming, log_ends, log_hints
-from model_check.oracle.traces.steps import TraceStep, term_of
+from model_check.oracle.traces.shown_logs import changed_log, holds_entry, rebased_log
+from model_check.oracle.traces.steps import LogBase, LogChange, TraceStep, term_of
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
     Index,
+    InstallSnapshot,
+    LeaseExpired,
     Message,
     NodeId,
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadRequest,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -95,8 +101,10 @@ def candidates(context: StepContext, before: Belief) -> Iterator[Belief]:
     for term, role in product(terms, roles):
         votes = _choices(seen.voted_for, _votes(context, before, term))
         for vote, log in product(votes, tuple(_logs(context, before, term, role))):
-            for commit in _choices(seen.commit_index, _commits(context, before, log)):
-                yield Belief(log, term, vote, role, commit)
+            commits = _choices(seen.commit_index, _commits(context, before, log))
+            is_installed = before.is_installed or log.beginning is not before.log.beginning
+            for base, commit in product(_bases(context, before, log), commits):
+                yield Belief(log, term, vote, role, commit, base=base, is_installed=is_installed)
 
 
 def _choices(observed: X | UnsetType, otherwise: Iterable[X]) -> tuple[X, ...]:
@@ -121,6 +129,8 @@ def _terms(context: StepContext, before: Belief) -> Iterator[Term]:
             WriteCompleted() | ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout()
         ):
             pass
+        case Compact() | ReadRequest() | LeaseExpired():
+            pass
     yield from (term for term in named if term > before.current_term)
 
 
@@ -131,7 +141,7 @@ def _votes(context: StepContext, before: Belief, term: Term) -> Iterator[NodeId 
             yield candidate
         case RequestVoteReply() | AppendEntries() | AppendEntriesReply() | None:
             pass
-        case PreVote() | PreVoteReply() | TimeoutNow():
+        case PreVote() | PreVoteReply() | TimeoutNow() | InstallSnapshot():
             pass
     yield context.server
 
@@ -152,12 +162,14 @@ def _limits(context: StepContext, before: Belief) -> set[Index]:
     """The indexes that some rule may give as the highest commit index."""
     evidence = before.evidence
     known = {evidence.leader_commit, evidence.confirmed_index, *evidence.match_index.values()}
-    known.add(context.upcoming.committed)
+    known |= {context.upcoming.committed, before.base}
     match context.received:
         case AppendEntries() as request:
             known |= {request.leader_commit, request.prev_log_index + len(request.entries)}
         case AppendEntriesReply() as reply:
             known.add(reply.match_index)
+        case InstallSnapshot(last_included_index=index):
+            known.add(index)
         case RequestVote() | RequestVoteReply() | PreVote() | PreVoteReply() | TimeoutNow() | None:
             pass
     return known
@@ -169,15 +181,50 @@ def _limits(context: StepContext, before: Belief) -> set[Index]:
 def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> Iterator[Chain]:
     """The possible logs that agree with the observation."""
     seen, chains = context.step.observed, context.chains
-    if not isinstance(seen.log, UnsetType):
-        kept = before.log.until(seen.log.start - 1)
-        if kept.last_index == seen.log.start - 1:
-            yield chains.extended(kept, *seen.log.entries)
-        return
-    for log in dict.fromkeys(_possible_logs(context, before, term, role)):
+    base = (
+        seen.base if isinstance(seen.base, LogBase) and seen.base.index >= before.unshown else None
+    )
+    sources: Iterable[Chain] = _possible_logs(context, before, term, role)
+    if isinstance(seen.log, LogChange):
+        # Entries that are added and compacted in one step never show.
+        hides = base and seen.log.start == base.index + 1 and not holds_entry(before.log, base)
+        sources = sources if hides else (before.log, *_installed(context, before.log))
+    logs = [changed_log(each, seen.log, chains) for each in sources]
+    if base is not None:
+        logs = [each for each in logs if each and holds_entry(each, base)]
+        logs = logs or [rebased_log(before.log, base, seen.log, chains)]
+    for log in dict.fromkeys(filter(None, logs)):
         ends = ((seen.last_log_index, log.last_index), (seen.last_log_term, log.last_term))
-        if all(isinstance(observed, UnsetType) or observed == value for observed, value in ends):
+        agrees = all(isinstance(shown, UnsetType) or shown == value for shown, value in ends)
+        if agrees or isinstance(seen.log, LogChange):
             yield log
+
+
+def _bases(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
+    """The possible bases of ``log``, none above the one that is observed next."""
+    shown, request = context.step.observed.base, context.received
+    if isinstance(shown, LogBase):
+        yield shown.index
+    elif log.beginning is not before.log.beginning:
+        yield log.beginning.last_index
+    else:
+        yield min(before.base, log.last_index)
+        if isinstance(request, InstallSnapshot) and holds_entry(log, _base_in(request)):
+            index, limit = request.last_included_index, context.upcoming.base
+            if index > before.base and (limit is None or index <= limit):
+                yield index
+
+
+def _installed(context: StepContext, log: Chain) -> Iterator[Chain]:
+    """The log that consists of the snapshot which arrives, if one does."""
+    if isinstance(context.received, InstallSnapshot):
+        base = _base_in(context.received)
+        is_held = holds_entry(log, base)
+        yield log.until(base.index) if is_held else context.chains.beginning(base.index, base.term)
+
+
+def _base_in(request: InstallSnapshot) -> LogBase:
+    return LogBase(request.last_included_index, request.last_included_term)
 
 
 def _possible_logs(
@@ -192,6 +239,8 @@ def _possible_logs(
     match context.received:
         case AppendEntries() as request:
             yield from _merged(context, before.log, request)
+        case InstallSnapshot():
+            yield from _installed(context, before.log)
         case RequestVote() | RequestVoteReply() | AppendEntriesReply() | None:
             pass
         case PreVote() | PreVoteReply() | TimeoutNow():

@@ -25,7 +25,9 @@ from spec.rules.log import (
     follower_splice_source,
     log_source,
 )
+from spec.rules.read import lease_kept, lease_transfer, read_applied, read_leader, read_round
 from spec.rules.rule import Rule
+from spec.rules.snapshot import snapshot_ahead, snapshot_applied, snapshot_keeps, snapshot_source
 from spec.rules.term import term_adopt, term_step_down
 from spec.rules.vote import vote_requested, vote_self, vote_truthful, vote_up_to_date
 
@@ -42,12 +44,16 @@ ClaimedEvent: TypeAlias = Literal[
     "quorum_check",
     "transfer",
     "transfer_timeout",
+    "compact",
+    "read",
+    "lease_expired",
 ]
 """An event of which a trace may claim that no line is missing. ``start`` means restarts, too."""
 
 EVENT_NAMES: tuple[ClaimedEvent, ...] = get_args(ClaimedEvent)
 STEP_NAMES = frozenset({"start", "election_timeout", "heartbeat_timeout", "propose", "receive"})
 """The events of Figure 2 that begin a step."""
+_OF_APPLYING = ("apply", "start", "receive")
 
 WHOLE_STEP_RULES: frozenset[Rule] = frozenset(
     {
@@ -65,6 +71,14 @@ WHOLE_STEP_RULES: frozenset[Rule] = frozenset(
         follower_splice_conflict,
         commit_confirmed,
         commit_claimed,
+        snapshot_applied,
+        snapshot_source,
+        snapshot_ahead,
+        snapshot_keeps,
+        read_leader,
+        read_round,
+        read_applied,
+        lease_transfer,
     }
 )
 """The rules that relate a change of state to the event that caused it, or one field to another. If
@@ -88,7 +102,7 @@ class Claims:
     def has_all_applied(self) -> bool:
         """Whether every entry that it applies has a line, and every event that may excuse a gap: a
         start, a restart, and the arrival of a snapshot."""
-        return {"apply", "start", "receive"} <= self.complete
+        return self.complete.issuperset(_OF_APPLYING)
 
     @property
     def has_all_writes(self) -> bool:
@@ -101,18 +115,21 @@ class Claims:
         return self.complete >= STEP_NAMES
 
     def unjudged(self, features: frozenset[str]) -> dict[str, tuple[str, ...]]:
-        """The rules of ``features`` that cannot be checked, each with the claims that it lacks.
+        """The rules that cannot be checked with ``features``, each with the claims that it lacks.
 
-        They relate an answer to its request, so they need whole steps. A timer without a line may
-        have fired at any moment, and an answer without a line may have been sent.
+        Those of elections relate an answer to its request, so they need whole steps. A timer
+        without a line may have fired at any moment, an answer without a line may have been sent,
+        and an entry without a line may have been applied.
         """
         lacking = {}
         for rule in rules_of(features):
             needed = [event for event in events_of(features) if event in rule.observes]
             needed += ["send"] if "later_outputs" in rule.allowed_by else []
+            needed += _OF_APPLYING if rule in (snapshot_applied, read_applied) else ()
             names = [event for event in needed if event not in self.complete]
-            names += [] if self.is_synchronous else ["synchronous"]
-            if rule.features and names:
+            if (rule.serves_liveness or rule is lease_kept) and not self.is_synchronous:
+                names.append("synchronous")
+            if names:
                 lacking[rule.id] = tuple(names)
         return lacking
 

@@ -7,40 +7,47 @@ what it changes, not on the length of the logs.
 Two things are known of servers: what their own lines show, and what their messages say to others. A
 server that sends AppendEntries leads the term, and one that grants a vote has voted. So two leaders
 of a term are found even if neither has a line.
+
+A snapshot says that its last entry is committed. By Log Matching, that entry stands for all before
+it, so logs with different bases are compared from their ends, back to an entry that they share.
 """
 
 from __future__ import annotations
 
 from bisect import insort
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
-from model_check.oracle.traces.spilling import SpillingDict, SpillingList
+from model_check.oracle.traces.spilling import SpillingDict
 from model_check.oracle.traces.steps import (
     ElidedEntries,
+    LogBase,
     ObservedFields,
     ObservedMessage,
     TraceStep,
+    is_elided,
 )
 from raft_ref import (
     AppendEntries,
     Entry,
     Index,
+    InstallSnapshot,
     NodeId,
     RequestVote,
     RequestVoteReply,
     Term,
 )
-from spec.describe import entry_text, servers_text
+from spec.describe import entry_text, position_text, servers_text
 from spec.observation.shared_log import Chain
 from spec.properties import (
     ElectionSafety,
     LeaderCompleteness,
     LogMatching,
+    SnapshotsAreCommitted,
     StateMachineSafety,
     VoteOncePerTerm,
 )
@@ -58,14 +65,16 @@ class LogPosition(NamedTuple):
 
     entry: Entry
     previous: Term | None
-    """None where a snapshot covers the entry before it."""
+    """None where the entry before it is from before the trace."""
 
 
 class FirstCommit(NamedTuple):
     """An entry that some server considers committed, and the earliest term in which one did."""
 
-    entry: Entry
+    entry: Entry | LogBase
     term: Term
+    since: Index
+    """The entries before it are recorded, too, back to this index."""
 
 
 class LeaderOfTerm(NamedTuple):
@@ -93,16 +102,11 @@ class ClusterProperties:
     _votes: SpillingDict[tuple[Term, NodeId], NodeId] = field(default_factory=SpillingDict)
     _positions: SpillingDict[tuple[Index, Term], LogPosition] = field(default_factory=SpillingDict)
     _committed: SpillingDict[Index, FirstCommit] = field(default_factory=SpillingDict)
-    _committed_indexes: SpillingList[Index] = field(default_factory=SpillingList)
+    _last_committed: Index = 0
+    _bases: SpillingDict[Index, Term] = field(default_factory=SpillingDict)
     _applied: SpillingDict[Index, Entry] = field(default_factory=SpillingDict)
     _elected: list[LeaderOfTerm] = field(default_factory=list)
     """In ascending order of terms."""
-    _committed_log: Chain | None = None
-    """The longest log of committed entries."""
-    _is_consistent: bool = True
-    """Whether `_committed_log` was only ever extended, never replaced by another log."""
-    _latest_term: Term = 0
-    """The highest term of a server whose commit index is known."""
     _last: dict[NodeId, LastCertain] = field(default_factory=dict)
 
     def update(
@@ -117,14 +121,17 @@ class ClusterProperties:
         last = self._last.setdefault(server, LastCertain())
         logs = {belief.log for belief in beliefs}
         log = logs.pop() if len(logs) == 1 else None
-        if log is not None:
-            yield from self._log_matching(server, last.log, log)
-            last.log = log
+        is_installed = all(belief.is_installed for belief in beliefs)
         term = max(belief.current_term for belief in beliefs)
-        commit_index = min(belief.commit_index for belief in beliefs)
+        commit_index = min(max(belief.commit_index, belief.base) for belief in beliefs)
         committed_logs = {belief.log.until(commit_index) for belief in beliefs}
         if len(committed_logs) == 1:
-            yield from self._commit(server, last.commit_index, committed_logs.pop(), term)
+            committed = committed_logs.pop()
+            yield from self._log_matching(server, last.log, log or committed, is_installed)
+            last.log = log or committed
+            if is_installed and committed.beginning.last_index > last.commit_index:
+                yield from self._commit_base(server, committed.beginning, term)
+            yield from self._commit(server, last.commit_index, committed, term)
             last.commit_index = commit_index
         votes = {(belief.current_term, belief.voted_for) for belief in beliefs}
         if is_durable and len(votes) == 1:
@@ -172,6 +179,10 @@ class ClusterProperties:
                         yield conflict
             case ElidedEntries(request):
                 yield from self._lead(request.term, request.source)
+            case InstallSnapshot(last_included_index=index, last_included_term=term):
+                yield from self._lead(message.term, message.source)
+                if not is_elided(message):
+                    yield from self.snapshot(message.source, LogBase(index, term))
             case RequestVote():
                 yield from self._vote(message.term, message.source, message.source)
             case RequestVoteReply(vote_granted=True):
@@ -179,11 +190,29 @@ class ClusterProperties:
             case _:
                 pass  # an acknowledgement says nothing about a single entry
 
+    def snapshot(self, server: NodeId, base: LogBase) -> Iterator[PropertyViolation]:
+        """Add a snapshot that a server has, and find what that violates."""
+        entry, first = self._applied.get(base.index), self._bases.setdefault(base.index, base.term)
+        term = first if entry is None else entry.term
+        if term != base.term:
+            yield PropertyViolation(
+                SnapshotsAreCommitted().name,
+                f"a snapshot of S{server} ends at {position_text(base.term, base.index)}, where an "
+                f"entry of term {term} was considered committed before",
+            )
+
     def apply(self, server: NodeId, index: Index, entry: Entry) -> PropertyViolation | None:
         """Add an entry that a server applies, or considers committed, so that it may apply it."""
         first = self._applied.setdefault(index, entry)
         if first == entry:
-            return None
+            term = self._bases.get(index)
+            if term is None or term == entry.term:
+                return None
+            return PropertyViolation(
+                SnapshotsAreCommitted().name,
+                f"a snapshot ends at {position_text(term, index)}, where S{server} considers "
+                f"{entry_text(entry)} committed",
+            )
         return PropertyViolation(
             StateMachineSafety().name,
             f"S{server} considers {entry_text(entry)} committed at index {index}, where "
@@ -193,12 +222,13 @@ class ClusterProperties:
     # --- Log Matching ---
 
     def _log_matching(
-        self, server: NodeId, before: Chain | None, after: Chain
+        self, server: NodeId, before: Chain | None, after: Chain, is_installed: bool
     ) -> Iterator[PropertyViolation]:
         known = 0 if before is None else before.meeting(after)
         for log, entry in after.back_to(known):
             assert log.parent is not None
-            position = LogPosition(entry, None if log.follows_snapshot else log.parent.last_term)
+            is_first = log.follows_snapshot and not is_installed
+            position = LogPosition(entry, None if is_first else log.parent.last_term)
             first = self._positions.setdefault((log.last_index, entry.term), position)
             if first.previous is None:  # a snapshot covered it in the log seen first
                 self._positions[log.last_index, entry.term] = position
@@ -215,40 +245,28 @@ class ClusterProperties:
     def _commit(
         self, server: NodeId, before: Index, committed_log: Chain, term: Term
     ) -> Iterator[PropertyViolation]:
-        known = max(before, self._known(term, committed_log))
-        self._latest_term = max(self._latest_term, term)
-        self._extend(committed_log)
-        for log, entry in committed_log.back_to(known):
+        since = committed_log.beginning.last_index
+        for log, entry in committed_log.back_to(before):
             conflict = self.apply(server, log.last_index, entry)
             if conflict is not None:
                 yield conflict
                 return
-            new = FirstCommit(entry, term)
             first = self._committed.get(log.last_index)
-            if first is None or new.term < first.term:
-                self._committed[log.last_index] = new
-                if first is None:
-                    self._committed_indexes.append(log.last_index)
-                yield from self._leaders_without(log.last_index, new)
+            if first is not None and first.term <= term and first.since <= since:
+                return  # nothing is new from here on, such as after a restart
+            earliest = term if first is None else min(first.term, term)
+            yield from self._record(log.last_index, FirstCommit(entry, earliest, since))
 
-    def _known(self, term: Term, committed_log: Chain) -> Index:
-        """The index up to which the committed entries of a server are already known, such as after
-        a restart."""
-        known = self._committed_log
-        is_later = term >= self._latest_term
-        is_same = known is not None and known.beginning is committed_log.beginning
-        if known is None or not (is_same and is_later and self._is_consistent):
-            return 0
-        return known.meeting(committed_log)
+    def _commit_base(self, server: NodeId, log: Chain, term: Term) -> Iterator[PropertyViolation]:
+        base = LogBase(log.last_index, log.last_term)
+        yield from self.snapshot(server, base)
+        if self._committed.get(base.index) is None:
+            yield from self._record(base.index, FirstCommit(base, term, base.index))
 
-    def _extend(self, committed_log: Chain) -> None:
-        known = self._committed_log
-        if known is None:
-            self._committed_log = committed_log
-        elif known.last_index < committed_log.last_index:
-            is_extended = known.meeting(committed_log) == known.last_index
-            self._is_consistent = self._is_consistent and is_extended
-            self._committed_log = committed_log
+    def _record(self, index: Index, new: FirstCommit) -> Iterator[PropertyViolation]:
+        self._committed[index] = new
+        self._last_committed = max(self._last_committed, index)
+        yield from self._leaders_without(index, new)
 
     # --- leaders ---
 
@@ -286,20 +304,12 @@ class ClusterProperties:
 
     def _leader_completeness(self, elected: LeaderOfTerm) -> Iterator[PropertyViolation]:
         """Whether a new leader lacks an entry that was committed in an earlier term."""
-        assert self._committed_log is not None, "it is set with the first change of any server"
-        log, committed_log = elected.log, self._committed_log
-        indexes: Iterable[Index] = self._committed_indexes
-        if self._is_consistent and log.beginning is committed_log.beginning:
-            indexes = range(log.meeting(committed_log) + 1, committed_log.last_index + 1)
-        lacking = (
-            index
-            for index in indexes
-            if (committed := self._committed.get(index)) is not None
-            and committed.term < elected.term
-            and _lacks(log, index, committed.entry)
-        )
-        if (first := min(lacking, default=None)) is not None:
-            yield _incomplete(first, self._committed[first], elected)
+        index, first = self._last_committed, None
+        while (each := self._committed.get(index)) and _lacks(elected.log, index, each.entry):
+            first = _incomplete(index, each, elected) if each.term < elected.term else first
+            index -= 1
+        if first is not None:
+            yield first
 
 
 def _committed_in(seen: ObservedFields) -> Iterator[tuple[Index, Entry]]:
@@ -325,16 +335,18 @@ def _difference(one: LogPosition, other: LogPosition) -> str | None:
     return None
 
 
-def _lacks(log: Chain, index: Index, entry: Entry) -> bool:
+def _lacks(log: Chain, index: Index, entry: Entry | LogBase) -> bool:
     chain = log.until(index)
     in_snapshot = chain.last_index >= index and chain.entry is None
-    return not in_snapshot and (chain.last_index != index or chain.entry != entry)
+    held = chain.entry if isinstance(entry, Entry) else LogBase(index, chain.last_term)
+    return not in_snapshot and (chain.last_index != index or held != entry)
 
 
 def _incomplete(index: Index, committed: FirstCommit, elected: LeaderOfTerm) -> PropertyViolation:
-    held = elected.log.entry_at(index)
+    held, entry = elected.log.entry_at(index), committed.entry
+    lacking = entry_text(entry) if isinstance(entry, Entry) else f"an entry of term {entry.term}"
     return PropertyViolation(
         LeaderCompleteness().name,
-        f"{entry_text(committed.entry)} at index {index} was committed in term {committed.term}, "
+        f"{lacking} at index {index} was committed in term {committed.term}, "
         f"but the leader of term {elected.term} was elected with {entry_text(held)} there",
     )

@@ -19,6 +19,7 @@ from model_check.oracle.traces.steps import (
     Trace,
     TraceStep,
     endpoints_of,
+    is_elided,
     source_of,
     term_of,
 )
@@ -145,7 +146,7 @@ class Delivery:
     def full_message(self, arrival: MessageArrival) -> Message | None:
         """The message with its entries; None if these are not known, or it is opaque."""
         message = arrival.message
-        if isinstance(message, ElidedEntries):
+        if is_elided(message):
             known = self._sent.get(key_of(message, arrival.digest)) or frozenset()
             return next(iter(known)) if len(known) == 1 else None
-        return None if isinstance(message, OpaqueMessage) else message
+        return None if isinstance(message, ElidedEntries | OpaqueMessage) else message

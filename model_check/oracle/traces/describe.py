@@ -10,6 +10,7 @@ from msgspec import UnsetType
 from model_check.oracle.describe import describe_entries, describe_event, describe_way, server_name
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.steps import (
+    ELIDED_TERM,
     ElidedEntries,
     LogBase,
     LogChange,
@@ -25,13 +26,18 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    InstallSnapshot,
+    LeaseExpired,
     NodeId,
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadReady,
+    ReadRequest,
     RequestVote,
     RequestVoteReply,
     Restart,
@@ -49,6 +55,8 @@ def describe_observed_message(message: ObservedMessage) -> str:
     match message:
         case ElidedEntries(request, count):
             return describe_way(request).replace("entries=[]", f"{count} entries")
+        case InstallSnapshot():
+            return describe_way(message).replace(f"={ELIDED_TERM}", "=?")
         case OpaqueMessage(source, destination, kind):
             return f"{kind} from {server_name(source)} to {server_name(destination)}"
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
@@ -73,6 +81,10 @@ def describe_step(step: TraceStep) -> str:
             return describe_event(server, cause)
         case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
             return describe_event(server, cause)
+        case ReadRequest() | LeaseExpired():
+            return describe_event(server, cause)
+        case Compact():
+            return f"{server_name(server)} compacts its log"
         case WriteCompleted():
             return f"the disk of {server_name(server)} completes a write"
         case _:
@@ -80,12 +92,17 @@ def describe_step(step: TraceStep) -> str:
 
 
 def describe_sent(step: TraceStep) -> Iterator[str]:
-    """The messages that a step sends, and the entries that it applies."""
+    """The messages that a step sends, the entries that it applies, and the reads that it ends."""
     for sent in step.sent:
         yield f"sends {describe_observed_message(sent.message)}"
     for applied in step.applied:
         entry = "" if isinstance(applied.entry, UnsetType) else f", {entry_text(applied.entry)}"
         yield f"applies index {applied.index}{entry}"
+    for answer in (each.answer for each in step.answered):
+        if isinstance(answer, ReadReady):
+            yield f"answers read {answer.id} at index {answer.index}"
+        else:
+            yield f"gives up read {answer.id}"
 
 
 # --- states --------------------------------------------------------------------------------------
@@ -121,6 +138,7 @@ def describe_belief(belief: Belief) -> str:
     """A state in which a server may be."""
     end = belief.log.last_index
     log = f"log up to index {end}, of term {belief.log.last_term}" if end else "empty log"
+    log += f", snapshot up to index {belief.base}" if belief.base else ""
     return (
         f"term {belief.current_term}, {_vote(belief.voted_for)}, {belief.role}, commit index "
         f"{belief.commit_index}, {log}"
@@ -136,6 +154,8 @@ def describe_change(before: Belief, after: Belief) -> str:
         parts.append(_vote(after.voted_for))
     if after.role != before.role:
         parts.append(after.role)
+    if after.base != before.base:
+        parts.append(f"snapshot up to index {after.base}")
     if after.log is not before.log:
         parts.append(_describe_log_change(before.log, after.log))
     if after.commit_index != before.commit_index:

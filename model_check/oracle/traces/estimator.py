@@ -8,11 +8,13 @@ The commit index is hardly ever such a choice. If it was not observed, the highe
 rules allow and that does not exceed the one observed next. To know early that an entry is committed
 forbids a server nothing, so this excludes no run. Only if no rule can decide whether an entry was
 committed, since a message could not be read or arrived before the trace, both cases are considered.
+A read is the exception: it must reflect the commit index. So it is compared only with what lines
+have shown to be committed. The base of a log is chosen like the commit index: the highest.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from msgspec import UNSET
@@ -20,17 +22,18 @@ from msgspec import UNSET
 from model_check.oracle.traces.belief import BEFORE_THE_TRACE, Belief, as_observed
 from model_check.oracle.traces.candidates import StepContext, candidates
 from model_check.oracle.traces.describe import describe_change
-from model_check.oracle.traces.lookahead import Upcoming
+from model_check.oracle.traces.lookahead import Upcoming, committed_by
 from model_check.oracle.traces.outputs import outputs_of
 from model_check.oracle.traces.steps import NOTHING_OBSERVED, TraceStep
 from raft_ref import (
-    Apply,
     HeartbeatTimeout,
     Index,
     Message,
     NodeId,
+    NotLeader,
     Output,
     PersistentState,
+    ReadRequest,
     Restart,
     Send,
 )
@@ -39,9 +42,11 @@ from raft_ref.members import Members
 from spec.describe import describe_undecidable
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent
-from spec.observation.evidence import MonitorState, updated_evidence
+from spec.observation.evidence import Evidence, MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
-from spec.observation.shared_log import Chains
+from spec.observation.reads import PendingRead
+from spec.observation.shared_log import Chains, SharedLog
+from spec.rules.commit import commit_claimed
 from spec.rules.rule import Mismatch, NotDecidable, Rule
 
 MAX_BELIEFS = 512
@@ -90,7 +95,7 @@ class EstimatedServer:
         checker: RuleChecker,
         all_broken: bool,
     ) -> CheckedStep:
-        evidence = before.evidence
+        evidence = _with_read(before.evidence, context.event)
         if "last_applied" in checker.incomplete and isinstance(context.event, Restart):
             # It may have applied, without a line, all that it considered committed.
             applied = max(evidence.highest_applied, before.commit_index)
@@ -98,8 +103,8 @@ class EstimatedServer:
         known = replace(self._known(before), evidence=evidence)
         outputs = tuple(
             output
-            for output in outputs_of(context.step, after)
-            if isinstance(output, Apply) or not context.has_late_outputs
+            for output in outputs_of(context.step, before, after)
+            if not (context.has_late_outputs and isinstance(output, Send | NotLeader))
         )
         observed = observe(known, context.event, after.state, outputs)
         broken: list[tuple[Rule, Mismatch]] = []
@@ -111,9 +116,13 @@ class EstimatedServer:
                 broken.append((rule, verdict))
                 if not all_broken:
                     break
+        if _commits_unshown(observed, after):
+            undecided.append((commit_claimed, NotDecidable((BEFORE_THE_TRACE,))))
         after = replace(
             after,
-            evidence=observed.after.evidence,
+            evidence=_with_shown_commit(
+                observed.after.evidence, before, committed_by(context.step)
+            ),
             undecided=before.undecided or next(map(_reason, undecided), None),
             is_commit_guessed=context.step.observed.commit_index is UNSET
             and (_is_commit_undecided(undecided) or _keeps_guess(before, after)),
@@ -128,8 +137,7 @@ class EstimatedServer:
     def having_noted(self, event: ObservedEvent) -> EstimatedServer:
         """The server after an event that has not changed its state yet, but counts as evidence."""
         noted = (
-            replace(each, evidence=updated_evidence(self._known(each), event, each.state))
-            for each in self.beliefs
+            replace(each, evidence=self._evidence_after(each, event, each)) for each in self.beliefs
         )
         return replace(self, beliefs=tuple(noted))
 
@@ -137,9 +145,14 @@ class EstimatedServer:
         """The server in the state that a step shows, however it came there."""
         before = self.beliefs[0]
         seen = as_observed(before, step.observed, chains)
-        outputs = tuple(outputs_of(step, seen))
-        evidence = updated_evidence(self._known(before), event, seen.state, outputs)
+        evidence = self._evidence_after(before, event, seen, tuple(outputs_of(step, before, seen)))
         return replace(self, beliefs=(replace(seen, evidence=evidence),))
+
+    def _evidence_after(
+        self, before: Belief, event: ObservedEvent, after: Belief, outputs: tuple[Output, ...] = ()
+    ) -> Evidence:
+        known = replace(self._known(before), evidence=_with_read(before.evidence, event))
+        return _with_shown_commit(updated_evidence(known, event, after.state, outputs), before, ())
 
     def sent_before_durable(
         self, message: Message, durable: PersistentState, rule: Rule
@@ -162,8 +175,8 @@ class EstimatedServer:
         above the index that is ``needed`` next.
         """
         best: dict[Belief, Belief] = {}
-        for belief in (step.after for step in steps):
-            alike = replace(belief, commit_index=0, undecided=None)
+        for belief in _with_shared_logs([step.after for step in steps]):
+            alike = replace(belief, commit_index=0, base=0, undecided=None)
             if alike not in best or _rank(best[alike], needed) < _rank(belief, needed):
                 best[alike] = belief
         certain = {key: belief for key, belief in best.items() if not belief.is_commit_guessed}
@@ -179,10 +192,55 @@ class EstimatedServer:
         )
 
 
-def _rank(belief: Belief, needed: Index) -> tuple[Index, bool]:
+def _commits_unshown(step: ObservedStep, after: Belief) -> bool:
+    """Whether a step commits entries from before the trace, without evidence. To the rules these
+    are in a snapshot, and so committed anyway."""
+    index, evidence = after.commit_index, step.after.evidence
+    if not max(step.before.state.commit_index, after.base) < index <= after.unshown:
+        return False
+    if after.role == "leader":
+        return not step.counted
+    return index > min(evidence.confirmed_index, evidence.leader_commit)
+
+
+def _with_read(evidence: Evidence, event: ObservedEvent) -> Evidence:
+    """The evidence with the read that begins, before a guessed commit index can get into it."""
+    reads = evidence.reads
+    if reads is None or not isinstance(event, ReadRequest):
+        return evidence
+    if any(each.id == event.id for each in reads.pending):
+        return evidence
+    pending = (*reads.pending, PendingRead(event.id, reads.sent, reads.commit_index))
+    return replace(evidence, reads=replace(reads, pending=pending))
+
+
+def _with_shown_commit(evidence: Evidence, before: Belief, shown: Iterable[Index]) -> Evidence:
+    """The evidence in which later reads must reflect only what was shown to be committed."""
+    reads, earlier = evidence.reads, before.evidence.reads
+    if reads is None or earlier is None:
+        return evidence
+    committed = min(reads.commit_index, max((earlier.commit_index, *shown)))
+    return replace(evidence, reads=replace(reads, commit_index=committed))
+
+
+def _with_shared_logs(beliefs: Sequence[Belief]) -> Iterable[Belief]:
+    """The beliefs, with one chain for a log that a snapshot has replaced in some of them and only
+    compacted in others. Otherwise, no later line would ever reduce them to one."""
+    if len({each.log.beginning for each in beliefs}) == 1:
+        yield from beliefs
+        return
+    latest_first = sorted(beliefs, key=lambda each: -each.log.beginning.last_index)
+    longest = {(each.log.last_index, each.log.last_term): each for each in latest_first}
+    for belief in beliefs:
+        other = longest[belief.log.last_index, belief.log.last_term]
+        is_same = SharedLog(other.log, belief.base) == belief.state.log
+        yield replace(belief, log=other.log, is_installed=other.is_installed) if is_same else belief
+
+
+def _rank(belief: Belief, needed: Index) -> tuple[Index, bool, Index]:
     commit_index = belief.commit_index
     is_too_high = belief.is_commit_guessed and commit_index > needed
-    return -commit_index if is_too_high else commit_index, belief.undecided is None
+    return -commit_index if is_too_high else commit_index, belief.undecided is None, belief.base
 
 
 def _is_useless_guess(belief: Belief, certain: Belief | None, needed: Index) -> bool:
@@ -220,7 +278,9 @@ def allowed_changes(
     server: EstimatedServer, context: StepContext, checker: RuleChecker
 ) -> list[str]:
     """How Raft would have allowed the server to change in a step, in words."""
-    unseen = replace(context.step, observed=NOTHING_OBSERVED, sent=(), applied=(), redirected=())
+    unseen = replace(
+        context.step, observed=NOTHING_OBSERVED, sent=(), applied=(), redirected=(), answered=()
+    )
     steps = server.possible_steps(replace(context, step=unseen, upcoming=Upcoming()), checker)
     allowed = [step for step in steps if not step.broken]
     best = server.after(allowed).beliefs

@@ -13,7 +13,7 @@ from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.lookahead import log_ends
 from model_check.oracle.traces.steps import ElidedEntries, MessageArrival, TraceStep
 from model_check.oracle.traces.verdict import InconclusiveStep
-from raft_ref import AppendEntries, NodeId, Receive
+from raft_ref import AppendEntries, InstallSnapshot, NodeId, Receive
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent, UnknownMessage
 
@@ -21,12 +21,14 @@ from spec.observation.events import ObservedEvent, UnknownMessage
 def unknown_entries(step: TraceStep, event: ObservedEvent, beliefs: Iterable[Belief]) -> str | None:
     """The reason if a request arrives whose effect on the log is not known."""
     match step.cause, event:
-        case MessageArrival(ElidedEntries(request)), UnknownMessage() if step.observed.log is UNSET:
+        case MessageArrival(ElidedEntries(sent)), UnknownMessage() if step.observed.log is UNSET:
             return (
-                f"the trace does not show the entries that S{request.source} has sent: log the "
+                f"the trace does not show the entries that S{sent.source} has sent: log the "
                 "entries of this message, or the lines of its sender"
             )
-        case _, Receive(AppendEntries() as request):
+        case MessageArrival(InstallSnapshot(source=leader)), UnknownMessage():
+            return f"the trace does not show the term of the last entry in S{leader}'s snapshot"
+        case _, Receive((AppendEntries() | InstallSnapshot()) as request):
             if any(_replaces_unknown(belief, request) for belief in beliefs):
                 return (
                     "a request replaces entries from before the trace, which the trace does not "
@@ -37,11 +39,16 @@ def unknown_entries(step: TraceStep, event: ObservedEvent, beliefs: Iterable[Bel
     return None
 
 
-def _replaces_unknown(belief: Belief, request: AppendEntries) -> bool:
+def _replaces_unknown(belief: Belief, request: AppendEntries | InstallSnapshot) -> bool:
     """Whether a request conflicts with the last entry that the trace does not show."""
     beginning = belief.log.beginning
+    if belief.unshown <= belief.base or request.term < belief.current_term:
+        return False
+    if isinstance(request, InstallSnapshot):
+        is_open = belief.commit_index < request.last_included_index <= belief.unshown
+        return is_open and request.last_included_term != beginning.last_term
     number = beginning.last_index - request.prev_log_index - 1
-    has_entry = 0 <= number < len(request.entries) and request.term >= belief.current_term
+    has_entry = 0 <= number < len(request.entries)
     return has_entry and request.entries[number].term != beginning.last_term
 
 
@@ -53,8 +60,11 @@ def leader_without_vote(
     A server may follow it: it accepts requests from leaders that are not in its own configuration
     (§6). But then ``servers`` are no longer those that have a vote.
     """
+    request: AppendEntries | InstallSnapshot
     match step.cause:
-        case MessageArrival(ElidedEntries(request)) | MessageArrival(AppendEntries() as request):
+        case MessageArrival(
+            ElidedEntries(request) | (AppendEntries() | InstallSnapshot() as request)
+        ):
             if request.source in servers:
                 return None
         case _:
@@ -74,7 +84,7 @@ def ends_before_trace(step: TraceStep, beliefs: Iterable[Belief]) -> str | None:
     if not isinstance(seen.log, UnsetType):
         ends.append(seen.log.start - 1)
     least = min((end for end in ends if not isinstance(end, UnsetType)), default=None)
-    if least is None or any(least >= each.log.beginning.last_index for each in beliefs):
+    if least is None or any(least >= each.unshown for each in beliefs):
         return None
     return (
         "the log now ends among entries from before the trace, which the trace does not show: log "
@@ -91,9 +101,14 @@ def excessive_growth(
     if max(log_ends(step)) <= longest + MAX_GROWTH:
         return None
     seen = replace(
-        step.observed, log=UNSET, last_log_index=UNSET, last_log_term=UNSET, commit_index=UNSET
+        step.observed,
+        log=UNSET,
+        last_log_index=UNSET,
+        last_log_term=UNSET,
+        commit_index=UNSET,
+        base=UNSET,
     )
-    without_log = replace(step, observed=seen, sent=(), applied=())
+    without_log = replace(step, observed=seen, sent=(), applied=(), answered=())
     steps = server.possible_steps(replace(context, step=without_log), checker)
     leads = any(each.after.role == "leader" and not each.broken for each in steps)
     has_led = any(server.server in belief.evidence.leaders for belief in server.beliefs)

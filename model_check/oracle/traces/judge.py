@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
-from msgspec import UnsetType
+from msgspec import UNSET, UnsetType
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.traces import inconclusive
-from model_check.oracle.traces.belief import contradiction, is_possible_within
+from model_check.oracle.traces.belief import contradiction
 from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.cluster_properties import ClusterProperties, PropertyViolation
 from model_check.oracle.traces.delivery import Delivery, in_order
 from model_check.oracle.traces.describe import (
     describe_belief,
-    describe_observed_fields,
     describe_observed_message,
 )
 from model_check.oracle.traces.estimator import (
@@ -25,27 +24,37 @@ from model_check.oracle.traces.estimator import (
 )
 from model_check.oracle.traces.late import in_time
 from model_check.oracle.traces.lookahead import Lookahead, end_of
-from model_check.oracle.traces.outputs import COVERED_ENTRY, reaches_into_snapshot, with_entries
+from model_check.oracle.traces.outputs import COVERED_ENTRY, with_entries
+from model_check.oracle.traces.reads import TracedReads
 from model_check.oracle.traces.server import TracedServer
+from model_check.oracle.traces.single_steps import (
+    describe_impossible_log,
+    describe_intermediate,
+    passes_through,
+    possible_messages,
+    violated_property,
+)
 from model_check.oracle.traces.spilling import SpillingDict
 from model_check.oracle.traces.steps import (
-    NOTHING_OBSERVED,
     ElidedEntries,
+    LogBase,
     MessageArrival,
-    MessageSent,
     ObservedMessage,
     OpaqueMessage,
     Start,
     Trace,
     TraceStep,
     UnmodelledEvent,
+    is_elided,
     source_of,
 )
 from model_check.oracle.traces.verdict import InconclusiveStep, TraceVerdict, TraceViolation
 from raft_ref import (
     AppendEntries,
     Apply,
+    Compact,
     HeartbeatTimeout,
+    InstallSnapshot,
     Message,
     NodeId,
     NodeState,
@@ -57,15 +66,13 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.members import Members
+from raft_ref.tracing import kind_name
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.evidence import MonitorState
 from spec.observation.observed_step import observe
 from spec.observation.shared_log import Chains
-from spec.properties import PROPERTIES, StateMachineOrder
-from spec.property_forms import Step, StepProperty
-from spec.rules.apply import apply_order
 from spec.rules.message import message_well_formed, with_unknown_log
 from spec.rules.rule import Mismatch
 
@@ -82,12 +89,6 @@ WITHIN = "a state within the step"
 
 THE_LOG = "the log"
 """Names the fault: no event leads to the log that is shown."""
-
-_STEP_PROPERTIES = tuple(
-    item
-    for item in PROPERTIES
-    if isinstance(item, StepProperty) and not isinstance(item, StateMachineOrder)
-)
 
 
 def judge_trace(
@@ -143,12 +144,27 @@ class _TraceMonitor:
     properties: ClusterProperties = field(default_factory=ClusterProperties)
     servers: dict[NodeId, TracedServer] = field(default_factory=dict)
     lookahead: Lookahead = field(init=False)
+    reads: TracedReads = field(init=False)
 
     def __post_init__(self) -> None:
         self.lookahead = Lookahead(self.trace)
+        self.reads = TracedReads(self.delivery, self.trace.is_chronological)
 
     def check(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         """Check the next step; None if Raft allows it, or it is a potential violation."""
+        found = self._check_step(step)
+        if isinstance(found, TraceViolation):
+            return found
+        shown: TraceViolation | InconclusiveStep | None = self._check_base(step)
+        if shown is None and self.trace.steps.has_reads:
+            shown = self.reads.check(step)
+        if not isinstance(shown, TraceViolation):
+            return found or shown
+        if self.potential and self.potential[-1].step is step:
+            self.potential.pop()
+        return shown
+
+    def _check_step(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         cause = step.cause
         if isinstance(cause, UnmodelledEvent):
             feature = f"the rules do not cover this event: {cause.feature}"
@@ -161,6 +177,8 @@ class _TraceMonitor:
         event, server = self._event(step), self.servers[step.server]
         if isinstance(cause, WriteCompleted):
             server.store(step.stored)
+        if step.snapshot is not None:
+            server.offered = max(server.offered, step.snapshot.last_included_index)
         beliefs = server.estimated.beliefs
         reason = inconclusive.leader_without_vote(step, self.trace.servers, beliefs)
         if reason is None:
@@ -192,6 +210,8 @@ class _TraceMonitor:
         """The cause of a step as rules look at it."""
         cause = step.cause
         assert not isinstance(cause, Start | UnmodelledEvent)
+        if isinstance(cause, Compact) and UNSET in (step.observed.log, step.observed.commit_index):
+            return HeartbeatTimeout()  # entries and commits that no line has shown may come first
         if not isinstance(cause, MessageArrival):
             return cause
         if source_of(cause.message) == step.server:
@@ -199,6 +219,8 @@ class _TraceMonitor:
         message = self.delivery.full_message(cause) or self._as_taken(step, cause.message)
         if message is not None:
             return Receive(message)
+        if step.snapshot is not None:
+            return UnknownMessage(step.snapshot.source, kind_name(InstallSnapshot))
         kind = cause.message.kind if isinstance(cause.message, OpaqueMessage) else "AppendEntries"
         return UnknownMessage(source_of(cause.message), kind)
 
@@ -227,9 +249,9 @@ class _TraceMonitor:
         allowed = server.allowed_steps(context)
         if not allowed:
             return self._check_broken(context)
-        passing = [each for each in allowed if _passes_through(step, each)]
+        passing = [each for each in allowed if passes_through(step, each)]
         if not passing:
-            found = TraceViolation(step, WITHIN, _describe_intermediate(step))
+            found = TraceViolation(step, WITHIN, describe_intermediate(step))
             if server.is_exact:
                 return found
             self._note_potential(found, event)
@@ -252,7 +274,7 @@ class _TraceMonitor:
     def _add_sent(self, step: TraceStep, allowed: Sequence[CheckedStep]) -> None:
         """Add the messages of a step to those that may arrive, and to what was promised."""
         for sent in step.sent:
-            self.delivery.add(sent, _possible_messages(sent, allowed))
+            self.delivery.add(sent, possible_messages(sent, allowed))
             self.servers[step.server].promises.add(sent.message)
 
     def _check_broken(self, context: StepContext) -> TraceViolation | InconclusiveStep | None:
@@ -266,7 +288,7 @@ class _TraceMonitor:
         if reason is not None:
             return self._inconclusive(step, context.event, reason)
         if broken is None:
-            found = TraceViolation(step, THE_LOG, _describe_impossible_log(step))
+            found = TraceViolation(step, THE_LOG, describe_impossible_log(step))
         else:
             found = TraceViolation(step, broken.rule.id, str(broken.mismatch))
         if not (server.is_exact if broken is None else broken.is_proven):
@@ -310,6 +332,13 @@ class _TraceMonitor:
             server.promises.add_stored(step.observed)  # it was read from the disk
         return _violation(step, next(self.properties.show(step), None))
 
+    def _check_base(self, step: TraceStep) -> TraceViolation | None:
+        """Check a snapshot that a line shows against the commits of all servers."""
+        base, server = step.observed.base, self.servers.get(step.server)
+        if server is None or not isinstance(base, LogBase) or base == server.first_base:
+            return None
+        return _violation(step, next(self.properties.snapshot(step.server, base), None))
+
     # --- properties ---
 
     def _check_properties(
@@ -326,7 +355,7 @@ class _TraceMonitor:
     ) -> TraceViolation | None:
         """The property that a step violates, however it was taken. No profile tolerates that."""
         has_all_applied = self.servers[step.server].claims.has_all_applied
-        violated = [_violated_property(each, has_all_applied=has_all_applied) for each in allowed]
+        violated = [violated_property(each, has_all_applied=has_all_applied) for each in allowed]
         return None if None in violated else _violation(step, violated[0])
 
     def _check_applied(self, step: TraceStep, allowed: list[CheckedStep]) -> TraceViolation | None:
@@ -354,14 +383,16 @@ class _TraceMonitor:
 
     def _check_request(self, step: TraceStep, message: ObservedMessage) -> TraceViolation | None:
         """Check a request or a vote whose sender has no line for it; others were checked there."""
-        if not isinstance(message, RequestVote | RequestVoteReply | AppendEntries):
+        if not isinstance(
+            message, RequestVote | RequestVoteReply | AppendEntries | InstallSnapshot
+        ):
             return None
         if isinstance(message, RequestVoteReply) and not message.vote_granted:
             return None
-        if not self.delivery.may_be_unlogged(message):
+        if is_elided(message) or not self.delivery.may_be_unlogged(message):
             return None
         is_synchronous = self.trace.claims_of(message.source).is_synchronous
-        if isinstance(message, AppendEntries) and not is_synchronous:
+        if isinstance(message, AppendEntries | InstallSnapshot) and not is_synchronous:
             message = in_time(message)
         sender = MonitorState(message.source, Members.all_voting(self.trace.servers), NodeState())
         sent = observe(sender, HeartbeatTimeout(), sender.state, (Send(message),))
@@ -385,60 +416,3 @@ def _violation(step: TraceStep, violated: PropertyViolation | None) -> TraceViol
     if violated is None:
         return None
     return TraceViolation(step, violated.property, violated.explanation)
-
-
-def _possible_messages(sent: MessageSent, allowed: Sequence[CheckedStep]) -> Iterator[Message]:
-    """All that a message may be that was sent; nothing if its entries are not known."""
-    message = sent.message
-    if isinstance(message, OpaqueMessage):
-        return
-    if isinstance(message, ElidedEntries) and any(
-        reaches_into_snapshot(message, each.after.log) for each in allowed
-    ):
-        return
-    yield from (with_entries(message, each.after.log) for each in allowed)
-
-
-def _passes_through(step: TraceStep, checked: CheckedStep) -> bool:
-    """Whether the states observed within the step are possible."""
-    return all(
-        is_possible_within(checked.before, each, checked.after) for each in step.intermediate
-    )
-
-
-def _describe_intermediate(step: TraceStep) -> str:
-    shown = "; ".join(dict.fromkeys(map(describe_observed_fields, step.intermediate)))
-    return f"no step that Raft allows from the state before passes through {shown}"
-
-
-def _describe_impossible_log(step: TraceStep) -> str:
-    seen = step.observed
-    shown = replace(
-        NOTHING_OBSERVED,
-        log=seen.log,
-        last_log_index=seen.last_log_index,
-        last_log_term=seen.last_log_term,
-    )
-    return (
-        f"no step that Raft allows from the state before leads to {describe_observed_fields(shown)}"
-    )
-
-
-def _violated_property(step: CheckedStep, *, has_all_applied: bool) -> PropertyViolation | None:
-    observed = step.observed
-    # StateMachineOrder needs the entries applied before, which a rule knows as evidence.
-    order = apply_order.predicate(observed) if has_all_applied else None
-    if order is not None:
-        return PropertyViolation(StateMachineOrder().name, str(order))
-    taken = Step(
-        observed.after.id,
-        observed.before.state,
-        observed.event,
-        observed.after.state,
-        observed.outputs,
-    )
-    for item in _STEP_PROPERTIES:
-        explanation = item.violation(taken)
-        if explanation is not None:
-            return PropertyViolation(item.name, explanation)
-    return None

@@ -31,17 +31,22 @@ from model_check.oracle.traces.steps import ElidedEntries, ObservedMessage, Trac
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
-    Apply,
     Index,
+    InstallSnapshot,
+    Leader,
+    NotLeader,
     Output,
     Receive,
     RequestVote,
     Restart,
     RoleName,
+    Send,
     Term,
 )
+from raft_ref.messages import LeaderRequest, as_append_entries
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Departure
+from spec.observation.disk import holds_base
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chain, SharedLog, differences
@@ -53,6 +58,8 @@ from spec.rules.vote import vote_self
 
 MAX_MESSAGES = 32
 """The number of messages whose effects may still show."""
+MAX_SNAPSHOTS = 4
+"""Likewise of snapshots: any number of heartbeats may arrive while one is being stored."""
 MAX_ROLES = 64
 """The number of past roles, each in its term, in which a message may have been made that leaves
 only now."""
@@ -73,6 +80,8 @@ class Past:
 
     _received: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_MESSAGES))
     """The last messages, the latest first."""
+    _snapshots: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_SNAPSHOTS))
+    """The last snapshots, likewise."""
     _roles: dict[tuple[Term, RoleName], list[Belief]] = field(default_factory=dict)
     """By term and role, the last possible states in it; the latest come last."""
     _stored: Chain | None = None
@@ -87,15 +96,16 @@ class Past:
         logs = {each.after.log for each in allowed}
         if isinstance(context.event, Restart):
             self._received.clear()
+            self._snapshots.clear()
             self._logs.clear()
         if len(logs) == 1:
             log = logs.pop()
             self.store(log, _promised(context.step, allowed[0]))
-            if self._logs and log.meeting(self._logs[0]) == self._logs[0].last_index:
+            if self._logs and log.until(self._logs[0].last_index) is self._logs[0]:
                 self._logs.popleft()
             self._logs.appendleft(log)
         if isinstance(context.event, Receive):
-            self._received.appendleft(context.event)
+            (self._snapshots if context.step.snapshot else self._received).appendleft(context.event)
         latest: dict[tuple[Term, RoleName], list[Belief]] = {}
         for belief in server.beliefs:
             latest.setdefault((belief.current_term, belief.role), []).append(belief)
@@ -107,6 +117,11 @@ class Past:
 
     def store(self, log: Chain, promised: Index) -> None:
         """The log is now as given, and its entries up to ``promised`` are durable, or must be."""
+        covered = log.beginning.last_index
+        if promised < covered and (self._stored and self._stored.beginning) is not log.beginning:
+            # A crash may leave the new snapshot, or the log that it replaces.
+            self._stored = self._stored and self._stored.until(covered)
+            return
         kept = 0 if self._stored is None else self._stored.meeting(log)
         self._stored = log.until(max(kept, promised))
 
@@ -123,7 +138,7 @@ class Past:
             return True
         stored = SharedLog(self._stored)
         lost = differences(stored, SharedLog(log), until=stored.last_index)
-        return next(lost, None) is None
+        return holds_base(SharedLog(log), stored) and next(lost, None) is None
 
     def explanations(
         self, server: EstimatedServer, context: StepContext, checker: RuleChecker
@@ -162,7 +177,7 @@ class Past:
             case _:
                 pass
         noted = server.having_noted(context.event)
-        yield from ((noted, event) for event in self._received)
+        yield from ((noted, event) for event in (*self._received, *self._snapshots))
 
     def _old_leaders(self, step: TraceStep, since: Sequence[Belief]) -> Iterator[Belief]:
         """The server as the leader of an earlier term, with the log of a later one.
@@ -201,8 +216,11 @@ def may_only_be_late(rule: Rule, step: ObservedStep) -> bool:
       for itself.
     - A leader may write its newest entries to its disk while it sends them, and commit them before,
       if a majority of others has them (dissertation §10.2.1).
+    - A thread may still count the answers to a round when the server has stepped down.
     """
     after, last = step.after.state, step.after.state.log.last_index
+    if rule.group == "read":
+        return not isinstance(after.role, Leader)
     if rule is elect_quorum:
         return after.voted_for != step.after.id
     if rule is commit_quorum:
@@ -220,13 +238,14 @@ def may_only_be_late(rule: Rule, step: ObservedStep) -> bool:
 
 def is_late(message: ObservedMessage, term: Term) -> bool:
     """Whether a server in ``term`` sends a request that it made as the leader of an earlier one."""
-    is_request = isinstance(message, AppendEntries | ElidedEntries)
+    is_request = isinstance(message, AppendEntries | ElidedEntries | InstallSnapshot)
     return is_request and term_of(message) < term
 
 
-def in_time(request: AppendEntries) -> AppendEntries:
+def in_time(request: LeaderRequest) -> LeaderRequest:
     """A request with a term in which the leader may have had its entries, if it may be late."""
-    terms = (request.term, request.prev_log_term, *(entry.term for entry in request.entries))
+    said = as_append_entries(request)
+    terms = (said.term, said.prev_log_term, *(entry.term for entry in said.entries))
     return replace(request, term=max(terms))
 
 
@@ -254,4 +273,4 @@ def _promised(step: TraceStep, taken: CheckedStep) -> Index:
 
 def _late_outputs(step: TraceStep, belief: Belief) -> list[Output]:
     """The outputs that may be late, as a server would have made them in the state ``belief``."""
-    return [each for each in outputs_of(step, belief) if not isinstance(each, Apply)]
+    return [each for each in outputs_of(step, belief, belief) if isinstance(each, Send | NotLeader)]

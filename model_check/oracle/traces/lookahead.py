@@ -17,6 +17,7 @@ from msgspec import UNSET, UnsetType
 from model_check.oracle.traces.spilling import SpillingDict, SpillingList
 from model_check.oracle.traces.steps import (
     ElidedEntries,
+    LogBase,
     MessageArrival,
     ObservedMessage,
     OpaqueMessage,
@@ -31,14 +32,18 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
     Index,
+    InstallSnapshot,
+    LeaseExpired,
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadRequest,
     RequestVote,
     RequestVoteReply,
     Restart,
@@ -59,6 +64,8 @@ class Upcoming:
 
     commit_index: Index | None = None
     """The commit index that is observed next, in this step or later but before a crash."""
+    base: Index | None = None
+    """Likewise, the index of its snapshot."""
     committed: Index = 0
     """The least commit index that its state or outputs show next, in this step or later. If it
     crashes first: the highest index that it applies afterwards, which it may have known to be
@@ -93,6 +100,9 @@ class Upcoming:
                 | ContactLost()
                 | TransferRequest()
                 | TransferTimeout()
+                | Compact()
+                | ReadRequest()
+                | LeaseExpired()
                 | UnmodelledEvent()
             ):
                 pass
@@ -168,6 +178,8 @@ def _from_step_on(step: TraceStep, later: Upcoming) -> Upcoming:
     seen = step.observed
     if not isinstance(seen.commit_index, UnsetType):
         later = replace(later, commit_index=seen.commit_index)
+    if isinstance(seen.base, LogBase):
+        later = replace(later, base=seen.base.index)
     later = replace(later, committed=max(committed_by(step), default=later.committed))
     indexes = (applied.index for applied in step.applied)
     later = replace(later, applied=max((later.applied, *indexes)))
@@ -187,6 +199,7 @@ def _before_step(step: TraceStep, upcoming: Upcoming) -> Upcoming:
     return replace(
         upcoming,
         commit_index=None if is_crash else upcoming.commit_index,
+        base=None if is_crash else upcoming.base,
         committed=upcoming.applied if is_crash else upcoming.committed,
         log_ends=_rising(log_ends(step), ends),
         log_hints=tuple(dict.fromkeys((*log_hints(step), *hints)))[:MAX_ENDS],
@@ -209,16 +222,25 @@ def committed_by(step: TraceStep) -> Iterator[Index]:
     if not isinstance(step.observed.commit_index, UnsetType):
         yield step.observed.commit_index
     yield from (applied.index for applied in step.applied)
-    for sent in step.sent:
-        match sent.message:
-            case AppendEntries(leader_commit=index) | ElidedEntries(
-                AppendEntries(leader_commit=index)
-            ):
-                yield index
-            case RequestVote() | RequestVoteReply() | AppendEntriesReply() | OpaqueMessage():
-                pass
-            case PreVote() | PreVoteReply() | TimeoutNow():
-                pass
+    if isinstance(step.cause, Compact) and step.cause.index:
+        yield step.cause.index
+    told = (committed_in(sent.message) for sent in step.sent)
+    yield from (index for index in told if index is not None)
+
+
+def committed_in(message: ObservedMessage) -> Index | None:
+    """The index up to which a message says that entries are committed, if it does."""
+    match message:
+        case AppendEntries(leader_commit=index) | InstallSnapshot(last_included_index=index):
+            return index
+        case ElidedEntries(request):
+            return request.leader_commit
+        case RequestVote() | RequestVoteReply() | AppendEntriesReply() | OpaqueMessage():
+            return None
+        case PreVote() | PreVoteReply() | TimeoutNow():
+            return None
+        case _:
+            assert_never(message)
 
 
 def log_ends(step: TraceStep) -> Iterator[Index]:
@@ -229,6 +251,8 @@ def log_ends(step: TraceStep) -> Iterator[Index]:
         yield seen.log.start - 1 + len(seen.log.entries)
     if not isinstance(seen.last_log_index, UnsetType):
         yield seen.last_log_index
+    if isinstance(seen.base, LogBase):
+        yield seen.base.index
     # A step may have very many outputs. The log has reached the highest index of them all.
     yield max(committed_by(step), default=0)
     yield max((end_of(sent.message) for sent in step.sent), default=0)
@@ -237,6 +261,8 @@ def log_ends(step: TraceStep) -> Iterator[Index]:
             yield index
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
             pass
+        case InstallSnapshot():
+            pass  # it is sent to a log that is too short
         case PreVote() | PreVoteReply() | TimeoutNow() | ElidedEntries() | OpaqueMessage() | None:
             pass
 
@@ -247,6 +273,8 @@ def log_hints(step: TraceStep) -> Iterator[Index]:
         case AppendEntries(prev_log_index=index) | ElidedEntries(
             AppendEntries(prev_log_index=index)
         ):
+            yield index
+        case InstallSnapshot(last_included_index=index):
             yield index
         case RequestVote() | RequestVoteReply() | AppendEntriesReply() | OpaqueMessage() | None:
             pass
@@ -267,6 +295,8 @@ def end_of(message: ObservedMessage) -> Index:
             return message.prev_log_index + len(message.entries)
         case RequestVote() | PreVote():
             return message.last_log_index
+        case InstallSnapshot():
+            return message.last_included_index
         case AppendEntriesReply(success=True):
             return message.match_index
         case RequestVoteReply() | AppendEntriesReply() | OpaqueMessage():

@@ -2,7 +2,8 @@
 
 A trace may show only the number of the entries that a message has, or only the index of an entry
 that is applied. It may also begin with a log whose entries it does not show; a snapshot stands for
-these, though the server itself may still have them, send them and apply them.
+these, though the server itself may still have them, send them and apply them. The same goes for
+the entries that it compacts, except that these are known, and compared.
 """
 
 from __future__ import annotations
@@ -14,12 +15,13 @@ from typing import assert_never
 from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
-from model_check.oracle.traces.steps import ElidedEntries, OpaqueMessage, TraceStep
+from model_check.oracle.traces.steps import ElidedEntries, OpaqueMessage, TraceStep, is_elided
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
     Entry,
+    InstallSnapshot,
     Message,
     NotLeader,
     Output,
@@ -30,32 +32,52 @@ from raft_ref import (
     Send,
     TimeoutNow,
 )
-from spec.observation.shared_log import Chain
+from raft_ref.messages import as_append_entries
+from spec.observation.evidence import log_contains
+from spec.observation.shared_log import Chain, SharedLog
 
 COVERED_ENTRY = Entry(0, "?")
 """Stands for an applied entry that a snapshot covers; it equals no other entry."""
 
 
-def outputs_of(step: TraceStep, after: Belief) -> Iterator[Output]:
-    """The outputs of a step that leads to ``after``, without opaque messages."""
+def outputs_of(step: TraceStep, before: Belief, after: Belief) -> Iterator[Output]:
+    """The outputs of a step from ``before`` to ``after``, without opaque messages."""
     log = after.log
-    covered = min(log.beginning.last_index, after.commit_index)
+    covered = min(log.beginning.last_index, max(after.commit_index, after.base))
     for sent in step.sent:
         message = sent.message
         is_own = not isinstance(message, ElidedEntries) and message.destination == step.server
         if not isinstance(message, OpaqueMessage) and not is_own:
-            yield Send(_above_snapshot(message, log))
+            yield Send(_above_base(_above_snapshot(message, after), after))
     for applied in step.applied:
         held = log.entry_at(applied.index) or Entry(log.last_term, "?")
         if applied.index <= covered:
-            held = COVERED_ENTRY
+            held = before.state.log.entry_at(applied.index) or COVERED_ENTRY
         yield Apply(applied.index, held if isinstance(applied.entry, UnsetType) else applied.entry)
     yield from (NotLeader(each.leader) for each in step.redirected)
+    yield from (each.answer for each in step.answered)
 
 
-def _above_snapshot(message: Message | ElidedEntries, log: Chain) -> Message:
-    """A message sent by a server with this log, without the entries that a snapshot covers."""
-    beginning = log.beginning
+def _above_base(message: Message, sender: Belief) -> Message:
+    """A request without the entries that its sender has compacted, if it has them right."""
+    if not isinstance(message, AppendEntries | InstallSnapshot):
+        return message
+    request = as_append_entries(message)
+    covered = sender.base - request.prev_log_index
+    if covered <= 0 or not log_contains(SharedLog(sender.log), request):
+        return message
+    index, term = sender.state.log.base
+    if isinstance(message, InstallSnapshot):
+        return replace(message, last_included_index=index, last_included_term=term)
+    entries = message.entries[covered:]
+    return replace(message, prev_log_index=index, prev_log_term=term, entries=entries)
+
+
+def _above_snapshot(message: Message | ElidedEntries, sender: Belief) -> Message:
+    """A message without the entries that are not known, since its sender's log begins later."""
+    log, beginning = sender.log, sender.log.beginning
+    if isinstance(message, InstallSnapshot) and message.last_included_index <= sender.unshown:
+        message = replace(message, members=None)  # they may have changed before the trace
     match message:
         case ElidedEntries(request, count) if reaches_into_snapshot(message, log):
             left = max(0, request.prev_log_index + count - beginning.last_index)
@@ -72,6 +94,9 @@ def _above_snapshot(message: Message | ElidedEntries, log: Chain) -> Message:
                 prev_log_term=term,
                 entries=entries[number:],
             )
+        case InstallSnapshot() if reaches_into_snapshot(message, log):
+            index, term = beginning.last_index, beginning.last_term
+            return replace(message, last_included_index=index, last_included_term=term)
     return with_entries(message, log)
 
 
@@ -82,6 +107,8 @@ def reaches_into_snapshot(message: Message | ElidedEntries, log: Chain) -> bool:
             AppendEntries(prev_log_index=index)
         ):
             return 0 < log.beginning.last_index > index
+        case InstallSnapshot(last_included_index=index):
+            return log.beginning.last_index > index
         case RequestVote() | RequestVoteReply() | AppendEntriesReply():
             return False
         case PreVote() | PreVoteReply() | TimeoutNow():
@@ -91,7 +118,9 @@ def reaches_into_snapshot(message: Message | ElidedEntries, log: Chain) -> bool:
 
 
 def with_entries(message: Message | ElidedEntries, log: Chain) -> Message:
-    """A message sent by a server with this log, with its entries."""
+    """A message sent by a server with this log, with its entries, or the term of its snapshot."""
+    if isinstance(message, InstallSnapshot) and is_elided(message):
+        return replace(message, last_included_term=log.until(message.last_included_index).last_term)
     if not isinstance(message, ElidedEntries):
         return message
     first = message.request.prev_log_index

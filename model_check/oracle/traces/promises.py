@@ -22,6 +22,7 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Index,
+    InstallSnapshot,
     NodeId,
     RequestVote,
     RequestVoteReply,
@@ -47,7 +48,7 @@ class Promises:
     def add(self, message: ObservedMessage) -> None:
         """Add the promise that a message of the server makes, if it makes one."""
         match message:
-            case RequestVote() | AppendEntries() | ElidedEntries():
+            case RequestVote() | AppendEntries() | ElidedEntries() | InstallSnapshot():
                 request = message.request if isinstance(message, ElidedEntries) else message
                 self._begin(request.term)
                 if request.term == self.term:

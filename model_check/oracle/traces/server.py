@@ -16,6 +16,7 @@ from model_check.oracle.traces.late import VOTES_LATER, Past, is_late, may_only_
 from model_check.oracle.traces.promises import Promises, last_index, last_term
 from model_check.oracle.traces.steps import (
     ElidedEntries,
+    LogBase,
     ObservedFields,
     OpaqueMessage,
     Start,
@@ -25,6 +26,7 @@ from model_check.oracle.traces.steps import (
 )
 from raft_ref import (
     AppendEntriesReply,
+    Index,
     PersistentState,
     RequestVote,
     RequestVoteReply,
@@ -33,6 +35,7 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
+from spec.observation.disk import last_common_index
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chains, SharedLog
@@ -41,6 +44,7 @@ from spec.rules.apply import apply_order
 from spec.rules.commit import commit_quorum
 from spec.rules.disk import ack_durable, vote_durable, vote_request_durable
 from spec.rules.rule import Mismatch, Rule
+from spec.rules.snapshot import snapshot_committed
 
 MAX_GUESSES = 16
 """The number of states that are followed of a server whose state is not certain."""
@@ -74,7 +78,11 @@ class TracedServer:
     a potential violation. Otherwise, only what lines say by themselves can prove a violation."""
     durable: PersistentState | None
     """The state on its disk; None if that is not known, since ``persist`` lines may be missing."""
+    first_base: LogBase | UnsetType
+    """The base in its first line, which need not be committed."""
     promises: Promises = field(default_factory=Promises)
+    offered: Index = 0
+    """The highest index of a snapshot that has arrived."""
     _past: Past = field(default_factory=Past)
 
     @classmethod
@@ -99,6 +107,7 @@ class TracedServer:
             # A majority of one may lose a term in which it has led, and lead it again.
             is_certain=claims.has_all_steps and (claims.is_synchronous or len(trace.servers) > 1),
             durable=belief.state.persistent if claims.has_all_writes else None,
+            first_base=step.observed.base,
         )
 
     @property
@@ -150,8 +159,13 @@ class TracedServer:
 
     def _proves(self, rule: Rule, step: ObservedStep) -> bool:
         """Whether the server has broken ``rule`` if ``step`` seems to break it."""
+        # It may have installed a snapshot in a step that has no line, or long after it arrived.
+        installed = 0 if self.is_exact else self.offered
         if rule is apply_order:
-            return self.claims.has_all_applied
+            may_skip = step.is_restart or step.before.evidence.last_applied < installed
+            return self.claims.has_all_applied and not (installed and may_skip)
+        if rule is snapshot_committed and step.after.state.log.snapshot_index <= installed:
+            return False
         if not self.is_certain or self.claims.is_synchronous:
             return self.is_certain
         return rule not in WHOLE_STEP_RULES and not may_only_be_late(rule, step)
@@ -162,11 +176,16 @@ class TracedServer:
         """Its disk has completed a write."""
         self.promises.add_stored(stored)
         now = self.estimated.beliefs[0]
+        if isinstance(base := stored.base, LogBase) and last_index(stored) is None:
+            log = None if self.durable is None else self.durable.log
+            if log is None or log.term_at(base.index) != base.term:  # the snapshot replaces it
+                stored = replace(stored, last_log_index=base.index, last_log_term=base.term)
         end = last_index(stored)
         logs = [] if end is None else self._past.written(now.log, end, last_term(stored))
         # In doubt, a crash must keep the least of these, and a message may promise the most.
         if logs and len(self.estimated.beliefs) == 1:
-            self._past.store(now.log, min(map(now.log.meeting, logs)))
+            common = (last_common_index(SharedLog(now.log), SharedLog(each)) for each in logs)
+            self._past.store(now.log, min(common))
         if end is not None and (not logs or last_term(stored) is None):
             logs = [now.log.until(end)]
         if self.durable is not None:

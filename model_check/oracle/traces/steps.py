@@ -20,10 +20,14 @@ from raft_ref import (
     Entry,
     HeartbeatTimeout,
     Index,
+    InstallSnapshot,
     Message,
     NodeId,
     PreVote,
     PreVoteReply,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
     RequestVote,
     RequestVoteReply,
     Restart,
@@ -33,6 +37,9 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import ExtensionEvent
+from spec.rules import rules_of
+from spec.rules.read import read_leader
+from spec.rules.snapshot import snapshot_applied
 
 
 class TraceError(ValueError):
@@ -82,6 +89,17 @@ ObservedMessage: TypeAlias = Message | ElidedEntries | OpaqueMessage
 """A message, as far as it was observed."""
 
 
+ELIDED_TERM: Term = -1
+"""The ``last_included_term`` of an InstallSnapshot of which only the index was observed."""
+
+
+def is_elided(message: ObservedMessage) -> bool:
+    """Whether a message must be completed from the log of its sender."""
+    if isinstance(message, InstallSnapshot):
+        return message.last_included_term == ELIDED_TERM
+    return isinstance(message, ElidedEntries)
+
+
 def source_of(message: ObservedMessage) -> NodeId:
     """The server that a message names as its sender."""
     return endpoints_of(message)[0]
@@ -102,7 +120,7 @@ def term_of(message: ObservedMessage) -> Term:
             return 0
         case PreVote(term=proposed):
             return max(proposed - 1, 0)
-        case PreVoteReply() | TimeoutNow():
+        case PreVoteReply() | TimeoutNow() | InstallSnapshot():
             return message.term
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
             return message.term
@@ -180,7 +198,7 @@ class ObservedFields:
     last_log_index: Index | UnsetType = UNSET
     last_log_term: Term | UnsetType = UNSET
     base: LogBase | UnsetType = UNSET
-    """Only at a start."""
+    """At a start, it may also stand for entries that are not shown, and not committed."""
 
 
 NOTHING_OBSERVED = ObservedFields()
@@ -214,6 +232,14 @@ class ClientRedirected:
 
 
 @dataclass(frozen=True, slots=True)
+class ReadEnded:
+    """A server answers a read, or gives it up."""
+
+    place: Place
+    answer: ReadReady | ReadLost
+
+
+@dataclass(frozen=True, slots=True)
 class TraceStep:
     """A step of a server, as far as it was observed."""
 
@@ -225,6 +251,7 @@ class TraceStep:
     sent: tuple[MessageSent, ...] = ()
     applied: tuple[EntryApplied, ...] = ()
     redirected: tuple[ClientRedirected, ...] = ()
+    answered: tuple[ReadEnded, ...] = ()
     stored: ObservedFields = NOTHING_OBSERVED
     """The fields that its disk has stored now; only if a `WriteCompleted` is the cause."""
     intermediate: tuple[ObservedFields, ...] = ()
@@ -239,6 +266,12 @@ class TraceStep:
         if isinstance(self.cause, MessageArrival):
             messages.append(self.cause.message)
         return frozenset(server for each in messages for server in endpoints_of(each))
+
+    @property
+    def snapshot(self) -> InstallSnapshot | None:
+        """The snapshot that arrives, if one does."""
+        message = self.cause.message if isinstance(self.cause, MessageArrival) else None
+        return message if isinstance(message, InstallSnapshot) else None
 
     @property
     def end(self) -> Place:
@@ -257,12 +290,19 @@ class TraceSteps:
             ("current_term", "voted_for", "role", "commit_index", "log"), 0
         )
         """By field of a server's state: the number of steps in which it was observed."""
+        self.shows_bases = False
+        """Whether a state shows a snapshot, other than at a start."""
+        self.has_reads = False
 
     def append(self, step: TraceStep) -> None:
         """Add the next step of a server."""
         self.by_server[step.server].append(step)
         if isinstance(step.cause, Start):
             self.starts.append(step)
+        elif isinstance(step.observed.base, LogBase) and step.observed.base.index:
+            self.shows_bases = True
+        if step.answered or isinstance(step.cause, ReadRequest):
+            self.has_reads = True
         for name in self.times_shown:
             self.times_shown[name] += getattr(step.observed, name) is not UNSET
 
@@ -292,6 +332,8 @@ class Trace:
     """Last lines of files that were cut off in the middle, and left out."""
     features: frozenset[str] = frozenset()
     """The features that the servers declare, whose rules bind them."""
+    is_chronological: bool = False
+    """Whether all lines before a read in its file show what happened before the read began."""
 
     def claims_of(self, server: NodeId) -> Claims:
         """The claims of the trace about a server that has steps in it."""
@@ -299,10 +341,16 @@ class Trace:
 
     @property
     def unjudged(self) -> dict[str, tuple[str, ...]]:
-        """The rules of features that cannot be checked of some server, each with the claims that
-        it lacks."""
+        """The rules of features, and of snapshots and reads if it has any, that cannot be checked
+        of some server, each with the claims that it lacks."""
         of_servers = (self.claims_of(each).unjudged(self.features) for each in self.steps.by_server)
-        return {rule: claims for each in of_servers for rule, claims in each.items()}
+        lacking = {rule: claims for each in of_servers for rule, claims in each.items()}
+        if not self.steps.shows_bases:
+            lacking.pop(snapshot_applied.id, None)
+        if self.steps.has_reads and not read_leader.applies_with(self.features):
+            rules = rules_of(frozenset({"read_index"}))
+            lacking |= {rule.id: ("read_index",) for rule in rules if rule.group == "read"}
+        return lacking
 
     def without_claims(self) -> Trace:
         """The trace if any of its lines may be missing."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec import Struct
 
 from model_check.oracle.traces.steps import (
+    ELIDED_TERM,
     ObservedMessage,
     OpaqueMessage,
     Place,
@@ -14,6 +15,7 @@ from model_check.oracle.traces.steps import (
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    InstallSnapshot,
     NodeId,
     RequestVote,
     RequestVoteReply,
@@ -95,7 +97,7 @@ def message_of(place: Place, event: EtcdEvent) -> ObservedMessage:
     if message is None:
         raise TraceError(f"{place}: a {event.name} without a message")
     source, destination = number_of(place, message.source), number_of(place, message.to)
-    if not 0 <= message.entries <= MAX_ENTRIES:
+    if message.entries < 0 or (message.entries > MAX_ENTRIES and message.type != "MsgSnap"):
         raise TraceError(f"{place}: a message with {message.entries} entries")
     match message.type:
         case "MsgVote":
@@ -124,6 +126,14 @@ def message_of(place: Place, event: EtcdEvent) -> ObservedMessage:
                 leader_commit=message.commit,
             )
             return elided(request, message.entries)
+        case "MsgSnap":
+            return InstallSnapshot(
+                source=source,
+                destination=destination,
+                term=message.term,
+                last_included_index=message.entries,
+                last_included_term=ELIDED_TERM,
+            )
         case "MsgAppResp" | "MsgHeartbeatResp":
             return AppendEntriesReply(
                 source=source,

@@ -12,7 +12,8 @@ They were made for validation against a TLA+ model, and each line shows less tha
 - Messages of a server to itself are logged, too.
 - A crash shows as a second ``InitState``. The steps since the last ``Ready`` were not durable by
   then, and their messages had not been sent.
-- Snapshots are append requests of type ``MsgSnap``.
+- Snapshots are append requests of type ``MsgSnap``, with their last index as the number of entries.
+  The term of that entry is taken from the sender's log. Compactions have no lines.
 - Pre-votes show only in the role; their messages and ``MsgTimeoutNow`` have no lines. The election
   that they start, and the term that a server learns from a refused pre-vote, count as effects of an
   election timeout. The rules of these features cannot be checked.

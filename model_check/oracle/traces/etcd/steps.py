@@ -95,8 +95,6 @@ class StepAssembler:
 
     def _unmodelled(self, event: EtcdEvent) -> str | None:
         """The feature that an event belongs to, if the rules do not cover it."""
-        if event.msg is not None and event.msg.type == "MsgSnap":
-            return "snapshots"
         changes = event.prop.cc.newconf if event.prop is not None else ()
         servers = {*map(str, self.servers)}
         voters, *outgoing = event.conf or ((),)

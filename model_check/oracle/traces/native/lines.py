@@ -37,6 +37,9 @@ class Header(ProtocolPart, frozen=True, kw_only=True):
     synchronous: bool = False
     """Whether each line shows the state after a whole step, whose messages leave in that step and
     promise nothing that is not durable."""
+    chronological: bool = False
+    """Whether all lines before a ``read`` in its file, of any server, show what happened before
+    the server got that read."""
 
 
 class VersionOfHeader(Struct, frozen=True):
@@ -63,9 +66,9 @@ class ObservedFieldsPart(ProtocolPart, frozen=True, kw_only=True):
     last_log_index: Natural | UnsetType = UNSET
     last_log_term: Natural | UnsetType = UNSET
     snapshot_index: Natural | UnsetType = UNSET
-    """Only at a start: the index of the last entry that a snapshot has replaced."""
+    """The index of the last entry that a snapshot has replaced."""
     snapshot_term: Natural | UnsetType = UNSET
-    """Only at a start: the term of that entry."""
+    """The term of that entry."""
 
 
 class ObservedMessagePart(
@@ -139,6 +142,23 @@ class TransferTimeoutLine(StepLine, frozen=True, kw_only=True, tag="transfer_tim
     """The leader abandons its transfer."""
 
 
+class CompactLine(StepLine, frozen=True, kw_only=True, tag="compact"):
+    """The server replaces entries of its log by a snapshot of its own."""
+
+
+class ReadLine(StepLine, frozen=True, kw_only=True, tag="read"):
+    """A client asks the server for a linearizable read."""
+
+    read: Natural
+    """Identifies it among the server's pending reads."""
+
+
+class LeaseExpiredLine(StepLine, frozen=True, kw_only=True, tag="lease_expired"):
+    """The leases of the leader's rounds up to this one have expired."""
+
+    round: Natural
+
+
 class UnmodelledLine(StepLine, frozen=True, kw_only=True, tag="beyond"):
     """The server does something that the rules do not cover."""
 
@@ -172,9 +192,31 @@ class RedirectLine(TraceLine, frozen=True, kw_only=True, tag="redirect"):
     leader: Name
 
 
-OutputLine: TypeAlias = SendLine | ApplyLine | RedirectLine
+class ReadReadyLine(TraceLine, frozen=True, kw_only=True, tag="read_ready"):
+    """The last step of the server answers a read."""
+
+    read: Natural
+    index: Natural
+    """The answer reflects the entries up to this index."""
+
+
+class ReadLostLine(TraceLine, frozen=True, kw_only=True, tag="read_lost"):
+    """The last step of the server refuses a read, or gives it up."""
+
+    read: Natural
+
+
+OutputLine: TypeAlias = SendLine | ApplyLine | RedirectLine | ReadReadyLine | ReadLostLine
 """A line that belongs to the last step of the server."""
-FeatureLine: TypeAlias = ContactLostLine | QuorumCheckLine | TransferLine | TransferTimeoutLine
+FeatureLine: TypeAlias = (
+    ContactLostLine
+    | QuorumCheckLine
+    | TransferLine
+    | TransferTimeoutLine
+    | CompactLine
+    | ReadLine
+    | LeaseExpiredLine
+)
 AnyStepLine: TypeAlias = (
     StartLine
     | RestartLine
@@ -203,3 +245,21 @@ class ElidedEntriesFields(ProtocolPart, frozen=True, kw_only=True):
     prev_log_term: Natural
     entry_count: Annotated[int, Meta(ge=0, le=2**20)]
     leader_commit: Natural
+    round: Natural = 0
+
+
+class NamedMembers(ProtocolPart, frozen=True, kw_only=True):
+    """The members in a snapshot, by their names in the trace."""
+
+    voters: Annotated[tuple[Name, ...], Meta(min_length=1)]
+    outgoing: tuple[Name, ...] = ()
+    learners: tuple[Name, ...] = ()
+
+
+class NamedSnapshotFields(ProtocolPart, frozen=True, kw_only=True):
+    """The fields of a ``raft.InstallSnapshot``."""
+
+    term: Natural
+    last_included_index: Natural
+    last_included_term: Natural
+    members: NamedMembers | None = None

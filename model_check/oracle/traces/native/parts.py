@@ -12,17 +12,21 @@ from model_check.oracle.adapter.observed import ForeignMessage, understood
 from model_check.oracle.adapter.protocol import AdapterProtocolError, EntryPart, decode_strictly
 from model_check.oracle.traces.native.lines import (
     AnyStepLine,
+    CompactLine,
     ContactLostLine,
     ElectionTimeoutLine,
     ElidedEntriesFields,
     FeatureLine,
     HeartbeatTimeoutLine,
+    LeaseExpiredLine,
     LogPart,
     Name,
+    NamedSnapshotFields,
     ObservedFieldsPart,
     ObservedMessagePart,
     ProposeLine,
     QuorumCheckLine,
+    ReadLine,
     ReceiveLine,
     RestartLine,
     StartLine,
@@ -48,23 +52,30 @@ from model_check.oracle.traces.steps import (
 from raft_ref import (
     AppendEntries,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
+    InstallSnapshot,
+    LeaseExpired,
     NodeId,
     QuorumCheck,
+    ReadRequest,
     Restart,
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.members import Members
+from raft_ref.tracing import kind_name
 
 _ELIDED = msgspec.json.Decoder(ElidedEntriesFields)
+_SNAPSHOT = msgspec.json.Decoder(NamedSnapshotFields)
 _OBJECT = msgspec.json.Decoder(dict[str, msgspec.Raw])
 
 UNMODELLED_KINDS = {
-    "InstallSnapshot": "snapshots",
-    "InstallSnapshotReply": "snapshots",
+    "InstallSnapshot": "snapshot of another kind than raft.InstallSnapshot",
+    "InstallSnapshotReply": "reply to a snapshot of another kind than AppendEntriesReply",
     "PreVote": "pre-vote of another kind than raft.PreVote",
     "PreVoteReply": "pre-vote of another kind than raft.PreVoteReply",
 }
@@ -141,6 +152,12 @@ class Parts:
                 return QuorumCheck()
             case TransferTimeoutLine():
                 return TransferTimeout()
+            case CompactLine(state=state):
+                return Compact(_base(state).index)
+            case ReadLine(read=read):
+                return ReadRequest(read)
+            case LeaseExpiredLine(round=number):
+                return LeaseExpired(number)
 
     def _arrival(self, place: Place, server: NodeId, part: ObservedMessagePart) -> Cause:
         message = self.message(place, part)
@@ -159,6 +176,8 @@ class Parts:
         text = bytes(part.fields)
         if part.kind == "AppendEntries" and "entry_count" in decode_strictly(text, _OBJECT):
             return _elided(source, destination, decode_strictly(text, _ELIDED))
+        if part.kind == kind_name(InstallSnapshot):
+            return self._snapshot(place, source, destination, decode_strictly(text, _SNAPSHOT))
         try:
             fields = text.decode()
         except UnicodeDecodeError as error:
@@ -166,15 +185,31 @@ class Parts:
         known = understood(ForeignMessage(source, destination, part.kind, fields, ""))
         return OpaqueMessage(source, destination, part.kind) if known is None else known
 
+    def _snapshot(
+        self, place: Place, source: NodeId, destination: NodeId, fields: NamedSnapshotFields
+    ) -> InstallSnapshot:
+        """A snapshot, without its learners: the first line need not name them all."""
+        members = None
+        if fields.members is not None:
+            voters, outgoing = (
+                frozenset(self.address(place, name) for name in names)
+                for names in (fields.members.voters, fields.members.outgoing)
+            )
+            members = Members(voters=voters, outgoing=outgoing)
+        return InstallSnapshot(
+            source=source,
+            destination=destination,
+            term=fields.term,
+            last_included_index=fields.last_included_index,
+            last_included_term=fields.last_included_term,
+            members=members,
+        )
+
     def state(self, place: Place, part: ObservedFieldsPart, *, is_start: bool) -> ObservedFields:
         """The state after a step, as far as it was logged."""
         if is_start:
             _require_complete(place, part)
-        elif (part.snapshot_index, part.snapshot_term) != (UNSET, UNSET):
-            raise TraceError(
-                f"{place}: snapshot_index and snapshot_term belong to a start; log a snapshot that "
-                'is taken later as {"event": "beyond", "feature": "snapshots", ...}'
-            )
+        _require_base(place, part)
         vote: NodeId | UnsetType | None
         match part.voted_for:
             case int() | str() as name:
@@ -210,6 +245,21 @@ def _require_complete(place: Place, part: ObservedFieldsPart) -> None:
         )
 
 
+def _require_base(place: Place, part: ObservedFieldsPart) -> None:
+    """A snapshot has an index and a term, and the log does not end before it."""
+    base = _base(part)
+    if base != LogBase(0, 0) and UNSET in (part.snapshot_index, part.snapshot_term):
+        raise TraceError(f"{place}: log both snapshot_index and snapshot_term, or neither")
+    end = part.last_log_index
+    if not isinstance(part.log, UnsetType):
+        end = part.log.start - 1 + len(part.log.entries)
+    if not isinstance(end, UnsetType) and end < base.index:
+        raise TraceError(
+            f"{place}: the log ends at {end}, before snapshot_index {base.index}; a log without "
+            "later entries ends with its snapshot"
+        )
+
+
 def entry_of(part: EntryPart) -> Entry:
     """An entry."""
     return Entry(part.term, part.command)
@@ -237,5 +287,6 @@ def _elided(
         prev_log_term=fields.prev_log_term,
         entries=(),
         leader_commit=fields.leader_commit,
+        round=fields.round,
     )
     return elided(request, fields.entry_count)

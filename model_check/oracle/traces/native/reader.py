@@ -19,6 +19,8 @@ from model_check.oracle.traces.native.lines import (
     Name,
     OutputLine,
     PersistLine,
+    ReadLostLine,
+    ReadReadyLine,
     RedirectLine,
     SendLine,
     UnknownLine,
@@ -34,6 +36,7 @@ from model_check.oracle.traces.steps import (
     OpaqueMessage,
     Place,
     PlacedLines,
+    ReadEnded,
     Start,
     Trace,
     TraceError,
@@ -41,7 +44,7 @@ from model_check.oracle.traces.steps import (
     TraceSteps,
     UnmodelledEvent,
 )
-from raft_ref import HeartbeatTimeout, Index, NodeId
+from raft_ref import HeartbeatTimeout, Index, NodeId, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import FEATURES
 
@@ -129,20 +132,23 @@ class _StepDraft:
     sent: list[MessageSent] = field(default_factory=list)
     applied: list[EntryApplied] = field(default_factory=list)
     redirected: list[ClientRedirected] = field(default_factory=list)
+    answered: list[ReadEnded] = field(default_factory=list)
 
     @property
     def step(self) -> TraceStep:
         """The step with all its outputs."""
-        outputs: list[MessageSent | EntryApplied | ClientRedirected] = [
+        outputs: list[MessageSent | EntryApplied | ClientRedirected | ReadEnded] = [
             *self.sent,
             *self.applied,
             *self.redirected,
+            *self.answered,
         ]
         return replace(
             self.beginning,
             sent=tuple(self.sent),
             applied=tuple(self.applied),
             redirected=tuple(self.redirected),
+            answered=tuple(self.answered),
             last_line=max((each.place for each in outputs), default=None),
         )
 
@@ -162,6 +168,8 @@ class _Reader:
     """By server: its last step."""
     _log_ends: dict[NodeId, Index | None] = field(default_factory=dict)
     """By server: the last index of its log, if the last step shows it."""
+    _offered: dict[NodeId, Index] = field(default_factory=dict)
+    """By server: the highest index of a snapshot that has arrived."""
     _lines: int = 0
 
     def __post_init__(self) -> None:
@@ -209,6 +217,7 @@ class _Reader:
             names={number: str(name) for name, number in numbers.items()},
             claims=self._claims,
             features=frozenset(self.header.features).intersection(FEATURES),
+            is_chronological=self.header.chronological,
         )
 
     def _add_step(self, place: Place, server: NodeId, line: AnyStepLine) -> None:
@@ -222,8 +231,12 @@ class _Reader:
                 f"{place}: server {line.server!r} starts a second time; log a restart after a crash"
             )
         state = self._parts.state(place, line.state, is_start=isinstance(cause, Start))
+        step = TraceStep(place, server, cause, state)
+        if step.snapshot is not None:
+            index = step.snapshot.last_included_index
+            self._offered[server] = max(self._offered.get(server, 0), index)
         self._require_log(place, server, line.server, state)
-        self._begin(TraceStep(place, server, cause, state))
+        self._begin(step)
 
     def _add_write(self, place: Place, server: NodeId, line: PersistLine) -> None:
         if server not in self._last:
@@ -258,7 +271,8 @@ class _Reader:
                 f"{place}: the log of server {name!r} ends at {last}, but last_log_index is "
                 f"{state.last_log_index}"
             )
-        is_gap = end is not None and state.log.start > end + 1
+        covered = max(beginning, self._offered.get(server, 0))
+        is_gap = end is not None and state.log.start > max(end, covered) + 1
         if is_gap and self._claims[server].has_all_steps:
             raise TraceError(
                 f"{place}: the log of server {name!r} changes from {state.log.start} on, but ended "
@@ -290,6 +304,10 @@ class _Reader:
             case RedirectLine():
                 leader = self._parts.address(place, line.leader)
                 draft.redirected.append(ClientRedirected(place, leader))
+            case ReadReadyLine():
+                draft.answered.append(ReadEnded(place, ReadReady(line.read, line.index)))
+            case ReadLostLine():
+                draft.answered.append(ReadEnded(place, ReadLost(line.read)))
 
 
 def _complete(header: Header, server: Name) -> frozenset[str]:
