@@ -256,6 +256,7 @@ def changes(before: NodeState, after: NodeState) -> list[str]:
         ("log", describe_log(before.log), describe_log(after.log)),
         ("commit_index", str(before.commit_index), str(after.commit_index)),
         *_role_fields(before.role, after.role),
+        *_read_fields(before, after),
         *_disk_fields(disk_of(before), disk_of(after)),
     )
     found = [f"{field}: {old} → {new}" for field, old, new in shown if old != new]
@@ -283,6 +284,14 @@ def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:
         yield "round", str(before.reads.round), str(after.reads.round)
         yield "confirmed round", str(before.reads.confirmed), str(after.reads.confirmed)
         yield "expired round", str(before.reads.expired), str(after.reads.expired)
+
+
+def _read_fields(before: NodeState, after: NodeState) -> Iterator[tuple[str, str, str]]:
+    if isinstance(before, ObservedState) and isinstance(after, ObservedState):
+        old, new = before.reads, after.reads
+        yield "pending reads", str(sorted(old.pending)), str(sorted(new.pending))
+        yield "round", str(old.round), str(new.round)
+        yield "expired round", str(old.expired), str(new.expired)
 
 
 def _disk_fields(

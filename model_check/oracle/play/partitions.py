@@ -8,7 +8,7 @@ servers, and ends at any moment. So logs diverge, and later leaders must repair 
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.play.walks import BATCH
@@ -94,7 +94,10 @@ class PartitionedRun:
     def _repeat(self, is_wanted: Callable[[Message], bool], most: int) -> None:
         """Some of the wanted messages arrive, however long ago they were sent."""
         wanted = [*dict.fromkeys(filter(is_wanted, self._sent))]
-        for message in self._chance.sample(wanted, min(most, len(wanted))):
+        self._arrive(self._chance.sample(wanted, min(most, len(wanted))))
+
+    def _arrive(self, messages: Iterable[Message]) -> None:
+        for message in messages:
             self._cause(*self._core.arrival(message))
 
     def _expire(self, node: NodeId) -> None:

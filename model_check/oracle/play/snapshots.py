@@ -2,7 +2,7 @@
 
 In each phase a leader commits with a bare majority, compacts, and then reaches the others. Their
 logs may be short, conflict with the snapshot, or contain it without the leader knowing. Afterwards,
-old snapshots and entries arrive again, and servers restart.
+old snapshots and entries arrive again. Before an election, all servers may restart.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from raft_ref import (
     Compact,
     HeartbeatTimeout,
     InstallSnapshot,
+    Message,
     NodeId,
     Restart,
 )
@@ -30,45 +31,94 @@ def snapshot_runs(
 ) -> list[list[RaftAction]]:
     """The `BATCH` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
-    cores = (Bounds(servers=servers, max_entries=chance.choice((1, 3, 3))) for _ in range(BATCH))
+    cores = (
+        Bounds(
+            servers=servers, max_entries=chance.choice((1, 3, 3)), window=chance.choice((None, 4))
+        )
+        for _ in range(BATCH)
+    )
     used = {*features, "snapshots"}
     return [_SnapshotRun(with_features(each, used), chance).generate() for each in cores]
 
 
 class _SnapshotRun(PartitionedRun):
-    phases = 3
+    phases = 4
 
     def _phase(self) -> None:
-        chance, half = self._chance, len(self._states) // 2
-        leader, others = self._elect()
+        chance = self._chance
+        leader, others = self._leader()
         if not self._leads(leader):
             return
-        self._propose(leader, chance.randint(1, 3))
-        if chance.random() < 0.15:  # it is cut off, with entries that will conflict
-            return
-        self._cause(leader, HeartbeatTimeout())
-        if chance.random() < 0.4:
-            self._without_answers(leader, others[half:])
-        self._deliver({leader, *others[:half]}, 12 * half)
-        self._propose(leader, chance.randint(0, 1))
-        self._compact(leader)
-        self._in_flight.clear()
-        self._cause(leader, HeartbeatTimeout())
-        self._deliver(self._states, chance.randint(2, 6) * len(others))
+        half = len(self._states) // 2
+        ahead, behind = others[:half], others[half:]
+        if self._core.bounds.window and chance.random() < 0.5:
+            self._overtake_snapshot(leader, ahead, behind)
+        else:
+            self._leave_behind(leader, ahead)
         for node in self._states:
             if chance.random() < 0.4:
                 self._compact(node)
-            if chance.random() < 0.15:
-                self._cause(node, Restart())
         self._repeat(lambda each: isinstance(each, InstallSnapshot), 2)
         self._repeat(lambda each: isinstance(each, AppendEntries) and each.source == leader, 2)
 
-    def _without_answers(self, leader: NodeId, followers: Collection[NodeId]) -> None:
-        """The leader's messages reach ``followers``, whose answers stay in flight."""
-        for message in [*self._in_flight]:
-            if message.source == leader and message.destination in followers:
-                self._in_flight.remove(message)
-                self._cause(*self._core.arrival(message))
+    def _leader(self) -> tuple[NodeId, list[NodeId]]:
+        """The same leader, or the candidate of a new election; and all others."""
+        chance = self._chance
+        *others, last = sorted(
+            self._states, key=lambda node: (self._states[node].current_term, self._leads(node))
+        )
+        if self._leads(last):
+            if chance.random() < 0.6:
+                return last, chance.sample(others, len(others))
+            self._propose(last, chance.choice((0, 1, 4)))  # these entries will conflict
+            for node in self._states if chance.random() < 0.6 else ():
+                self._cause(node, Restart())
+        return self._elect()
+
+    def _leave_behind(self, leader: NodeId, ahead: list[NodeId]) -> None:
+        """The leader commits with the servers ``ahead``, compacts, and then reaches all."""
+        self._propose(leader, self._chance.randint(1, 3))
+        self._replicate(leader, ahead, 12)
+        self._propose(leader, self._chance.randint(0, 1))
+        self._compact(leader)
+        self._in_flight.clear()
+        self._replicate(leader, self._states.keys() - {leader}, self._chance.randint(2, 6))
+
+    def _overtake_snapshot(self, leader: NodeId, ahead: list[NodeId], behind: list[NodeId]) -> None:
+        """Two entries are reordered on their way to the servers ``behind``, so the leader sends a
+        snapshot of the first. Both entries arrive before it."""
+        self._settle(leader)
+        self._propose(leader, 1)
+        self._settle(leader)
+        self._propose(leader, 1)
+        first = self._sent_to(behind)
+        self._arrive(self._sent_to(ahead))
+        self._propose(leader, 1)
+        second = self._sent_to(behind)
+        self._arrive(self._sent_to([leader]))
+        self._cause(leader, Compact(self._states[leader].last_applied))
+        sent = second
+        while sent and not any(isinstance(each, InstallSnapshot) for each in sent):
+            self._arrive(sent)  # the leader backs off
+            self._arrive(self._sent_to([leader]))
+            sent = self._sent_to(behind)
+        self._arrive([*first, *second, *sent])
+
+    def _settle(self, leader: NodeId) -> None:
+        """A heartbeat, and all messages in order until none is left."""
+        self._cause(leader, HeartbeatTimeout())
+        while self._in_flight:
+            self._arrive(self._sent_to(self._states))
+
+    def _replicate(self, leader: NodeId, followers: Collection[NodeId], most: int) -> None:
+        self._cause(leader, HeartbeatTimeout())
+        self._deliver({leader, *followers}, most * len(followers))
+
+    def _sent_to(self, nodes: Collection[NodeId]) -> list[Message]:
+        """The messages in flight to ``nodes``, which are taken out of the network."""
+        taken = [each for each in self._in_flight if each.destination in nodes]
+        self._in_flight = [each for each in self._in_flight if each.destination not in nodes]
+        return taken
 
     def _compact(self, node: NodeId) -> None:
         """A compaction of applied entries; before it, sometimes, one that must be refused."""
