@@ -55,6 +55,10 @@ def term_text(term: Term | None) -> str:
     return NO_ENTRY if term is None else str(term)
 
 
+DISCARDED = "discarded entries"
+"""Among the things that an observer cannot see: the entries before a log's base."""
+
+
 def describe_undecidable(unobserved: Iterable[str], fields: Collection[str]) -> str:
     """Why a rule or property could not be checked.
 
@@ -63,7 +67,7 @@ def describe_undecidable(unobserved: Iterable[str], fields: Collection[str]) -> 
     """
     hidden, kinds = list[str](), list[str]()
     for each in unobserved:
-        (hidden if each in fields else kinds).append(each)
+        (hidden if each in fields or each == DISCARDED else kinds).append(each)
     reasons = [f"{', '.join(hidden)} cannot be observed"] if hidden else []
     if kinds:
         noun = "kind" if len(kinds) == 1 else "kinds"

@@ -20,6 +20,7 @@ from model_check.explorer.subjects import ExploredSubject, foreign_subject
 from model_check.kernel.node import Node, Outcome
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import (
+    NO_READS,
     Arrival,
     ForeignEvent,
     ForeignMessage,
@@ -29,6 +30,7 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
 )
 from model_check.oracle.adapter.process import STEP_TIMEOUT
+from model_check.oracle.adapter.protocol import ReadProgress
 from model_check.oracle.adapter.schedule import (
     Schedule,
     local_event,
@@ -40,7 +42,16 @@ from model_check.oracle.learn.table import LearntStep, LocalEvent, learnt_from
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.raft.check import Setup
-from raft_ref import Apply, NodeId, PersistentState, Restart, RoleName, role_name
+from raft_ref import (
+    Apply,
+    NodeId,
+    PersistentState,
+    ReadReady,
+    Restart,
+    Restore,
+    RoleName,
+    role_name,
+)
 from spec.monitor.profiles import PROFILES, Profile
 from spec.observation.observed_step import BARE_ROLES
 
@@ -57,6 +68,9 @@ class FindingStep(Struct, omit_defaults=True):
     applied: tuple[Apply, ...] = ()
     redirect: int | None = None
     failure: str | None = None
+    restored: Restore | None = None
+    answers: tuple[ReadReady, ...] = ()
+    reads: ReadProgress = NO_READS
 
 
 class FindingRecord(Struct, omit_defaults=True):
@@ -84,7 +98,8 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
 
     def recorded(step: LearntStep) -> FindingStep:
         state = step.state.persistent, role_name(step.state.role), step.state.commit_index
-        return FindingStep(*state, step.messages, step.applied, step.redirect, step.failure)
+        outputs = step.messages, step.applied, step.redirect, step.failure
+        return FindingStep(*state, *outputs, step.restored, step.answers, step.state.reads)
 
     recording = FindingRecord(
         name,
@@ -170,5 +185,9 @@ class _RecordedNode(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMess
 def _learnt(step: FindingStep, number: int) -> LearntStep:
     """States may differ where nobody can see it, so each has the number of its step."""
     role = BARE_ROLES[step.role]
-    state = ObservedState(step.persistent, role, step.commit_index, fingerprint=str(number))
-    return LearntStep(state, step.messages, step.applied, step.redirect)
+    state = ObservedState(
+        step.persistent, role, step.commit_index, fingerprint=str(number), reads=step.reads
+    )
+    return LearntStep(
+        state, step.messages, step.applied, step.redirect, step.restored, step.answers
+    )

@@ -12,6 +12,7 @@ from model_check.oracle.adapter.protocol import FeatureName
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, unexercised
+from spec.describe import DISCARDED
 from spec.milestones import LOST_WRITE, OUTSTANDING_WRITE, RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
@@ -68,14 +69,14 @@ class ForeignSetup:
 def foreign_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
     """See `ForeignSetup.checker`."""
     features = space.bounds.features
-    unreported = {*rules_of(features)} - {*_reported_rules(features)}
+    unreported = {*rules_of(features)} - {*reported_rules(features)}
     ignored = space.ignored.union(each.id for each in unreported if each.observes & hidden)
-    return RuleChecker(profile, hidden, ignored=ignored, features=features)
+    return RuleChecker(profile, hidden | {DISCARDED}, ignored=ignored, features=features)
 
 
-def _reported_rules(features: frozenset[str]) -> list[Rule]:
-    """The rules that a report names if they are unobservable or not exercised. Those on snapshots
-    bind every server, but nothing is missing for one that takes none."""
+def reported_rules(features: frozenset[str]) -> list[Rule]:
+    """The rules that a report counts, and names if they are unobservable or not exercised. Those on
+    snapshots bind every server, but nothing is missing for one that takes none."""
     return [
         each for each in rules_of(features) if each.group != "snapshot" or "snapshots" in features
     ]
@@ -126,7 +127,7 @@ def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
 def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
     """The properties and rules that cannot be checked because of ``hidden`` fields, and which."""
     _, properties = judgeable(space.chosen_properties, hidden)
-    rules = _reported_rules(space.bounds.features) if space.rules else ()
+    rules = reported_rules(space.bounds.features) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
     return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}
 
@@ -142,7 +143,7 @@ def judged_vacuously(
     if space.rules:
         # Without a disk, the state that an adapter reports counts as durable. Losing any of it
         # breaks a rule on restarts.
-        binding = _reported_rules(space.bounds.features)
+        binding = reported_rules(space.bounds.features)
         rules = (each for each in binding if each.group != "disk" or "disk" not in hidden)
         items |= {rule.id: (rule.exercised_by,) for rule in rules if rule.exercised_by}
     lacking = unexercised(items, reached)

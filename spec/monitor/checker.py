@@ -13,6 +13,7 @@ from raft_ref.events import (
 from raft_ref.messages import PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import NodeState
+from spec.describe import DISCARDED
 from spec.monitor.profiles import PAPER, Profile
 from spec.observation.compaction import before_compaction
 from spec.observation.disk import holds_base
@@ -21,6 +22,7 @@ from spec.observation.observed_step import ObservedStep, observe
 from spec.rules import rules_of
 from spec.rules.message import message_well_formed, with_unknown_log
 from spec.rules.rule import Mismatch, NotDecidable, Rule
+from spec.rules.snapshot import snapshot_truthful, with_current_snapshots
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +62,10 @@ class RuleChecker:
         undecided = None
         for step in steps:
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
+            if verdict and rule is snapshot_truthful and DISCARDED in self.unobserved:
+                verdict = rule.check(with_current_snapshots(step), self.unobserved) or NotDecidable(
+                    (DISCARDED,)
+                )
             if self.profile.departures:
                 verdict = self.profile.amended(rule, step, verdict, self.unobserved)
             if isinstance(verdict, Mismatch):

@@ -158,7 +158,7 @@ def lease_grant(step: ObservedStep) -> Mismatch | None:
     cites="dissertation §6.4.1",
     features="lease_reads",
     observes="current_term voted_for contact_lost",
-    allowed_by="lease unknown_messages",
+    allowed_by="reads lease unknown_messages",
     exercised_by="lease_protected",
     implemented_by=leases.protects_lease,
 )

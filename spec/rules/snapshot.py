@@ -8,7 +8,10 @@ acknowledgements, a snapshot counts as a heartbeat (`raft_ref.messages.as_append
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from raft_ref import role_name
+from raft_ref.events import Output, Send
 from raft_ref.extensions import snapshots
 from raft_ref.members import Members
 from raft_ref.messages import InstallSnapshot
@@ -144,6 +147,26 @@ def snapshot_keeps(step: ObservedStep) -> Mismatch | None:
     first = after.snapshot_index + 1
     where = f"entry {first}, after a snapshot that the log did not match"
     return Mismatch(where, "removed", entry_at(after, first))
+
+
+def with_current_snapshots(step: ObservedStep) -> ObservedStep:
+    """The step with the sender's base in place of any earlier snapshot that it sends.
+
+    A leader may go on sending a snapshot after it has compacted further. The term of that snapshot
+    can then be checked only by an observer that knows the discarded entries.
+    """
+    index, term = step.after.state.log.base
+
+    def current(output: Output) -> Output:
+        match output:
+            case Send(InstallSnapshot() as sent) if (
+                sent.last_included_index < index and sent.last_included_term <= term
+            ):
+                return Send(replace(sent, last_included_index=index, last_included_term=term))
+            case _:
+                return output
+
+    return replace(step, outputs=tuple(map(current, step.outputs)))
 
 
 def _members_text(members: Members) -> str:

@@ -27,7 +27,6 @@ from model_check.oracle.learn.learner import Learner
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.servers import ExtensionTimer, OutsideModel, TimedServers
 from raft_ref import (
-    AppendEntries,
     ContactLost,
     ElectionTimeout,
     Leader,
@@ -38,12 +37,17 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.messages import LeaderRequest
 
 _NEEDED = (
     *("current_term", "role", "log", "commit_index"),
     *("election_timeout", "heartbeat_timeout", "propose"),
 )
-_TIMER_OF_FEATURE = {"sticky": "contact_lost", "check_quorum": "quorum_check"}
+_TIMER_OF_FEATURE = {
+    "sticky": "contact_lost",
+    "lease_reads": "contact_lost",
+    "check_quorum": "quorum_check",
+}
 _TIMERS: dict[str, ExtensionTimer] = {
     "contact_lost": ContactLost(),
     "quorum_check": QuorumCheck(),
@@ -119,7 +123,7 @@ class TimedAdapter(TimedServers):
         known = understood(moment.action.message)
         if known is None:  # it may be a heartbeat
             return (moment.action.message, term) in self._sent_by_leader
-        return isinstance(known, AppendEntries) and known.term == term
+        return isinstance(known, LeaderRequest) and known.term == term
 
     def prompt_events(self, moment: ForeignMoment) -> Iterable[Hashable]:
         """Disks are faster than timers, too: each write that the step submits is completed."""

@@ -11,7 +11,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, wait
 from contextlib import closing
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline
@@ -32,6 +32,7 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.setup import (
     ConformanceVerdict,
     ForeignSetup,
+    foreign_checker,
     foreign_milestones,
     judgeable,
     judged_vacuously,
@@ -40,7 +41,6 @@ from model_check.oracle.setup import (
 from model_check.raft.check import Means, explore_system
 from model_check.raft.system import RaftAction
 from spec.milestones import RaftMilestone
-from spec.monitor.checker import RuleChecker
 from spec.rules import RULES_BY_ID
 
 PLAYING = "playing runs"
@@ -339,7 +339,7 @@ def _escalations(
     deadline.check()
     with Learner(setup.adapter, plan.workers, deadline=deadline) as learner:
         hidden = learner.table.hidden
-        checker = RuleChecker(setup.profile, hidden, features=setup.features)
+        checker = foreign_checker(replace(setup.space, ignored=frozenset()), setup.profile, hidden)
         properties, _ = judgeable(setup.space.chosen_properties, hidden)
 
         def explore(system: ForeignSystem, max_states: int | None = None) -> ForeignExploration:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import TypeAlias
 
 from model_check.oracle.adapter.observed import ForeignMessage, understood
@@ -52,6 +53,20 @@ def most_similar(
             if best is None or similarity >= best[1]:
                 best = message, similarity
     return best
+
+
+def shifted(message: Message, entries: int) -> Message:
+    """``message`` of the core, with the indexes that are compared counted after so many initial
+    ``entries``, such as a configuration."""
+    match message:
+        case AppendEntries(prev_log_index=index):
+            return replace(message, prev_log_index=index + entries)
+        case AppendEntriesReply(success=True, match_index=index):
+            return replace(message, match_index=index + entries)
+        case InstallSnapshot(last_included_index=index):
+            return replace(message, last_included_index=index + entries)
+        case _:
+            return message
 
 
 def _similarity(wanted: Message, known: Message) -> Similarity:

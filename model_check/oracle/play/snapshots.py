@@ -102,6 +102,7 @@ class _SnapshotRun(PartitionedRun):
             self._arrive(sent)  # the leader backs off
             self._arrive(self._sent_to([leader]))
             sent = self._sent_to(behind)
+        self._cause(leader, HeartbeatTimeout())  # some leaders wait for it after a refusal
         self._arrive([*first, *second, *sent])
 
     def _settle(self, leader: NodeId) -> None:

@@ -40,7 +40,7 @@ from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.play.catch_up import catch_up
 from model_check.oracle.play.live_run import LiveRun
-from model_check.oracle.play.similarity import Similarity, most_similar
+from model_check.oracle.play.similarity import Similarity, most_similar, shifted
 from model_check.raft.system import RaftAction
 from raft_ref import (
     AppendEntries,
@@ -85,11 +85,14 @@ class Translation:
         """``first_term`` is the term in which the implementation starts; the core starts in 0."""
         self._run = run
         self._first_term = first_term
+        self._first_index = run.servers.initial(1).log.last_index
         self._slow_disks = slow_disks
         self._is_literal = is_literal
 
     def actions_for(self, action: RaftAction) -> Iterator[ForeignAction]:
         """The actions that correspond to ``action``, each followed by the writes that are due."""
+        if self._first_index and not isinstance(action, Occur):
+            action = type(action)(shifted(action.message, self._first_index))
         for each in self._events_for(action):
             yield from self._run.expiries(each)
             yield each
@@ -162,7 +165,7 @@ class Translation:
     def _compaction(self, node: NodeId, index: int) -> Iterator[ForeignAction]:
         """A compaction up to the core's ``index``, counted from the initial log."""
         log = self._run.nodes[node - 1].log
-        index = min(index + self._run.servers.initial(node).log.last_index, log.last_index)
+        index = min(index + self._first_index, log.last_index)
         yield Occur(node, Compact(index))
 
     def _skip(self, wanted: Message) -> None:

@@ -15,14 +15,13 @@ from model_check.oracle.learn.finding import Finding
 from model_check.oracle.learn.replay import ReplayResult
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import as_rows, describe_unreproduced, describe_violation
 from model_check.present.text.tables import show_table
 from spec.describe import describe_undecidable
-from spec.rules import rules_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -177,7 +176,7 @@ def describe_rules(
     """How many rules were checked, on how many steps, with which profile."""
     if not setup.space.rules:
         return ""
-    rules = rules_of(setup.features)
+    rules = reported_rules(setup.features)
     judged = sum(rule.id not in unjudged for rule in rules)
     which = f"all {judged}" if judged == len(rules) else f"{judged} of {len(rules)}"
     where = "" if steps is None else f", on {steps:,} steps"

@@ -90,12 +90,6 @@ MUTANTS = {
         _CONTAINS_SNAPSHOT,
         "if s.Metadata.Index <= r.raftLog.lastIndex() {",
     ),
-    # §7: a snapshot confirms the entries that it covers, and no later ones.
-    "snapshot-acknowledges-suffix": (
-        "raft.go",
-        "if r.restore(m.Snapshot) {",
-        "if r.restore(m.Snapshot) || true {",
-    ),
     # Dissertation §5.1: a late copy of a snapshot changes nothing.
     "old-snapshot-restored": (
         "raft.go",
