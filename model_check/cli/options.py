@@ -174,7 +174,8 @@ def _has_effect(context: click.Context, name: str, needs: Iterable[str]) -> bool
         other, _, value = need.partition(" ")
         if other not in context.params:  # the adapter decides that
             continue
-        is_met = context.params[other] == value if value else context.params[other]
+        chosen = context.params[other]
+        is_met = chosen == value if value else chosen and chosen != "none"
         if not is_met:
             refuse(given(context, [name]), f"needs --{need}")
             return False

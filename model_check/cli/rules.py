@@ -20,7 +20,7 @@ from model_check.cli.options import (
 from model_check.cli.output import in_turn, require_writable, usable, write_json
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.describe import changes, describe_action
+from model_check.oracle.describe import changes, describe_action, describe_output
 from model_check.present.json.rules import (
     SufficiencyReport,
     departures_report,
@@ -43,6 +43,7 @@ from model_check.studies.necessity import (
     find_sufficiency,
 )
 from spec.monitor.profiles import PROFILES, ProfileError, lock_of, read_profile
+from spec.most_general.reads import is_chosen
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Rule
 
@@ -288,6 +289,8 @@ def _run_lines(found: Explored, title: str) -> Iterator[str]:
     for number, moment in enumerate(found.run.moments, start=1):
         assert moment.before is not None
         assert moment.outcome is not None
-        made = "; ".join(changes(moment.before, moment.outcome.state)) or "no visible change"
-        yield f"{number:4}  {describe_action(moment.action)}: {made}"
+        # Other outputs follow from the state, and are too many to list.
+        chosen = map(describe_output, filter(is_chosen, moment.outcome.outputs))
+        made = "; ".join([*changes(moment.before, moment.outcome.state), *chosen])
+        yield f"{number:4}  {describe_action(moment.action)}: {made or 'no visible change'}"
     yield f"\n{found.run.violation.property}: {found.run.violation.explanation}"

@@ -112,8 +112,9 @@ class Bounds:
     max_rounds: int = option(
         1,
         least=1,
-        help="With reads: most rounds of heartbeats that a leader begins in its term, and most "
+        help="Most rounds of heartbeats that a leader begins in its term, and most "
         "reads that wait at once. With leases, every heartbeat timeout begins a round.",
+        needs=("reads",),
     )
     clocks: ClockKind = option(
         "assumed",
@@ -165,10 +166,10 @@ class Bounds:
         None, least=0, help="Most restarts in a run. Unlimited by default.", needs=("restarts",)
     )
     max_compactions: int | None = option(
-        None, least=0, help="With snapshots: most compactions in a run. Unlimited by default."
+        None, least=0, help="Most compactions in a run. Unlimited by default.", needs=("snapshots",)
     )
     max_reads: int | None = option(
-        None, least=0, help="With reads: most reads in a run. Unlimited by default."
+        None, least=0, help="Most reads in a run. Unlimited by default.", needs=("reads",)
     )
     script: tuple[str, ...] = option(
         (),

@@ -208,7 +208,7 @@ NECESSITY: Mapping[str, Necessity] = {
     "READ-APPLIED": Necessity((_READS,), "LinearizableReads", 9),
     "LEASE-GRANT": Necessity((_LEASES,), "LinearizableReads", 14),
     "LEASE-KEPT": Necessity((_LEASES,), "LinearizableReads", 17),
-    "LEASE-TRANSFER": Necessity((replace(_LEASES, transfers=True),), "X", 0),
+    "LEASE-TRANSFER": Necessity((replace(_LEASES, transfers=True),), "LinearizableReads", 17),
 }
 """By rule, the expected result of `find_need`."""
 

@@ -62,8 +62,9 @@ def read_outputs(scope: Scope, server: MonitorState, event: Event) -> Iterator[t
         case ReadRequest() | LeaseExpired() | ContactLost():
             yield ()
         case TransferRequest(target):
-            for term in scope.terms[1:]:
-                yield (Send(TimeoutNow(source=server.id, destination=target, term=term)),)
+            for term in scope.terms[1:-1]:  # no election follows the last one
+                if scope.may_enter(server.id, term) and scope.may_enter(target, term + 1):
+                    yield (Send(TimeoutNow(source=server.id, destination=target, term=term)),)
         case HeartbeatTimeout() if reads is not None:
             if reads.sent < (scope.rounds or 0):
                 yield tuple(_round(server, reads.sent + 1))
@@ -71,6 +72,17 @@ def read_outputs(scope: Scope, server: MonitorState, event: Event) -> Iterator[t
                 yield (ReadReady(read.id, index),)
         case _:
             pass
+
+
+def is_chosen(output: Output) -> bool:
+    """Whether an output is of a kind that `read_outputs` yields."""
+    match output:
+        case Send(AppendEntries(round=number)):
+            return number > 0
+        case Send(TimeoutNow()) | ReadReady():
+            return True
+        case _:
+            return False
 
 
 def _round(server: MonitorState, number: int) -> Iterator[Send]:

@@ -32,8 +32,8 @@ Seven simplifications lose nothing:
   next crash with all that follow it. A write that is completed later lets its messages leave later,
   and those need not arrive at once anyway.
 
-With leases, a timeout is not free: the clock assumption delays it. There, a server may enter a later
-term at any step, as a rejection would allow it. See also `spec.most_general.reads`.
+With leases, a timeout is not free: the clock assumption delays it. There, a server may enter a
+later term at any step, as a rejection would allow it. See also `spec.most_general.reads`.
 """
 
 from __future__ import annotations

@@ -10,22 +10,15 @@ Each field of `Evidence` is declared with the `Variable` that says how it begins
 when one value includes another, and how much a message may have changed it that the monitor could
 not read. To add a variable, add a field; everything else follows from its declaration.
 
-Three kinds of variables:
-
-- A `MessageVariable` is changed by messages of one kind. It is about one term, and starts anew in
-  the next: what a message of another term confirmed, it confirmed to another leader (§5.1).
-- An `ApplyVariable` is about the entries that the server applied, whatever the term.
-- An `ExpiringVariable` is about one term, too, but a timer may end it earlier. Only the rules of
-  features read it, so it is None unless a monitor asks for it (`Evidence.recording`).
+See `spec.observation.variables`, and for reads `spec.observation.reads`.
 """
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
 from functools import cache
-from typing import Any, Generic, TypeVar, assert_never, cast, get_args
+from typing import Any, assert_never, cast, get_args
 
 from raft_ref.disk import AsyncDisk, WriteCompleted
 from raft_ref.events import (
@@ -48,7 +41,6 @@ from raft_ref.events import (
 from raft_ref.members import Members
 from raft_ref.messages import (
     AppendEntries,
-    AppendEntriesReply,
     BasicMessage,
     InstallSnapshot,
     Message,
@@ -69,173 +61,27 @@ from spec.observation import elections
 from spec.observation.disk import after_crash, holds_base, last_common_index
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.reads import LeaseEvidence, ReadEvidence, ReadStep
-from spec.observation.shared_log import differences
-
-V = TypeVar("V")
-M = TypeVar("M", bound=Message)
-
-_HIGHEST: Index = 2**53 - 1
-"""The highest index that a message can name."""
-
-
-# --- variables -----------------------------------------------------------------------------------
-
-
-class Variable(ABC, Generic[V]):
-    """How one field of the evidence behaves."""
-
-    def __init__(self, initial: V) -> None:
-        self.initial = initial
-
-    @abstractmethod
-    def includes(self, value: V, other: V) -> bool:
-        """Whether ``value`` allows a server at least what ``other`` allows."""
-
-
-class MessageVariable(Variable[V], Generic[V, M]):
-    """A variable that messages of one kind change."""
-
-    def __init__(self, initial: V, kind: type[M]) -> None:
-        super().__init__(initial)
-        self.kind = kind
-
-    @abstractmethod
-    def updated(self, value: V, message: M, log: Log) -> V:
-        """The value once a message of the current term has arrived and left this log."""
-
-    @abstractmethod
-    def upper_bound(self, value: V, senders: frozenset[NodeId], log: Log) -> V:
-        """The value if ``senders`` have sent the most that such a message can say."""
-
-
-class Senders(MessageVariable[frozenset[NodeId], M]):
-    """The servers that have sent a message such as this."""
-
-    def __init__(self, kind: type[M], is_one: Callable[[M], bool] = lambda _: True) -> None:
-        super().__init__(frozenset(), kind)
-        self._is_one = is_one
-
-    def updated(self, value: frozenset[NodeId], message: M, log: Log) -> frozenset[NodeId]:
-        """With the sender."""
-        return value | {message.source} if self._is_one(message) else value
-
-    def upper_bound(
-        self, value: frozenset[NodeId], senders: frozenset[NodeId], log: Log
-    ) -> frozenset[NodeId]:
-        """All of them have."""
-        return value | senders
-
-    def includes(self, value: frozenset[NodeId], other: frozenset[NodeId]) -> bool:
-        """As a set."""
-        return value >= other
-
-
-class Acknowledged(MessageVariable[IndexMap, AppendEntriesReply]):
-    """By server, the highest index that it has acknowledged; without those that have not."""
-
-    def __init__(self) -> None:
-        super().__init__(IndexMap(), AppendEntriesReply)
-
-    def updated(self, value: IndexMap, message: AppendEntriesReply, log: Log) -> IndexMap:
-        """With the index that the reply acknowledges, if it is higher."""
-        return value.raised(message.source, message.match_index) if message.success else value
-
-    def upper_bound(self, value: IndexMap, senders: frozenset[NodeId], log: Log) -> IndexMap:
-        """They have acknowledged the whole log."""
-        return IndexMap(
-            tuple(sorted((dict(value) | dict.fromkeys(senders, log.last_index)).items()))
-        )
-
-    def includes(self, value: IndexMap, other: IndexMap) -> bool:
-        """By server."""
-        return all(value.get(server, 0) >= index for server, index in other.items())
-
-
-class HighestConfirmed(MessageVariable[Index, AppendEntries]):
-    """The highest index named by an AppendEntries that the receiver's log matches."""
-
-    def __init__(self, index: Callable[[AppendEntries], Index]) -> None:
-        super().__init__(0, AppendEntries)
-        self._index = index
-
-    def updated(self, value: Index, message: AppendEntries, log: Log) -> Index:
-        """With the index that the request names, if the log now has its entries."""
-        return max(value, self._index(message)) if log_contains(log, message) else value
-
-    def upper_bound(self, value: Index, senders: frozenset[NodeId], log: Log) -> Index:
-        """They named the highest index there is."""
-        return _HIGHEST
-
-    def includes(self, value: Index, other: Index) -> bool:
-        """As a number."""
-        return value >= other
-
-
-class ExpiringVariable(Variable[V | None]):
-    """A variable that timers change, and that is recorded only on demand."""
-
-    def __init__(self, start: V, updated: Callable[[V, elections.ElectionStep], V]) -> None:
-        """``start`` is its value at the start of each term, if it is recorded."""
-        super().__init__(None)
-        self.start = start
-        self.updated = updated
-
-    def includes(self, value: V | None, other: V | None) -> bool:
-        """Only an equal value."""
-        return value == other
-
-
-class ApplyVariable(Variable[Index]):
-    """A variable about the entries that the server applied."""
-
-    def __init__(self, updated: Callable[[Index, _Changes], Index]) -> None:
-        super().__init__(0)
-        self.updated = updated
-
-    def includes(self, value: Index, other: Index) -> bool:
-        """More allows something else: to apply an entry again, or the next one."""
-        return value == other
-
-
-@dataclass(frozen=True, slots=True)
-class _Changes:
-    """The part of a step that concerns applied entries."""
-
-    is_restart: bool
-    applied: tuple[Index, ...]
-    """The indexes that it applies."""
-    before: Log
-    after: Log
-
-
-def _last_applied(value: Index, changes: _Changes) -> Index:
-    if changes.applied:
-        return changes.applied[-1]
-    return 0 if changes.is_restart else value
-
-
-def _highest_applied(value: Index, changes: _Changes) -> Index:
-    return max(value, *changes.applied) if changes.applied else value
-
-
-def _applied_unseen(value: Index, changes: _Changes) -> Index:
-    if not value or changes.before == changes.after:
-        return value
-    changed = next(differences(changes.before, changes.after, until=value), None)
-    return value if changed is None else changed - 1
-
-
-def _snapshot_at_start(value: Index, changes: _Changes) -> Index:
-    return changes.after.snapshot_index if changes.is_restart else value
+from spec.observation.variables import (
+    Acknowledged,
+    ApplyStep,
+    ApplyVariable,
+    ExpiringVariable,
+    HighestConfirmed,
+    MessageVariable,
+    Senders,
+    V,
+    Variable,
+    next_applied_unseen,
+    next_highest_applied,
+    next_last_applied,
+    next_snapshot_at_start,
+)
 
 
 def _variable(variable: Variable[V]) -> V:
     """A field of `Evidence` that behaves as ``variable`` says."""
     declared: V = field(default=variable.initial, metadata={"variable": variable})
     return declared
-
-
-# --- the evidence --------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
@@ -258,14 +104,14 @@ class Evidence:
     leaders: frozenset[NodeId] = _variable(Senders(AppendEntries))
     """The servers known to lead this term: a request of theirs has arrived; and the server itself,
     if it has led it. (More than one only where Election Safety is violated.)"""
-    last_applied: Index = _variable(ApplyVariable(_last_applied))
+    last_applied: Index = _variable(ApplyVariable(next_last_applied))
     """The last index applied since the server started or restarted; 0 if none was."""
-    highest_applied: Index = _variable(ApplyVariable(_highest_applied))
+    highest_applied: Index = _variable(ApplyVariable(next_highest_applied))
     """The highest index that it was ever observed to apply."""
-    applied_unseen: Index = _variable(ApplyVariable(_applied_unseen))
+    applied_unseen: Index = _variable(ApplyVariable(next_applied_unseen))
     """The highest index that it may have applied before it was first observed. Only committed
     entries are applied, and these stay in the log: an entry that leaves it was not applied."""
-    snapshot_at_start: Index = _variable(ApplyVariable(_snapshot_at_start))
+    snapshot_at_start: Index = _variable(ApplyVariable(next_snapshot_at_start))
     """The snapshot index of its log when it was first observed or last restarted."""
     pre_votes: frozenset[NodeId] | None = _variable(
         ExpiringVariable(frozenset[NodeId](), elections.pre_votes)
@@ -581,21 +427,9 @@ def _with_applied(
     applied = tuple(output.index for output in outputs if isinstance(output, Apply | Restore))
     if not (is_restart or applied or evidence.applied_unseen):
         return evidence
-    changes = _Changes(is_restart, applied, before, after)
+    changes = ApplyStep(is_restart, applied, before, after)
     updated: dict[str, Any] = {
         name: variable.updated(getattr(evidence, name), changes)
         for name, variable in _OF_APPLYING.items()
     }
     return replace(evidence, **updated)
-
-
-def log_contains(log: Log, request: AppendEntries) -> bool:
-    """Whether ``log`` has the entries of ``request``, and the one before them.
-
-    A log has what its snapshot covers: that is committed, so the leader has the same (§7).
-    """
-    first = request.prev_log_index
-    return (first < log.snapshot_index or log.term_at(first) == request.prev_log_term) and all(
-        index <= log.snapshot_index or log.entry_at(index) == entry
-        for index, entry in enumerate(request.entries, start=first + 1)
-    )

@@ -42,11 +42,11 @@ from spec.observation.evidence import (
     READ_EVIDENCE,
     VARIABLES,
     Evidence,
-    MessageVariable,
     MonitorState,
     updated_evidence,
 )
 from spec.observation.observed_step import observe
+from spec.observation.variables import MessageVariable
 from spec.properties import RaftStep
 from spec.property_forms import Step
 from spec.rules.message import message_well_formed

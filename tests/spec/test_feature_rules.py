@@ -184,7 +184,9 @@ LEGAL: dict[str, History] = {
 
 
 def test_every_rule_has_a_breach_here() -> None:
-    assert {name for name, _ in BREACHES} == {rule.id for rule in FEATURE_RULES}
+    assert {name for name, _ in BREACHES} == {
+        rule.id for rule in FEATURE_RULES if rule.serves_liveness
+    }
 
 
 @pytest.mark.parametrize(("name", "history"), BREACHES)

@@ -51,12 +51,14 @@ from spec.most_general.server import FIELDS, GUARDS, ROLES, AllowedStep, MostGen
 from spec.observation.evidence import Evidence, MonitorState
 from spec.observation.observed_step import observe
 from spec.properties import PROPERTIES, PROPERTY_NAMES
-from spec.rules import RULES, RULES_BY_ID
+from spec.rules import RULES, RULES_BY_ID, SAFETY_RULES
 from spec.rules.rule import Rule
 from tests.support.interrupts import interrupting
+from tests.support.observed_steps import snapshot
 
 SERVERS = frozenset({1, 2})
 WORLD = Scope(servers=2, max_term=2, max_log=1)
+BASIC_GUARDS = [rule for rule in GUARDS if rule.group not in ("snapshot", "read")]
 
 
 def all_states() -> Iterator[NodeState]:
@@ -109,11 +111,11 @@ def allowed(guards: list[Rule], before: MonitorState, event: Event) -> set[NodeS
 
 
 @pytest.mark.parametrize(
-    "without", [None, *(pytest.param(rule.id, marks=pytest.mark.slow) for rule in GUARDS)]
+    "without", [None, *(pytest.param(rule.id, marks=pytest.mark.slow) for rule in BASIC_GUARDS)]
 )
 def test_it_does_all_that_the_rules_allow(without: str | None) -> None:
     """As much as plain trial of all states finds, but for what it may do by itself later."""
-    guards = [rule for rule in GUARDS if rule.id != without]
+    guards = [rule for rule in BASIC_GUARDS if rule.id != without]
     server = MostGeneralServer(WORLD, guards)
     for state, evidence in product(BEFORE[:: 1 if without is None else 11], KNOWING):
         before = MonitorState(1, Members.all_voting(SERVERS), state, evidence)
@@ -134,6 +136,19 @@ def test_it_does_all_that_the_rules_allow(without: str | None) -> None:
             assert set(chosen) - {state} == expected - {state}
 
 
+def test_with_snapshots_it_tries_all_logs_that_the_rules_allow() -> None:
+    scope = replace(WORLD, max_log=2, snapshots=True)
+    # Under another id, a rule justifies no shortcut.
+    renamed = [replace(rule, id="X") if rule.id == "SNAPSHOT-KEEPS" else rule for rule in GUARDS]
+    quick, plain = MostGeneralServer(scope), MostGeneralServer(scope, renamed)
+    snapshots = [snapshot(*position, term=2) for position in scope.positions[1:]]
+    for log in scope.logs[1::2]:
+        state = NodeState(PersistentState(2, 2, log), commit_index=1)
+        before = MonitorState(1, Members.all_voting(SERVERS), state)
+        for event in (*quick.events(before), *map(Receive, [*messages(), *snapshots])):
+            assert {*quick.choices(before, event)} == {*plain.choices(before, event)}
+
+
 def _chosen(choice: AllowedStep) -> NodeState:
     """A state, but for what was applied, which is an output rather than chosen."""
     return replace(choice.after.state, last_applied=0)
@@ -142,8 +157,8 @@ def _chosen(choice: AllowedStep) -> NodeState:
 @pytest.mark.parametrize("message", [*messages()], ids=lambda message: type(message).__name__)
 def test_a_reply_lets_a_server_do_no_more_than_a_timeout(message: Message) -> None:
     reply = RequestVoteReply(source=2, destination=1, term=message.term, vote_granted=True)
-    for rule in [None, *GUARDS]:
-        guards = [guard for guard in GUARDS if guard is not rule]
+    for rule in [None, *BASIC_GUARDS]:
+        guards = [guard for guard in BASIC_GUARDS if guard is not rule]
         for state in BEFORE[::13]:
             before = MonitorState(1, Members.all_voting(SERVERS), state)
             noted = observe(before, Receive(reply), state, ()).after
@@ -153,7 +168,7 @@ def test_a_reply_lets_a_server_do_no_more_than_a_timeout(message: Message) -> No
             assert allowed(guards, before, Receive(reply)) <= by_itself
 
 
-@pytest.mark.parametrize("rule", [*GUARDS], ids=lambda rule: rule.id)
+@pytest.mark.parametrize("rule", BASIC_GUARDS, ids=lambda rule: rule.id)
 def test_more_evidence_forbids_nothing(rule: Rule) -> None:
     """On this rests that evidence may arrive at once. COMMIT-CURRENT-TERM is held against what is
     counted, and so needs COMMIT-QUORUM beside it."""
@@ -238,6 +253,8 @@ def test_both_explorers_find_as_much(scope: Scope) -> None:
         WORLD,
         Scope(max_term=1),
         Scope(servers=2, max_term=1, election_extensions=True),
+        Scope(max_term=1, candidates=(1,), snapshots=True),
+        Scope(servers=2, max_term=1, restarts=False, rounds=1, leases=True),
         pytest.param(Scope(restarts=False), marks=pytest.mark.slow),
     ],
 )
@@ -266,7 +283,7 @@ def test_a_rule_is_needed(rule_id: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("rule_id", [rule.id for rule in RULES if rule.id not in QUICK])
+@pytest.mark.parametrize("rule_id", [rule.id for rule in SAFETY_RULES if rule.id not in QUICK])
 def test_what_is_known_of_the_need_for_each_rule(rule_id: str) -> None:
     found, kept = find_need(RULES_BY_ID[rule_id]), run_without(RULES_BY_ID[rule_id])
     assert found.is_as_known
@@ -280,7 +297,7 @@ def test_the_rules_are_enough_wherever_it_is_said(search: SearchScope) -> None:
 
 
 def test_something_is_known_of_each_rule_and_redundancy_was_searched_for_widely() -> None:
-    assert NECESSITY.keys() == {rule.id for rule in RULES}
+    assert NECESSITY.keys() == {rule.id for rule in SAFETY_RULES}
     for known in NECESSITY.values():
         widest = {(each.servers, each.max_term) for each in known.searches}
         assert known.need == "needed" or (5, 4) in widest

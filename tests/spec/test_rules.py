@@ -341,6 +341,8 @@ BOUNDS = [
     Bounds(servers=2, max_term=2, max_log=1, values=1, restarts=True),
     Bounds(servers=2, max_log=2, values=1, max_entries=2),
     Bounds(servers=3, restarts=True),
+    Bounds(values=1, only_timeout=(1,), snapshots=True, reads="index"),
+    Bounds(servers=2, values=1, reads="lease", restarts=True),
 ]
 
 
@@ -394,6 +396,7 @@ STRICTER = {
     "RESTART-LOG": lambda c: never(c, c.is_restart and c.after.state.log.last_index > 0),
     "MESSAGE-WELL-FORMED": lambda c: never(c, len(c.outputs) > 2),
     "VOTE-DURABLE": lambda c: never(c, any(c.leaving(RequestVoteReply))),
+    "SNAPSHOT-COMMITTED": lambda c: never(c, c.compacts),
 }
 """For one rule of each group, a predicate that is stricter than Raft."""
 
@@ -406,7 +409,9 @@ def test_every_group_has_a_stricter_rule() -> None:
 def test_a_rule_that_is_stricter_than_raft_is_broken_by_the_core(rule_id: str) -> None:
     rule = replace(RULES_BY_ID[rule_id], predicate=STRICTER[rule_id])
     disk: DiskKind = "async" if rule.group == "disk" else "sync"
-    bounds = Bounds(values=1, restarts=rule.group == "restart", disk=disk)
+    bounds = Bounds(
+        values=1, restarts=rule.group == "restart", disk=disk, snapshots=rule.group == "snapshot"
+    )
     system = monitored_system(
         RaftNode(bounds), Replayable(), [RuleProperty(rule, StepChecker(bounds.servers))]
     )

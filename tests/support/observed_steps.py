@@ -10,12 +10,14 @@ from raft_ref import (
     Apply,
     Candidate,
     ClientRequest,
+    Compact,
     ElectionTimeout,
     Entry,
     Event,
     Follower,
     HeartbeatTimeout,
     IndexMap,
+    InstallSnapshot,
     Leader,
     Log,
     Message,
@@ -89,6 +91,20 @@ def success(index: int, term: int = 1, source: int = 2) -> AppendEntriesReply:
     )
 
 
+def snapshot(index: int, last_term: int, term: int = 1, source: int = 2) -> InstallSnapshot:
+    return InstallSnapshot(
+        source=source,
+        destination=3 - source,
+        term=term,
+        last_included_index=index,
+        last_included_term=last_term,
+    )
+
+
+def compacted(state: NodeState, index: int) -> NodeState:
+    return state.with_log(state.log.compacted(index))
+
+
 def step(
     before: NodeState,
     event: Event | Message,
@@ -118,6 +134,8 @@ def writing(seen: ObservedStep, before: NodeState, after: NodeState | None = Non
 SNAPSHOT = NodeState(PersistentState(1, log=Log((C,), 2, 1)), commit_index=3)
 """Its log begins with a snapshot up to entry 2."""
 LED = server(vote=1, role=LEADER, log=(A,))
+_COMMITTED, _BOTH = replace(LED, commit_index=1), server(log=(A, B))
+_FIRST = compacted(server(log=(A,)), 1)
 BREACHES: list[tuple[str, ObservedStep]] = [
     ("TERM-MONOTONIC", step(server(2), HeartbeatTimeout(), server(1))),
     ("TERM-ADOPT", step(server(1), request_vote(3), server(2))),
@@ -355,4 +373,23 @@ BREACHES: list[tuple[str, ObservedStep]] = [
         "CANDIDATE-NEW-TERM",
         writing(step(server(1, 1), HeartbeatTimeout(), server(1, 1, CANDIDATE)), server(1, 1)),
     ),
+    ("SNAPSHOT-COMMITTED", step(LED, Compact(1), compacted(LED, 1))),
+    ("SNAPSHOT-APPLIED", step(_COMMITTED, Compact(1), compacted(_COMMITTED, 1))),
+    ("SNAPSHOT-TRUTHFUL", step(_FIRST, HeartbeatTimeout(), _FIRST, snapshot(1, 1, source=1))),
+    ("SNAPSHOT-TRUTHFUL", step(LED, HeartbeatTimeout(), LED, snapshot(1, 1, source=1))),
+    *(
+        ("SNAPSHOT-TRUTHFUL", step(_COMMITTED, HeartbeatTimeout(), _COMMITTED, each))
+        for each in (
+            snapshot(1, 2, source=1),
+            snapshot(1, 1, term=2, source=1),
+            replace(snapshot(1, 1, source=1), members=Members.all_voting({1, 2})),
+        )
+    ),
+    ("SNAPSHOT-SOURCE", step(server(), HeartbeatTimeout(), _FIRST)),
+    ("SNAPSHOT-SOURCE", step(server(), snapshot(2, 1), _FIRST)),
+    ("SNAPSHOT-SOURCE", step(server(2), snapshot(1, 1), server(2).with_log(_FIRST.log))),
+    ("SNAPSHOT-SOURCE", step(server(1, 1, LEADER), snapshot(1, 1), compacted(LED, 1))),
+    ("SNAPSHOT-AHEAD", step(compacted(_BOTH, 2), snapshot(1, 1), _FIRST)),
+    ("SNAPSHOT-KEEPS", step(_BOTH, snapshot(1, 1), _FIRST)),
+    ("SNAPSHOT-KEEPS", step(_BOTH, snapshot(1, 2, term=2), server(2).with_log(Log((B,), 1, 2)))),
 ]

@@ -1,0 +1,189 @@
+"""Dissertation §6.4 and §6.4.1: reads by index, and leases."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    ContactLost,
+    Follower,
+    LeaseExpired,
+    QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
+    RequestVote,
+    RequestVoteReply,
+    TransferRequest,
+    TransferTimeout,
+)
+from tests.support.cluster import Cluster, Outputs, appends, sent
+
+
+def led(*features: str, servers: int = 3) -> Cluster:
+    """S1 leads term 1, and has committed its no-op."""
+    cluster = Cluster(*[()] * servers).using("noop", *features)
+    cluster.elect(1, voters=range(2, servers + 1))
+    cluster.settle()
+    return cluster
+
+
+def answers(outputs: Outputs) -> list[ReadReady | ReadLost]:
+    return [each for each in outputs if isinstance(each, ReadReady | ReadLost)]
+
+
+def read(cluster: Cluster, number: int = 7, server: int = 1) -> list[ReadReady | ReadLost]:
+    return answers(cluster.occur(server, ReadRequest(number)))
+
+
+def round_trip(cluster: Cluster, peer: int = 2) -> list[ReadReady | ReadLost]:
+    cluster.deliver(AppendEntries, to=peer)
+    return answers(cluster.deliver(AppendEntriesReply, source=peer, times=2))
+
+
+def test_a_read_waits_for_a_majority_and_is_answered_once() -> None:
+    cluster = led("read_index", servers=5)
+    assert read(cluster) == []
+    assert [round_trip(cluster, peer) for peer in (2, 3, 4)] == [[], [ReadReady(7, 1)], []]
+    assert read(cluster) == []
+
+
+def test_a_cluster_of_one_answers_at_once() -> None:
+    assert read(led("read_index", servers=1)) == [ReadReady(7, 1)]
+
+
+def test_a_read_is_refused_by_followers_and_without_the_feature() -> None:
+    assert read(led("read_index"), server=2) == read(led()) == [ReadLost(7)]
+
+
+def test_a_server_has_one_kind_of_reads() -> None:
+    with pytest.raises(ValueError, match="not both"):
+        led("read_index", "lease_reads")
+
+
+def test_a_read_waits_for_a_commit_in_the_leaders_term() -> None:
+    cluster = Cluster([1], [1], [1]).using("read_index")
+    cluster.elect(1, voters=[2])
+    assert read(cluster) == round_trip(cluster) == []
+    cluster.request(1, "x")
+    assert round_trip(cluster) == [ReadReady(7, 2)]
+
+
+def test_a_round_does_not_confirm_later_reads() -> None:
+    cluster = led("read_index")
+    read(cluster, 1)
+    cluster.deliver(AppendEntries)
+    read(cluster, 2)
+    assert answers(cluster.deliver(AppendEntriesReply)) == [ReadReady(1, 1)]
+
+
+def test_heartbeats_repeat_a_lost_round_which_confirms_all_earlier_reads() -> None:
+    cluster = led("read_index")
+    read(cluster, 1)
+    read(cluster, 2)
+    cluster.lose()
+    assert [each.round for each in appends(cluster.heartbeat(1))] == [2, 2]
+    assert round_trip(cluster) == [ReadReady(1, 1), ReadReady(2, 1)]
+    assert [each.round for each in appends(cluster.heartbeat(1))] == [0, 0]
+
+
+def test_rounds_of_an_earlier_term_confirm_nothing() -> None:
+    cluster = led("read_index")
+    read(cluster)
+    cluster.deliver(AppendEntries, to=2)
+    late = cluster.in_transit.copy()
+    cluster.lose()
+    assert cluster.restart(1) == ()
+    cluster.elect(1, voters=[2, 3])
+    cluster.settle()
+    read(cluster)
+    assert answers(cluster.receive(*late) + cluster.deliver(AppendEntriesReply)) == []
+
+
+def test_an_answer_to_a_round_that_was_not_sent_is_ignored() -> None:
+    cluster = led("read_index")
+    before = cluster[1]
+    cluster.receive(
+        AppendEntriesReply(source=2, destination=1, term=1, success=True, match_index=0, round=1)
+    )
+    assert cluster[1] == before
+
+
+def test_a_deposed_leader_drops_its_reads() -> None:
+    cluster = led("read_index")
+    cluster.elect(2, voters=[3])
+    read(cluster)
+    assert round_trip(cluster) == [ReadLost(7)]
+
+
+def test_a_leader_without_a_quorum_drops_its_reads() -> None:
+    cluster = led("read_index", "check_quorum")
+    read(cluster)
+    assert [answers(cluster.occur(1, QuorumCheck())) for _ in range(2)] == [[], [ReadLost(7)]]
+
+
+# --- leases ------------------------------------------------------------------------------------
+
+
+def leased() -> Cluster:
+    cluster = led("lease_reads", "transfer")
+    cluster.heartbeat(1)
+    cluster.settle()
+    return cluster
+
+
+def test_a_lease_saves_the_round_until_it_expires() -> None:
+    cluster = leased()
+    assert cluster.occur(1, ReadRequest(7)) == (ReadReady(7, 1),)
+    cluster.occur(1, LeaseExpired(1))
+    assert read(cluster) == []
+    assert round_trip(cluster) == read(cluster) == [ReadReady(7, 1)]
+
+
+def test_a_lease_counts_from_the_sending_of_its_round() -> None:
+    cluster = leased()
+    cluster.heartbeat(1)
+    cluster.occur(1, LeaseExpired(2))
+    cluster.occur(1, LeaseExpired(1))
+    cluster.settle()
+    assert read(cluster) == []
+
+
+def test_even_an_abandoned_transfer_ends_all_leases_of_the_term() -> None:
+    cluster = leased()
+    cluster.occur(1, TransferRequest(2))
+    cluster.lose()
+    cluster.occur(1, TransferTimeout())
+    assert read(cluster) == []
+    assert round_trip(cluster) == [ReadReady(7, 1)]
+    assert read(cluster) == []
+
+
+CANDIDACY = RequestVote(source=3, destination=2, term=2, last_log_index=1, last_log_term=1)
+VOTE = RequestVoteReply(source=2, destination=3, term=2, vote_granted=True)
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_follower_does_not_vote_until_it_loses_contact(restarts: bool) -> None:
+    cluster = leased()
+    if restarts:
+        cluster.restart(2)
+    late_reply = replace(VOTE, source=3, destination=2, vote_granted=False)
+    assert cluster.receive(late_reply, CANDIDACY) == ()
+    cluster.occur(2, ContactLost())
+    assert sent(cluster.receive(CANDIDACY)) == [VOTE]
+
+
+def test_a_follower_in_contact_votes_in_a_transfer() -> None:
+    assert sent(leased().receive(replace(CANDIDACY, by_transfer=True))) == [VOTE]
+
+
+def test_a_follower_in_contact_follows_a_later_leader() -> None:
+    cluster = leased()
+    cluster.elect(3, voters=[1])
+    cluster.settle()
+    assert cluster[2].role == Follower(3, in_contact=True)
