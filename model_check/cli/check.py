@@ -176,6 +176,10 @@ def check_command(
         return _check_ladder(
             context, CoreSubject(setup.core, setup.mutant, workers, profile or PAPER)
         )
+    if lacking := set(context.params["properties"]) - set(setup.applicable_properties):
+        raise click.UsageError(
+            f"{min(lacking)} is about a feature that is off: add --snapshots or --reads"
+        )
     if not setup.rules:
         refuse(given(context, ["profile"]), "is about the rules: add --rules")
     elif profile is not None:

@@ -33,8 +33,8 @@ from raft_ref import (
     TimeoutNow,
 )
 from raft_ref.messages import as_append_entries
-from spec.observation.evidence import log_contains
 from spec.observation.shared_log import Chain, SharedLog
+from spec.observation.variables import log_contains
 
 COVERED_ENTRY = Entry(0, "?")
 """Stands for an applied entry that a snapshot covers; it equals no other entry."""
