@@ -255,9 +255,9 @@ class IndexMap(Mapping[NodeId, Index]):
         )
 
     def raised(self, server: NodeId, index: Index) -> IndexMap:
-        """This map with at least ``index`` for ``server``, which need not be in it."""
+        """This map with at least ``index`` for ``server``, which has 0 if it is not in it."""
         known = dict(self.pairs)
-        known[server] = max(known.get(server, index), index)
+        known[server] = max(known.get(server, 0), index)
         return IndexMap(tuple(sorted(known.items())))
 
     def __getitem__(self, server: NodeId) -> Index:
