@@ -23,6 +23,12 @@ def apply_committed(step: ObservedStep) -> Mismatch | None:
     # before, even if it does not know yet that this is committed.
     before, after = step.before.state.log, step.after.state
     committed = max(after.commit_index, step.applied_before)
+    # The entries of a restored snapshot count as applied, and so as committed, from then on.
+    restorable = max(committed, after.log.snapshot_index)
+    for restored in step.outputs:
+        if isinstance(restored, Restore) and restored.index > restorable:
+            most = f"at most {restorable}, the last index known to be committed"
+            return Mismatch("the last index of the snapshot restored", most, str(restored.index))
     for applied in step.applied:
         index = applied.index
         if index > committed:
