@@ -27,10 +27,10 @@ from model_check.studies.proof.prove import ProofResult, ProofVerdict, prove
 from model_check.studies.proof.replay import StepResult, replay
 from model_check.studies.proof.solvers import SOLVER_NAMES, SolverName, missing
 from spec.proof.actions import ACTIONS
-from spec.proof.guards import DERIVED, GUARDS, WITHOUT_GUARD
+from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.obligations import PROPERTY_LAYERS, Theory
-from spec.rules import RULES
+from spec.rules import SAFETY_RULES
 
 LONGEST_SEARCH = 60.0
 """Seconds after which the search for a counterexample to induction ends."""
@@ -133,7 +133,7 @@ def satisfiable_command(*, max_seconds: float | None, json_path: Path | None) ->
     """Show that the hypotheses of the proof do not contradict each other.
 
     Is each action possible in a small world in which all invariants hold? Does everything hold
-    along a run to a commit in a second term?
+    along a run with a commit in a second term, a snapshot and a read?
 
     Exit codes: 0 it does; 2 usage; 4 unknown: something was not found to be possible.
     """
@@ -212,7 +212,8 @@ def _summary(
         if unasked:
             yield f"  no time for  {unasked} of them"
     yield f"  properties   {', '.join(properties)}"
-    yield f"  rules        {len(GUARDS.keys() - theory.without)} of {len(RULES)} are assumed"
+    unused = theory.without.union(() if "LinearizableReads" in properties else READ_GUARDS)
+    yield f"  rules        {len(GUARDS.keys() - unused)} of {len(SAFETY_RULES)} are assumed"
     kinds: dict[str, int] = {}
     for each in proof.findings:
         if each.solver == solvers[0]:
@@ -255,8 +256,8 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
                 actions[action.name] = is_possible(action)
                 found = "possible" if actions[action.name] else "not found to be possible"
                 say(f"  {action.name:<12} {found}")
-            say("\na run to a commit in a second term, with every hypothesis evaluated at each")
-            say("action, and every invariant after it:")
+            say("\na run with commits, a snapshot and a read, with every hypothesis evaluated")
+            say("at each action, and every invariant after it:")
             for step in replay(EXECUTION):
                 run.append(step)
                 say(_described(len(run), step))

@@ -2,7 +2,9 @@
 
 **What is proved.** For any number of servers, terms and log length: if every step of every server
 obeys the rules of `spec.rules`, then the safety properties of Figure 3 hold in all reachable
-states. Messages may be lost, duplicated, delayed and reordered; servers may restart at any time.
+states. Messages may be lost, duplicated, delayed and reordered; servers may restart at any time,
+compact their logs, and install snapshots, each of which stands for a prefix of the committed log.
+If they also obey the rules of ``read_index``, their reads are linearizable. Leases are not proved.
 
 **How.** The proof is by induction over steps, with *inductive invariants*:
 
@@ -13,12 +15,13 @@ states. Messages may be lost, duplicated, delayed and reordered; servers may res
    (*consecution*): if all invariants hold before the action, this one holds after it.
 4. The invariants imply the properties.
 
-Invariants refer to the past by *ghost variables*, such as the log of the leader of each term.
+Invariants refer to the past by *ghost variables*, such as the log of the leader of each term,
+and the entries that a server has discarded (`discarded`).
 
-**What depends on what.** The invariants form four layers, after the paper's safety argument:
-election, log matching, completeness, commit. A proof may use the invariants of its own layer, all
-assumed in the pre-state, and those of the layers named in `obligations.USABLE_LAYERS`. Two kinds of
-formulas are proved first, to be hypotheses of later proofs: *consequences* follow from the
+**What depends on what.** The invariants form five layers, after the paper's safety argument:
+election, log matching, completeness, commit, read. A proof may use the invariants of its own layer,
+all assumed in the pre-state, and those of the layers named in `obligations.USABLE_LAYERS`. Two
+kinds of formulas are proved first, to be hypotheses of later proofs: *consequences* follow from the
 invariants in a single state, and *lemmas* from the hypotheses of one action. None is used, even
 indirectly, in its own proof.
 
@@ -33,8 +36,10 @@ saves solvers time.
   (`vocabulary.ASSUMPTIONS`). The servers of a cluster never change.
 - A message that is received was sent, unchanged, to its receiver (`actions.action.DELIVERY`).
 - A step is atomic, and what it persists is durable before any of its outputs leaves the server.
-- Terms and indexes are integers. Logs begin empty, at index 1; there are no snapshots. Where two
-  logs differ, there is a first index at which they do.
+- Terms and indexes are integers. Logs begin empty, at index 1. Among the indexes of a log that
+  satisfy a condition, there is a first and a last.
+- For StateMachineSafety: an entry that is applied after it was discarded is the discarded one
+  (`discarded.is_applied_unchanged`).
 - The guards are equivalent to the rules. Tests compare them on all steps within bounds and on
   random steps (`interpretation`).
 - The substeps of a step follow each other without a gap (`decomposition`), which a test compares.

@@ -8,14 +8,15 @@ If the whole step obeys every rule, it is to be proved of each substep that it o
 satisfies the side conditions of its action; and if the action is skipped, that the substep changes
 nothing.
 
-Two actions have no substep of their own: ``receive`` changes only evidence, which no rule
-constrains; and ``apply`` is covered by the substep of ``send``, whose output is any output.
+Actions that change only evidence have no substep, since no rule constrains them: ``receive``,
+``forget``, and those that begin, check and drop a read.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from spec.proof import discarded
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import is_single_event
 from spec.proof.guards import guards_of
@@ -75,7 +76,12 @@ def step_hypotheses() -> dict[str, Expr]:
         **guards_of(ANY_STEP),
         "candidates-vote-for-themselves": Implies(Equal(before.role, CANDIDATE), has_own_vote),
         "single-event": is_single_event(ANY_STEP.event),
-        "nonnegative": And(expr_of(0) <= after.commit_index, expr_of(0) <= after.log.length),
+        "nonnegative": And(expr_of(0) <= after.commit_index, expr_of(0) <= before.log.base),
+        "bases-are-not-after-end": And(
+            *(each.log.base <= each.log.length for each in (before, after))
+        ),
+        "discarded-are-kept": discarded.are_kept(ANY_STEP),
+        "discarded-is-applied-unchanged": discarded.is_applied_unchanged(ANY_STEP),
         "definitions": ANY_STEP.definitions,
     }
 
@@ -96,21 +102,37 @@ def substeps() -> tuple[Substep, ...]:
     in_role = replace(voted, role=If(ends_as_leader, voted.role, after.role))
     logged = replace(in_role, log=after.log)
     elected = replace(logged, role=after.role)
-    is_leader, changes_log = Equal(in_role.role, LEADER), Not(keeps_log)
+    is_leader, of_log = Equal(in_role.role, LEADER), _between(in_role, logged)
+    keeps_base, shortens = ANY_STEP.keeps_base, ANY_STEP.shortens_log
+    changes_log = And(Not(keeps_log), keeps_base)
     wins = And(ends_as_leader, Distinct(logged.role, LEADER))
     return (
         Substep("enter-term", Not(keeps_term), _between(before, in_term), keeps_term),
         Substep("vote", TRUE, _between(in_term, voted), FALSE),
         Substep("change-role", Not(ends_as_leader), _between(voted, in_role), ends_as_leader),
-        Substep("append", And(changes_log, Not(is_leader)), _between(in_role, logged), keeps_log),
-        Substep("propose", And(changes_log, is_leader), _between(in_role, logged), keeps_log),
+        Substep("append", And(changes_log, Not(is_leader)), of_log, keeps_log),
+        Substep("propose", And(changes_log, is_leader), of_log, keeps_log),
+        Substep("compact", shortens, of_log, keeps_log),
+        Substep("replace-log", And(Not(keeps_base), Not(shortens)), of_log, keeps_log),
         Substep("win-election", wins, _between(logged, elected), Not(wins)),
         Substep("commit", TRUE, _between(elected, after), FALSE),
-        Substep("send", TRUE, _between(after, after, ANY_STEP.output), FALSE),
+        _output("send", "is_send"),
+        _output("apply", "is_apply"),
+        _output("restore", "is_restore"),
+        _output("answer-read", "is_answer"),
     )
 
 
-_NO_OUTPUT = replace(ANY_STEP.output, is_send=FALSE, is_apply=FALSE)
+_NO_OUTPUT = replace(
+    ANY_STEP.output, is_send=FALSE, is_apply=FALSE, is_restore=FALSE, is_answer=FALSE
+)
+
+
+def _output(action: str, flag: str) -> Substep:
+    """The substep that produces the output, if it is of the kind that a flag names."""
+    is_taken = getattr(ANY_STEP.output, flag)
+    step = _between(ANY_STEP.after, ANY_STEP.after, replace(_NO_OUTPUT, **{flag: TRUE}))
+    return Substep(action, is_taken, step, Not(is_taken))
 
 
 def _between(

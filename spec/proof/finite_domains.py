@@ -25,7 +25,7 @@ from spec.proof.logic.formulas import (
 )
 from spec.proof.logic.grounding import grounded
 from spec.proof.logic.smtlib import SORT_DECLARATIONS, Printer, declarations
-from spec.proof.vocabulary import is_majority_alone, is_member
+from spec.proof.vocabulary import KINDS, is_majority_alone, is_member, kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,11 +72,12 @@ class FiniteDomains:
 
     def _bounds(self, formulas: Iterable[Expr]) -> Iterator[Expr]:
         """Each function application and constant in ``formulas`` has a value of these domains."""
-        found = {part for formula in formulas for part in subexpressions(formula)}
-        for part in sorted(found, key=repr):
-            is_plain = part.sort != "Bool" and part.head not in ("+", "-", "ite")
-            if is_plain and not is_number(part):
-                if part.sort == "Int":
+        parts = (part for formula in formulas for part in subexpressions(formula))
+        for part in dict.fromkeys(part for part in parts if part.sort != "Bool"):
+            if part.head not in ("+", "-", "ite") and not is_number(part):
+                if part.head == kind.name:
+                    yield And(expr_of(0) <= part, part < len(KINDS))
+                elif part.sort == "Int":
                     yield And(_number(self.min_number) <= part, part <= self.max_number)
                 else:
                     yield Or(*(Equal(part, value) for value in self.values(part.sort)))

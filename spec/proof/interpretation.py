@@ -4,13 +4,14 @@ A `SymbolicStep` represents a step as an `ObservedStep` does, except for this:
 
 - A vote is whether there is one, and for whom. A role is a number, without the data that belong to
   it, which no rule looks at.
-- A log is a length, and a function from indexes to entries. There are no snapshots.
+- A log is a base, a last index, and a function from indexes to entries.
 - A majority is a value of a sort of its own, which has servers as members.
 - A guard looks at one output: a step obeys a rule if its guard holds for each output.
 
-Functions in formulas are total: there is an entry at every index, and a received message even if
-none was received. A solver may choose any value for these, so a guard must not depend on them. To
-test that, guards are evaluated with several choices of such values (`Undefined`).
+Functions in formulas are total: there is an entry at every index, even a discarded one, and a
+received message even if none was received. A solver may choose any value for these, so a guard must
+not depend on them. To test that, guards are evaluated with several choices of such values
+(`Undefined`).
 """
 
 from __future__ import annotations
@@ -19,8 +20,18 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 
-from raft_ref.events import Apply, ElectionTimeout, Output, Receive, Restart, Send
-from raft_ref.messages import AppendEntries, Message
+from raft_ref.events import (
+    Apply,
+    ElectionTimeout,
+    Output,
+    ReadReady,
+    Receive,
+    Restart,
+    Restore,
+    Send,
+)
+from raft_ref.members import Members
+from raft_ref.messages import AppendEntries, InstallSnapshot, Message
 from raft_ref.types import (
     Candidate,
     Entry,
@@ -47,6 +58,7 @@ class Undefined:
     server: NodeId
     """The vote of a server that has not voted."""
     entry: Entry
+    """If ``number`` is even, the log after the step has another one than the log before."""
     message: Message
     number: int
     """The value of a field that a message lacks; for a truth value, whether this is odd."""
@@ -70,14 +82,16 @@ class FiniteGuard:
             "Quorum": majorities(servers),
             "Int": range(max_index + 1),
         }
-        return cls(compiled(guard(ANY_STEP), domains), undefined, message_symbols(undefined))
+        messages = message_symbols(undefined, servers)
+        return cls(compiled(guard(ANY_STEP), domains), undefined, messages)
 
     def obeys(self, step: ObservedStep) -> bool:
         """Whether a step satisfies the guard."""
         symbols = {**self.messages, **_step_symbols(step, self.undefined)}
         outputs: Sequence[Output | None] = step.outputs or (None,)
         return all(
-            self.holds({**symbols, **_output_symbols(output, self.undefined)}) for output in outputs
+            self.holds({**symbols, **_output_symbols(step, output, self.undefined)})
+            for output in outputs
         )
 
 
@@ -88,8 +102,8 @@ def majorities(servers: frozenset[NodeId]) -> list[frozenset[NodeId]]:
     return [frozenset(each) for size in sizes for each in combinations(sorted(servers), size)]
 
 
-def message_symbols(undefined: Undefined) -> dict[str, object]:
-    """The functions on messages, by name."""
+def message_symbols(undefined: Undefined, servers: frozenset[NodeId]) -> dict[str, object]:
+    """The functions on messages among these servers, by name."""
 
     def last_new_index(message: Message) -> Index:
         if not isinstance(message, AppendEntries):
@@ -102,6 +116,11 @@ def message_symbols(undefined: Undefined) -> dict[str, object]:
         place = index - message.prev_log_index - 1
         return message.entries[place] if 0 <= place < len(message.entries) else undefined.entry
 
+    def names_other_members(message: Message) -> bool:
+        if not isinstance(message, InstallSnapshot):
+            return undefined.number % 2 == 1
+        return message.members not in (None, Members.all_voting(servers))
+
     def field(name: str) -> Callable[[Message], object]:
         number = undefined.number
         otherwise = number % 2 == 1 if SCALARS[name].type is bool else number
@@ -112,6 +131,7 @@ def message_symbols(undefined: Undefined) -> dict[str, object]:
         "message_term": field("term"),
         "last_new_index": last_new_index,
         "sent_entry": sent_entry,
+        "names_other_members": names_other_members,
         **{name: field(name) for name in SCALARS if name != "term"},
     }
 
@@ -120,9 +140,11 @@ def _step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]
     """The symbols of `ANY_STEP`, except those of its output."""
     before, after, evidence = step.before.state, step.after.state, step.after.evidence
     last_index = before.log.last_index
+    entry = undefined.entry
+    other = entry if undefined.number % 2 else Entry(entry.term + 1, "undefined")
     return {
-        **_server_symbols("before", before, undefined),
-        **_server_symbols("after", after, undefined),
+        **_server_symbols("before", before, undefined.server, entry),
+        **_server_symbols("after", after, undefined.server, other),
         "acting_server": step.after.id,
         "is_timeout": isinstance(step.event, ElectionTimeout),
         "is_restart": isinstance(step.event, Restart),
@@ -134,7 +156,9 @@ def _step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]
         "evidence_match_index": lambda server: evidence.match_index.get(server, 0),
         "evidence_confirmed_index": evidence.confirmed_index,
         "evidence_leader_commit": evidence.leader_commit,
-        "evidence_ever_applied": step.before.evidence.highest_applied,
+        "evidence_ever_applied": step.applied_before,
+        "evidence_last_applied": evidence.last_applied,
+        "evidence_received_round": evidence.reads.received if evidence.reads else 0,
         "first_removed": next(differences(before.log, after.log, until=last_index), last_index + 1),
         "keeps_log": before.log == after.log,
         "is_majority_alone": lambda server: step.after.members.is_quorum(frozenset({server})),
@@ -143,14 +167,17 @@ def _step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]
     }
 
 
-def _server_symbols(moment: str, state: NodeState, undefined: Undefined) -> dict[str, object]:
+def _server_symbols(moment: str, state: NodeState, vote: NodeId, entry: Entry) -> dict[str, object]:
+    """``vote`` and ``entry`` stand where the state has none."""
     return {
         f"{moment}_current_term": state.current_term,
         f"{moment}_has_voted": state.voted_for is not None,
-        f"{moment}_voted_for": undefined.server if state.voted_for is None else state.voted_for,
+        f"{moment}_voted_for": vote if state.voted_for is None else state.voted_for,
         f"{moment}_role": _role(state),
         f"{moment}_log_length": state.log.last_index,
-        f"{moment}_log_entry": lambda index: state.log.entry_at(index) or undefined.entry,
+        f"{moment}_log_entry": lambda index: state.log.entry_at(index) or entry,
+        f"{moment}_log_base": state.log.snapshot_index,
+        f"{moment}_log_base_term": state.log.snapshot_term,
         f"{moment}_commit_index": state.commit_index,
     }
 
@@ -165,11 +192,23 @@ def _role(state: NodeState) -> int:
             return 2
 
 
-def _output_symbols(output: Output | None, undefined: Undefined) -> dict[str, object]:
+def _output_symbols(
+    step: ObservedStep, output: Output | None, undefined: Undefined
+) -> dict[str, object]:
+    read = dict(step.answered_reads).get(output) if isinstance(output, ReadReady) else None
+    number, is_odd = undefined.number, undefined.number % 2 == 1
+    inherited = read.inherited_index if read else None
     return {
         "is_send": isinstance(output, Send),
         "output_message": output.message if isinstance(output, Send) else undefined.message,
         "is_apply": isinstance(output, Apply),
-        "output_index": output.index if isinstance(output, Apply) else undefined.number,
+        "is_restore": isinstance(output, Restore),
+        "is_answer": isinstance(output, ReadReady),
+        "output_index": output.index if isinstance(output, Apply | Restore | ReadReady) else number,
         "output_entry": output.entry if isinstance(output, Apply) else undefined.entry,
+        "answered_is_pending": read is not None,
+        "answered_commit_index": read.commit_index if read else number,
+        "answered_has_led": inherited is not None if read else is_odd,
+        "answered_inherited_index": number if inherited is None else inherited,
+        "answered_is_confirmed": read.is_confirmed if read else not is_odd,
     }

@@ -17,7 +17,7 @@ from typing import Literal, TypeAlias
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import ProofAction
 from spec.proof.decomposition import step_hypotheses, substeps
-from spec.proof.guards import guards_of
+from spec.proof.guards import READ_GUARDS, guards_of
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.completeness import later_leaders_have_choosable_entries
 from spec.proof.invariants.consequences import (
@@ -41,11 +41,16 @@ USABLE_LAYERS: dict[Layer, tuple[Layer, ...]] = {
     "log matching": ("election", "log matching"),
     "completeness": ("election", "log matching", "completeness"),
     "commit": ("election", "log matching", "commit"),
+    "read": ("election", "log matching", "commit", "read"),
 }
 """By layer: the layers whose invariants may be hypotheses in its proofs.
 
 The completeness layer is about one entry, that at T* and i*. The commit layer needs its result for
-all committed entries, and so has it as a lemma: `later_leaders_have_committed_entries`."""
+all committed entries, and so has it as a lemma: `later_leaders_have_committed_entries`.
+
+Lemmas of actions may come from a higher layer. With snapshots, Log Matching depends on the commit
+layer in this way: a server does not compare what it has discarded. That is no circle, since all
+invariants are assumed of the pre-state alone."""
 
 PROPERTY_LAYERS: dict[str, Layer] = {
     "ElectionSafety": "election",
@@ -56,6 +61,9 @@ PROPERTY_LAYERS: dict[str, Layer] = {
     "MonotonicTerm": "election",
     "VoteOncePerTerm": "election",
     "CommitStability": "commit",
+    "SnapshotsAreCommitted": "commit",
+    "LogTermOrder": "log matching",
+    "LinearizableReads": "read",
 }
 """By property: the layer that implies it."""
 
@@ -100,22 +108,24 @@ class Theory:
         """All obligations; or those on which some properties depend."""
         chosen = set(PROPERTY_LAYERS) if properties is None else set(properties)
         layers = {layer for name in chosen for layer in _needed_layers(PROPERTY_LAYERS[name])}
-        yield from self._decomposition()
+        yield from self._decomposition(layers)
         yield from self._initiation(layers)
         for action in self.actions:
             yield from self._lemmas(action, layers)
             yield from self._consecution(action, layers)
         yield from self._consequences(layers)
-        yield from self._properties(chosen, layers)
+        yield from self._properties(chosen)
 
-    def _decomposition(self) -> Iterator[Obligation]:
+    def _decomposition(self, layers: set[Layer]) -> Iterator[Obligation]:
         left_out = self.without | {each.name for each in INVARIANTS if each not in self.invariants}
         known = {name: each for name, each in step_hypotheses().items() if name not in left_out}
+        of_reads = {name: known.pop(name) for name in READ_GUARDS if name in known}
         for substep in substeps():
             taken = {**known, "is-taken": substep.is_taken}
             for rule, goal in guards_of(substep.step).items():
-                if rule not in self.without:
-                    yield from _split("decomposition", rule, substep.action, taken, goal)
+                if rule not in self.without and (rule not in READ_GUARDS or "read" in layers):
+                    usable = taken | of_reads if rule in READ_GUARDS else taken
+                    yield from _split("decomposition", rule, substep.action, usable, goal)
             goal = substep.side_conditions
             yield from _split("decomposition", "side-conditions", substep.action, taken, goal)
             skipped = {**known, "is-skipped": substep.is_skipped}
@@ -131,13 +141,13 @@ class Theory:
     def _lemmas(self, action: ProofAction, layers: set[Layer]) -> Iterator[Obligation]:
         if action.lemma_layer not in layers:
             return
-        known = {**self._known(action.lemma_layer), **action.hypotheses(self.without)}
+        known = {**self._known(action.lemma_layer), **self._assumed_of(action, action.lemma_layer)}
         for name, formula in action.lemmas.items():
             yield from _split("lemma", name, action.name, known, formula)
             known = {**known, name: formula}
 
     def _consecution(self, action: ProofAction, layers: set[Layer]) -> Iterator[Obligation]:
-        known = {layer: self._known_of(action, layer, layers) for layer in layers}
+        known = {layer: self._known_of(action, layer) for layer in layers}
         for each in self.invariants:
             if each.layer not in layers:
                 continue
@@ -155,7 +165,7 @@ class Theory:
                 known[result.name] = later_leaders_have_committed_if_choosable(PRE)
             yield from _split("lemma", each.name, "", known, each.formula(PRE))
 
-    def _properties(self, chosen: set[str], layers: set[Layer]) -> Iterator[Obligation]:
+    def _properties(self, chosen: set[str]) -> Iterator[Obligation]:
         for name, state_property in STATE_PROPERTIES.items():
             if name in chosen:
                 known = self._known(PROPERTY_LAYERS[name])
@@ -164,7 +174,7 @@ class Theory:
             for name, action_property in ACTION_PROPERTIES.items():
                 goal = action_property(action.post)
                 if name in chosen and not is_alpha_equivalent(goal, action_property(PRE)):
-                    known = self._known_of(action, PROPERTY_LAYERS[name], layers)
+                    known = self._known_of(action, PROPERTY_LAYERS[name])
                     yield from _split("property", name, action.name, known, goal)
 
     def _known(
@@ -175,18 +185,23 @@ class Theory:
         usable = (each for each in invariants if each.layer in USABLE_LAYERS[layer])
         return {**ASSUMPTIONS, **{each.name: each.formula(PRE) for each in usable}}
 
-    def _known_of(self, action: ProofAction, layer: Layer, layers: set[Layer]) -> dict[str, Expr]:
+    def _known_of(self, action: ProofAction, layer: Layer) -> dict[str, Expr]:
         """All that a proof in a layer may assume when an action is taken: its lemmas, too, where
         they are proved."""
-        has_lemmas = action.lemma_layer in layers and action.name not in self.without_lemmas
-        lemmas = action.lemmas if has_lemmas else {}
-        return {**self._known(layer), **action.hypotheses(self.without), **lemmas}
+        is_proved = action.lemma_layer in _needed_layers(layer)
+        lemmas = action.lemmas if is_proved and action.name not in self.without_lemmas else {}
+        return {**self._known(layer), **self._assumed_of(action, layer), **lemmas}
+
+    def _assumed_of(self, action: ProofAction, layer: Layer) -> dict[str, Expr]:
+        """The hypotheses of an action. Only the read layer assumes the rules on reads."""
+        return action.hypotheses(self.without.union(() if layer == "read" else READ_GUARDS))
 
 
 def _needed_layers(layer: Layer) -> tuple[Layer, ...]:
     """The layers that must be proved for a property of one of them."""
-    needed = USABLE_LAYERS[layer]
-    return (*needed, "completeness") if layer == "commit" else needed
+    if layer == "election":
+        return (layer,)
+    return tuple(each for each in USABLE_LAYERS if each != "read" or layer == "read")
 
 
 def _split(

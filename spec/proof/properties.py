@@ -1,7 +1,8 @@
 """The properties of `spec.properties` as formulas: on a single state, or on an action.
 
 They refer to the past by ghost variables: "the leader of term T" is any server that has been leader
-in term T.
+in term T. Except in the properties of snapshots, a log is a whole one, with its discarded entries.
+That says more than `spec.properties` can observe.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from collections.abc import Callable
 from typing import TypeAlias
 
 from spec.proof.actions.action import RESTARTED
-from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Or, expr_of
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not, Or, expr_of
 from spec.proof.state import PRE, ClusterState
 from spec.proof.vocabulary import entry_term
 
@@ -75,6 +76,28 @@ def state_machine_safety(state: ClusterState) -> Expr:
     return ForAll(("Int", "Entry", "Entry"), is_safe)
 
 
+def snapshots_are_committed(state: ClusterState) -> Expr:
+    """The base of every log is an entry that some server has committed while it held it."""
+
+    def is_committed(n: Expr) -> Expr:
+        base = state.log_base(n)
+        return Implies(expr_of(0) < base, state.committed_while_held(base, state.log_base_term(n)))
+
+    return ForAll(("Node",), is_committed)
+
+
+def log_term_order(state: ClusterState) -> Expr:
+    """No entry of a log has an earlier term than the base, or than an entry before it."""
+
+    def is_ordered(n: Expr, i: Expr, j: Expr) -> Expr:
+        log = state.server(n).log
+        term = entry_term(log.at(i))
+        follows = Implies(And(log.covers(j), j <= i), entry_term(log.at(j)) <= term)
+        return Implies(log.covers(i), And(log.base_term <= term, follows))
+
+    return ForAll(("Node", "Int", "Int"), is_ordered)
+
+
 # --- on actions ----------------------------------------------------------------------------------
 
 
@@ -123,16 +146,30 @@ def commit_stability(post: ClusterState) -> Expr:
     )
 
 
+def linearizable_reads(post: ClusterState) -> Expr:
+    """The answer to a read reflects all entries that any server had committed when the read began,
+    and none that no server has committed."""
+
+    def is_linearizable(least: Expr, index: Expr, most: Expr) -> Expr:
+        is_new = And(post.answered(least, index, most), Not(PRE.answered(least, index, most)))
+        return Implies(is_new, And(Implies(expr_of(0) < least, least <= index), index <= most))
+
+    return ForAll(("Int", "Int", "Int"), is_linearizable)
+
+
 STATE_PROPERTIES: dict[str, StateProperty] = {
     "ElectionSafety": election_safety,
     "LogMatching": log_matching,
     "LeaderCompleteness": leader_completeness,
     "StateMachineSafety": state_machine_safety,
+    "SnapshotsAreCommitted": snapshots_are_committed,
+    "LogTermOrder": log_term_order,
 }
 ACTION_PROPERTIES: dict[str, ActionProperty] = {
     "LeaderAppendOnly": leader_append_only,
     "MonotonicTerm": monotonic_term,
     "VoteOncePerTerm": vote_once_per_term,
     "CommitStability": commit_stability,
+    "LinearizableReads": linearizable_reads,
 }
 """By name in `spec.properties`."""

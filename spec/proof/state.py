@@ -10,11 +10,11 @@ with some of these functions replaced, so no frame conditions are needed for the
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from typing import Annotated, TypeAlias, get_type_hints
 
 from spec.proof.logic.formulas import FALSE, Expr, FunctionSymbol, expr_of
-from spec.proof.step import SymbolicEvidence, SymbolicServer
+from spec.proof.step import SymbolicEvidence, SymbolicRead, SymbolicServer
 from spec.proof.vocabulary import SymbolicLog
 
 StateSymbol: TypeAlias = Callable[..., Expr]
@@ -31,8 +31,10 @@ class ClusterState:
     voted_for: Annotated[StateSymbol, "Node", 1]
     role: Annotated[StateSymbol, "Int", 1]
     log_entry: Annotated[StateSymbol, "Entry", 2]
-    """By server and index."""
+    """By server and index; up to the base, a ghost (`spec.proof.discarded`)."""
     log_length: Annotated[StateSymbol, "Int", 1]
+    log_base: Annotated[StateSymbol, "Int", 1]
+    log_base_term: Annotated[StateSymbol, "Int", 1]
     commit_index: Annotated[StateSymbol, "Int", 1]
 
     # --- evidence, by server: see `SymbolicEvidence` ---------------------------------------------
@@ -41,12 +43,33 @@ class ClusterState:
     confirmed_index: Annotated[StateSymbol, "Int", 1]
     received_leader_commit: Annotated[StateSymbol, "Int", 1]
     ever_applied: Annotated[StateSymbol, "Int", 1]
+    last_applied: Annotated[StateSymbol, "Int", 1]
+
+    # --- evidence on rounds, by server: see `spec.observation.reads.ReadEvidence` -----------------
+    sent_round: Annotated[StateSymbol, "Int", 1]
+    received_round: Annotated[StateSymbol, "Int", 1]
+    acknowledged_round: Annotated[StateSymbol, "Int", 2]
+    """The highest round that another server is known to have answered."""
+    led_commit_index: Annotated[StateSymbol, "Int", 1]
+    inherited_index: Annotated[StateSymbol, "Int", 1]
+    """Meaningful only if the server has been leader in its current term."""
+
+    # --- evidence on reads, by server and id: see `SymbolicRead` ----------------------------------
+    read_is_pending: Annotated[StateSymbol, "Bool", 2]
+    read_round: Annotated[StateSymbol, "Int", 2]
+    read_commit_index: Annotated[StateSymbol, "Int", 2]
+    read_has_led: Annotated[StateSymbol, "Bool", 2]
+    read_inherited_index: Annotated[StateSymbol, "Int", 2]
+    read_is_confirmed: Annotated[StateSymbol, "Bool", 2]
 
     # --- outputs ---------------------------------------------------------------------------------
     sent: Annotated[StateSymbol, "Bool", 1]
     """Whether a message was ever sent. It may arrive at any time, any number of times, or never."""
     applied: Annotated[StateSymbol, "Bool", 2]
     """Whether any server has ever applied this entry at this index."""
+    answered: Annotated[StateSymbol, "Bool", 3]
+    """Whether any server has ever answered a read with these three numbers: `highest_commit` when
+    it began (0 if it was not pending), the index of the answer, and `highest_commit` then."""
 
     # --- ghost variables: elections --------------------------------------------------------------
     voted: Annotated[StateSymbol, "Bool", 3]
@@ -68,8 +91,8 @@ class ClusterState:
     """The log that a server had when it entered a term: see `start_log`."""
     start_length: Annotated[StateSymbol, "Int", 2]
     matched: Annotated[StateSymbol, "Bool", 3]
-    """Whether a server has *matched* the leader of a term up to an index: in that term, an
-    AppendEntries has confirmed its log up to the index, or it is the leader's own."""
+    """Whether a server has *matched* the leader of a term up to an index: in that term, a
+    request has confirmed its log up to the index, or it is the leader's own."""
 
     # --- ghost variables: commits ----------------------------------------------------------------
     committed_index: Annotated[StateSymbol, "Int", 1]
@@ -77,21 +100,42 @@ class ClusterState:
     there is none. The entry and all that precede it are *committed in* the term."""
     commit_quorum: Annotated[StateSymbol, "Quorum", 1]
     """The majority whose replicas were counted for `committed_index`."""
+    known_index: Annotated[StateSymbol, "Int", 1]
+    """The highest index that a server has ever known to be committed, by its commit index or by a
+    snapshot that it installed."""
     commit_term: Annotated[StateSymbol, "Int", 1]
-    """The term in which the entries up to a server's commit index were committed."""
+    """The term in which the entries up to that index were committed."""
+    committed_while_held: Annotated[StateSymbol, "Bool", 2]
+    """Whether any server has committed an entry that it had not discarded: by its index and
+    term."""
     known_committed: Annotated[StateSymbol, "Bool", 3]
     """Whether any server has, in a term, known an entry to be committed: by index, entry and
     term."""
     known_committed_in: Annotated[StateSymbol, "Int", 3]
     """The term in which that entry was committed."""
     leader_commit_index: Annotated[StateSymbol, "Int", 1]
-    """The highest commit index that the leader of a term has had in it."""
+    """The highest `known_index` that the leader of a term has had in it."""
     leader_commit_term: Annotated[StateSymbol, "Int", 1]
     """The term in which the entries up to that index were committed."""
     applied_term: Annotated[StateSymbol, "Int", 2]
     """The term in which an applied entry was committed, by index and entry."""
-    ever_applied_term: Annotated[StateSymbol, "Int", 1]
-    """The term in which the entries up to a server's `ever_applied` were committed."""
+
+    # --- ghost variables: reads -------------------------------------------------------------------
+    highest_commit: Annotated[StateSymbol, "Int", 0]
+    """The highest commit index or base that any server has had."""
+    highest_commit_term: Annotated[StateSymbol, "Int", 0]
+    """The term of the server that first had that commit index."""
+    leader_round: Annotated[StateSymbol, "Int", 1]
+    """The highest round sent in a term."""
+    answered_round: Annotated[StateSymbol, "Int", 2]
+    """The highest round that a server has answered in a term."""
+    required_index: Annotated[StateSymbol, "Int", 2]
+    """By server and id of a read: `highest_commit` when it began, the index that it
+    *requires*."""
+    required_term: Annotated[StateSymbol, "Int", 2]
+    """`highest_commit_term` at that time."""
+    required_quorum: Annotated[StateSymbol, "Quorum", 2]
+    """The `commit_quorum` of that term at that time."""
 
     def server(self, node: Expr) -> SymbolicServer:
         """The state of a server."""
@@ -100,22 +144,33 @@ class ClusterState:
             has_voted=self.has_voted(node),
             voted_for=self.voted_for(node),
             role=self.role(node),
-            log=self.log(node),
+            log=replace(
+                self.log(node), base=self.log_base(node), base_term=self.log_base_term(node)
+            ),
             commit_index=self.commit_index(node),
         )
 
-    def evidence(self, node: Expr) -> SymbolicEvidence:
-        """The evidence that a server has received."""
+    def evidence(self, node: Expr, read: Expr) -> SymbolicEvidence:
+        """The evidence that a server has received, with that about one of its reads."""
         return SymbolicEvidence(
             votes_granted=lambda m: self.votes_granted(node, m),
             match_index=lambda m: self.acknowledged_index(node, m),
             confirmed_index=self.confirmed_index(node),
             leader_commit=self.received_leader_commit(node),
             ever_applied=self.ever_applied(node),
+            last_applied=self.last_applied(node),
+            received_round=self.received_round(node),
+            read=SymbolicRead(
+                is_pending=self.read_is_pending(node, read),
+                commit_index=self.read_commit_index(node, read),
+                has_led=self.read_has_led(node, read),
+                inherited_index=self.read_inherited_index(node, read),
+                is_confirmed=self.read_is_confirmed(node, read),
+            ),
         )
 
     def log(self, node: Expr) -> SymbolicLog:
-        """A server's log."""
+        """A server's whole log, with the entries that it has discarded."""
         return SymbolicLog(self.log_length(node), lambda i: self.log_entry(node, i))
 
     def leader_log(self, term: Expr) -> SymbolicLog:

@@ -24,11 +24,14 @@ from spec.proof.logic.formulas import (
 )
 from spec.proof.vocabulary import (
     APPEND_ENTRIES,
+    INSTALL_SNAPSHOT,
     LEADER,
     SymbolicLog,
     is_majority_alone,
     is_member,
     kind,
+    last_included_index,
+    last_included_term,
     message_term,
 )
 
@@ -47,6 +50,19 @@ class SymbolicServer:
 
 
 @dataclass(frozen=True, slots=True)
+class SymbolicRead:
+    """The evidence about a read: see `spec.observation.reads.PendingRead`."""
+
+    is_pending: Expr
+    """The other fields are meaningful only if it is."""
+    commit_index: Expr
+    has_led: Expr
+    inherited_index: Expr
+    """Meaningful only if the server has led since the read began."""
+    is_confirmed: Expr
+
+
+@dataclass(frozen=True, slots=True)
 class SymbolicEvidence:
     """The evidence from messages of the current term: see
     `spec.observation.evidence.Evidence`."""
@@ -61,6 +77,12 @@ class SymbolicEvidence:
     """The highest ``leaderCommit`` received."""
     ever_applied: Expr
     """The highest index it has ever applied, in any term, before this step applies anything."""
+    last_applied: Expr
+    """The last index it has applied since it started, this step included; 0 if none."""
+    received_round: Expr
+    """The highest round received."""
+    read: SymbolicRead
+    """The read that the output answers, if it answers one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,12 +99,16 @@ class SymbolicEvent:
 
 @dataclass(frozen=True, slots=True)
 class SymbolicOutput:
-    """One output of a step: a message sent, an entry applied, or neither."""
+    """One output of a step: a message sent, an entry applied, a snapshot restored, a read
+    answered, or none of these."""
 
     is_send: Expr
     message: Expr
     is_apply: Expr
+    is_restore: Expr
+    is_answer: Expr
     index: Expr
+    """That of the entry, the snapshot or the answer."""
     entry: Expr
 
 
@@ -98,9 +124,9 @@ class SymbolicStep:
     """Updated by the event."""
     output: SymbolicOutput
     first_removed: Expr
-    """The first index at which the log before has an entry that the log after lacks; if there is
-    none, any index beyond the log before. It is a constant, constrained by `definitions`, because
-    solvers cannot show that a *first* index exists: that takes induction."""
+    """The first index at which the step `removes` an entry; if there is none, any index beyond the
+    log before. It is a constant, constrained by `definitions`, because solvers cannot show that a
+    *first* index exists: that takes induction."""
 
     keeps_log: Expr
     """Whether the log is the same before and after."""
@@ -108,16 +134,12 @@ class SymbolicStep:
     @property
     def definitions(self) -> Expr:
         """The definitions of `first_removed` and `keeps_log`."""
-        log, after = self.before.log, self.after.log
-        is_same = ForAll(("Int",), lambda i: Implies(log.covers(i), Equal(log.at(i), after.at(i))))
+        first = self.first_removed
         return And(
-            Equal(self.keeps_log, And(Equal(log.length, after.length), is_same)),
-            expr_of(1) <= self.first_removed,
-            Implies(self.first_removed <= log.length, self.removes(self.first_removed)),
-            ForAll(
-                ("Int",),
-                lambda i: Implies(And(log.covers(i), i < self.first_removed), Not(self.removes(i))),
-            ),
+            Equal(self.keeps_log, And(self.keeps_base, self.keeps_entries)),
+            expr_of(1) <= first,
+            Implies(first <= self.before.log.length, self.removes(first)),
+            ForAll(("Int",), lambda i: Implies(i < first, Not(self.removes(i)))),
         )
 
     # --- messages --------------------------------------------------------------------------------
@@ -191,8 +213,21 @@ class SymbolicStep:
     # --- log -------------------------------------------------------------------------------------
 
     def removes(self, index: Expr) -> Expr:
-        """Whether the log after lacks the entry that the log before has at an index."""
-        return Not(self.after.log.has(index, self.before.log.at(index)))
+        """Whether the log after lacks the entry that the log before has at an index, and its
+        snapshot does not cover the index."""
+        before, after = self.before.log, self.after.log
+        return And(
+            before.covers(index), after.base < index, Not(after.has(index, before.at(index)))
+        )
+
+    @property
+    def keeps_entries(self) -> Expr:
+        """Whether the log keeps its last index, and all entries after its new base."""
+        before, after = self.before.log, self.after.log
+        are_same = ForAll(
+            ("Int",), lambda i: Implies(after.covers(i), Equal(before.at(i), after.at(i)))
+        )
+        return And(Equal(before.length, after.length), are_same)
 
     def adds(self, index: Expr) -> Expr:
         """Whether the log after has an entry at an index that the log before did not have there."""
@@ -201,20 +236,67 @@ class SymbolicStep:
 
     @property
     def changes_log(self) -> Expr:
-        """Whether the log of a non-leader changes, other than in a restart."""
-        return And(Not(self.leads), Not(self.event.is_restart), Not(self.keeps_log))
+        """Whether the log of a non-leader changes, other than by a restart or a snapshot."""
+        return And(
+            Not(self.leads), Not(self.event.is_restart), Not(self.keeps_log), self.keeps_base
+        )
 
     @property
     def changes_log_on_append(self) -> Expr:
         """Whether the log of a non-leader changes on receipt of an AppendEntries."""
         return And(self.received(APPEND_ENTRIES), self.changes_log)
 
+    # --- snapshots -------------------------------------------------------------------------------
+
+    @property
+    def keeps_base(self) -> Expr:
+        """Whether the base of the log is the same before and after."""
+        before, after = self.before.log, self.after.log
+        return And(Equal(before.base, after.base), Equal(before.base_term, after.base_term))
+
+    @property
+    def advances_base(self) -> Expr:
+        """Whether the base moves to a later index, other than in a restart."""
+        return And(self.before.log.base < self.after.log.base, Not(self.event.is_restart))
+
+    @property
+    def replaces_log(self) -> Expr:
+        """Whether the base advances to an entry that the log did not hold."""
+        return And(self.advances_base, Not(self._held_base))
+
+    @property
+    def shortens_log(self) -> Expr:
+        """Whether the base advances to an entry that the log held."""
+        return And(self.advances_base, self._held_base)
+
+    @property
+    def _held_base(self) -> Expr:
+        return self.before.log.has_term(self.after.log.base, self.after.log.base_term)
+
+    @property
+    def installs(self) -> Expr:
+        """Whether a non-leader's base advances to a snapshot just received in its current term."""
+        request, after = self.event.message, self.after
+        return And(
+            self.received(INSTALL_SNAPSHOT),
+            self.advances_base,
+            Equal(message_term(request), after.current_term),
+            Distinct(after.role, LEADER),
+            Equal(after.log.base, last_included_index(request)),
+            Equal(after.log.base_term, last_included_term(request)),
+        )
+
     # --- commit ----------------------------------------------------------------------------------
+
+    def knows_committed(self, server: SymbolicServer, index: Expr) -> Expr:
+        """Whether, `before` or `after`, an index is committed or was applied in an earlier step."""
+        return Or(index <= server.commit_index, index <= self.evidence.ever_applied)
 
     @property
     def commits(self) -> Expr:
-        """Whether the commit index rises."""
-        return self.before.commit_index < self.after.commit_index
+        """Whether the commit index rises, beyond the snapshot."""
+        index = self.after.commit_index
+        return And(self.before.commit_index < index, self.after.log.base < index)
 
     @property
     def commits_as_leader(self) -> Expr:
@@ -253,6 +335,8 @@ def _any_server(moment: str) -> SymbolicServer:
         log=SymbolicLog(
             constant(f"{moment}_log_length", "Int"),
             FunctionSymbol(f"{moment}_log_entry", "Entry", 1),
+            constant(f"{moment}_log_base", "Int"),
+            constant(f"{moment}_log_base_term", "Int"),
         ),
         commit_index=constant(f"{moment}_commit_index", "Int"),
     )
@@ -274,11 +358,22 @@ ANY_STEP = SymbolicStep(
         confirmed_index=constant("evidence_confirmed_index", "Int"),
         leader_commit=constant("evidence_leader_commit", "Int"),
         ever_applied=constant("evidence_ever_applied", "Int"),
+        last_applied=constant("evidence_last_applied", "Int"),
+        received_round=constant("evidence_received_round", "Int"),
+        read=SymbolicRead(
+            is_pending=constant("answered_is_pending", "Bool"),
+            commit_index=constant("answered_commit_index", "Int"),
+            has_led=constant("answered_has_led", "Bool"),
+            inherited_index=constant("answered_inherited_index", "Int"),
+            is_confirmed=constant("answered_is_confirmed", "Bool"),
+        ),
     ),
     output=SymbolicOutput(
         is_send=constant("is_send", "Bool"),
         message=constant("output_message", "Message"),
         is_apply=constant("is_apply", "Bool"),
+        is_restore=constant("is_restore", "Bool"),
+        is_answer=constant("is_answer", "Bool"),
         index=constant("output_index", "Int"),
         entry=constant("output_entry", "Entry"),
     ),

@@ -18,6 +18,7 @@ from spec.proof.logic.formulas import (
     FunctionSymbol,
     If,
     Implies,
+    Or,
     Sort,
     expr_of,
 )
@@ -96,6 +97,11 @@ sent_entry = FunctionSymbol("sent_entry", "Entry", 2)
 leader_commit = _field("leader_commit")
 success = _field("success")
 match_index = _field("match_index")
+message_round = _field("round")
+last_included_index = _field("last_included_index")
+last_included_term = _field("last_included_term")
+names_other_members = FunctionSymbol("names_other_members", "Bool", 1)
+"""Whether an InstallSnapshot names members, and not those of the cluster."""
 
 
 def is_vote(message: Expr) -> Expr:
@@ -116,30 +122,51 @@ def is_acknowledgement(message: Expr) -> Expr:
 # --- logs ----------------------------------------------------------------------------------------
 
 
+_ZERO = expr_of(0)
+
+
 @dataclass(frozen=True, slots=True)
 class SymbolicLog:
-    """A log. It begins at index 1; there are no snapshots."""
+    """A log: the entries after its base (§7). Guards see such logs; invariants see `whole` ones."""
 
     length: Expr
+    """The last index."""
     at: Callable[[Expr], Expr]
-    """The entry at an index, meaningful from 1 to `length`."""
+    """The entry at an index, meaningful from 1 to `length`. Up to `base` it is a ghost: the server
+    has discarded it, and no guard depends on it."""
+    base: Expr = _ZERO
+    base_term: Expr = _ZERO
+
+    @property
+    def whole(self) -> SymbolicLog:
+        """The log with its discarded entries put back."""
+        return SymbolicLog(self.length, self.at)
 
     @property
     def last_term(self) -> Expr:
-        """The term of the last entry; 0 if the log is empty."""
-        return If(Equal(self.length, 0), 0, entry_term(self.at(self.length)))
+        """The term of the last entry; that of the base if there is none."""
+        return If(Equal(self.length, self.base), self.base_term, entry_term(self.at(self.length)))
 
     def covers(self, index: Expr) -> Expr:
         """Whether the log has an entry at an index."""
-        return And(expr_of(1) <= index, index <= self.length)
+        is_after_base = expr_of(1) <= index if self.base == _ZERO else self.base < index
+        return And(is_after_base, index <= self.length)
+
+    def has_discarded(self, index: Expr) -> Expr:
+        """Whether a snapshot has replaced the entry at an index."""
+        return And(expr_of(1) <= index, index <= self.base)
 
     def has_term(self, index: Expr, term: Expr) -> Expr:
-        """Whether the entry at an index has this term; index 0 has term 0."""
+        """Whether the entry or the base at an index has this term."""
         return If(
-            Equal(index, 0),
-            Equal(term, 0),
+            Equal(index, self.base),
+            Equal(term, self.base_term),
             And(self.covers(index), Equal(entry_term(self.at(index)), term)),
         )
+
+    def accepts(self, index: Expr, term: Expr) -> Expr:
+        """As `has_term`; before the base, any term passes, since it cannot be compared."""
+        return Or(index < self.base, self.has_term(index, term))
 
     def has(self, index: Expr, entry: Expr) -> Expr:
         """Whether the log has this entry at an index."""
@@ -154,12 +181,24 @@ class SymbolicLog:
         return And(length <= self.length, same)
 
     def matches(self, request: Expr) -> Expr:
-        """Whether the log has all entries of an AppendEntries, and the one that precedes them."""
+        """Whether the log has all entries of an AppendEntries, and the one that precedes them.
+        Every log begins at index 0, even a compacted one."""
+        index, term = prev_log_index(request), prev_log_term(request)
         entries = ForAll(
             ("Int",),
             lambda i: Implies(has_entry_for(request, i), self.has(i, sent_entry(request, i))),
         )
-        return And(self.has_term(prev_log_index(request), prev_log_term(request)), entries)
+        return And(If(Equal(index, 0), Equal(term, 0), self.has_term(index, term)), entries)
+
+    def contains(self, request: Expr) -> Expr:
+        """As `matches`, but whatever the snapshot covers passes."""
+        entries = ForAll(
+            ("Int",),
+            lambda i: Implies(
+                And(has_entry_for(request, i), self.base < i), self.has(i, sent_entry(request, i))
+            ),
+        )
+        return And(self.accepts(prev_log_index(request), prev_log_term(request)), entries)
 
 
 def is_up_to_date(term: Expr, index: Expr, other_term: Expr, other_index: Expr) -> Expr:

@@ -21,12 +21,12 @@ from model_check.studies.proof.prove import (
     prove,
 )
 from spec import formats
-from spec.proof.guards import GUARDS, WITHOUT_GUARD
+from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.logic.formulas import FALSE, Equal, Expr, ForAll, Implies, constant, subgoals
 from spec.proof.obligations import PROPERTY_LAYERS, Obligation, Theory
 from spec.properties import PROPERTY_NAMES
-from spec.rules import RULES
+from spec.rules import SAFETY_RULES
 from tests.support.deadlines import out_of_time_when
 from tests.support.paths import ROOT
 from tests.support.write_unsat_cores import as_json, find_cores
@@ -153,7 +153,8 @@ def test_what_is_proved_of_which_rules_is_told(capsys: pytest.CaptureFixture[str
     assert validated(capsys.readouterr().out)["not_assumed"] == WITHOUT_GUARD
     assert run(arguments) == 4
     out = capsys.readouterr().out
-    assert f"rules        {len(GUARDS) - 1} of {len(RULES)} are assumed" in out
+    assumed = len(GUARDS) - len(READ_GUARDS) - 1
+    assert f"rules        {assumed} of {len(SAFETY_RULES)} are assumed" in out
     assert "the proof assumes synchronous writes" in out
     for each, reason in WITHOUT_GUARD.items():
         assert f"not assumed by raft-ref prove: {each}, since {reason}" in out

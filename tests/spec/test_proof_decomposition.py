@@ -7,10 +7,13 @@ from itertools import pairwise
 
 import pytest
 
+from model_check.studies.proof.solvers import Attempt, is_proved, model
 from spec.proof.actions import ACTIONS
-from spec.proof.decomposition import Substep, substeps
-from spec.proof.logic.formulas import TRUE, subexpressions
-from spec.proof.step import ANY_STEP, SymbolicServer, SymbolicStep
+from spec.proof.decomposition import Substep, step_hypotheses, substeps
+from spec.proof.finite_domains import FiniteDomains
+from spec.proof.logic.formulas import TRUE, Or, subexpressions
+from spec.proof.logic.smtlib import script
+from spec.proof.step import ANY_STEP, SymbolicOutput, SymbolicServer, SymbolicStep
 
 FIELDS = {each.name for each in fields(SymbolicServer)}
 
@@ -28,8 +31,20 @@ def test_each_substep_begins_where_the_one_before_it_ends() -> None:
     assert steps[-1].after == ANY_STEP.after
     for earlier, later in pairwise(steps):
         assert later.before in (earlier.after, earlier.before)  # or it is an alternative
-    append, propose = (each for each in substeps() if "log" in changed(each.step))
-    assert (append.step, append.is_skipped) == (propose.step, propose.is_skipped)
+    first, *others = (each for each in substeps() if "log" in changed(each.step))
+    assert all((each.step, each.is_skipped) == (first.step, first.is_skipped) for each in others)
+
+
+def test_a_change_of_the_log_is_one_of_the_actions_on_logs() -> None:
+    of_log = [each for each in substeps() if "log" in changed(each.step)]
+    goal = Or(of_log[0].is_skipped, *(each.is_taken for each in of_log))
+    assert is_proved("z3", script({}, goal), Attempt(0, 60_000))
+
+
+@pytest.mark.parametrize("substep", substeps(), ids=lambda substep: substep.action)
+def test_some_step_that_obeys_the_rules_has_the_substep(substep: Substep) -> None:
+    formulas = [*step_hypotheses().values(), substep.is_taken]
+    assert model(FiniteDomains(2, 1, 2).script(formulas, {}), 60_000) is not None
 
 
 @pytest.mark.parametrize("substep", substeps(), ids=lambda substep: substep.action)
@@ -40,10 +55,13 @@ def test_a_substep_changes_what_its_action_changes(substep: Substep) -> None:
 
 def test_the_substeps_cover_all_that_a_step_may_do() -> None:
     assert set().union(*(changed(each.step) for each in substeps())) == FIELDS
-    actions = {each.action for each in substeps()} | {"receive", "apply"}
+    of_evidence = {"receive", "forget", "begin-read", "check-read", "drop-read"}
+    actions = {each.action for each in substeps()} | of_evidence
     assert actions == {each.name for each in ACTIONS}
-    (sends,) = (each.step for each in substeps() if each.action == "send")
-    assert sends.output == ANY_STEP.output  # a message, or an entry that is applied
+    for flag in (each.name for each in fields(SymbolicOutput) if each.name.startswith("is_")):
+        (substep,) = (each for each in substeps() if getattr(each.step.output, flag) == TRUE)
+        (action,) = (each for each in ACTIONS if getattr(each.step.output, flag) == TRUE)
+        assert (substep.action, substep.is_taken) == (action.name, getattr(ANY_STEP.output, flag))
     assert all(each.step.evidence == ANY_STEP.evidence for each in substeps())
 
 

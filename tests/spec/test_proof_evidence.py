@@ -56,22 +56,25 @@ SYMBOLS = {
     "highest_applied": "ever_applied",
 }
 """By field of `Evidence`: the part of the proof's state that stands for it."""
-# See `WITHOUT_GUARD`; and the proof begins with empty logs, and has no snapshots.
+COMPARED_ALONG_RUNS = {"last_applied", "reads"}
+"""See ``test_proof_history.py``."""
+# See `WITHOUT_GUARD`; and the proof begins with empty logs.
 NOT_IN_PROOF = {
     "highest_commit",
     "unknown_messages",
     "leaders",
-    "last_applied",
+    "lease",
+    "replaced_log",
     "applied_unseen",
     "snapshot_at_start",
 }
 
 
 def test_every_field_of_evidence_is_in_the_proof_or_known_not_to_be() -> None:
-    """Only the rules of features read expiring evidence, and the proof assumes none of them."""
+    """Only the rules of liveness read expiring evidence, and the proof assumes none of them."""
     assert {
         each.name for each in fields(Evidence)
-    } - EXPIRING_EVIDENCE == SYMBOLS.keys() | NOT_IN_PROOF
+    } - EXPIRING_EVIDENCE == SYMBOLS.keys() | COMPARED_ALONG_RUNS | NOT_IN_PROOF
 
 
 @cache
@@ -85,7 +88,7 @@ def symbols_before(
     """The symbols before evidence is updated, when the log has already changed."""
     evidence, log = before.evidence, after_step.log
     return {
-        **message_symbols(UNDEFINED),
+        **message_symbols(UNDEFINED, SERVERS),
         "entry_term": lambda entry: entry.term,
         "server": 1,
         "received": message is not None,
@@ -93,6 +96,8 @@ def symbols_before(
         "new_term": after_step.current_term,
         "current_term": lambda server: before.state.current_term,
         "log_length": lambda server: log.last_index,
+        "log_base": lambda server: log.snapshot_index,
+        "log_base_term": lambda server: log.snapshot_term,
         "log_entry": lambda server, index: log.entry_at(index),
         "votes_granted": lambda server, other: other in evidence.votes_granted,
         "acknowledged_index": lambda server, other: evidence.match_index.get(other, 0),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
 from itertools import product
 
@@ -42,7 +42,7 @@ from spec.proof.state import ClusterState
 from spec.proof.step import ANY_STEP
 from spec.proof.vocabulary import APPEND_ENTRIES, kind, leader_commit
 from spec.properties import FIGURE_3
-from spec.rules import RULES, RULES_BY_ID
+from spec.rules import RULES_BY_ID, SAFETY_RULES
 from spec.rules.rule import Rule
 from tests.support.observed_steps import BREACHES
 from tests.support.random_steps import Way
@@ -130,8 +130,10 @@ def events(rule: Rule, bounds: Bounds) -> Iterator[Event]:
     yield from map(Receive, requests if rule.id.startswith("FOLLOWER") else requests[::7])
 
 
-GUARDED = [rule for rule in RULES if rule.id not in WITHOUT_GUARD]
+GUARDED = [rule for rule in SAFETY_RULES if rule.id not in WITHOUT_GUARD]
 """The rules that have a guard."""
+BASIC = [rule for rule in GUARDED if rule.group not in ("snapshot", "read")]
+"""Those that a step without snapshots and reads can break."""
 
 KNOWLEDGE = (
     NO_EVIDENCE,
@@ -209,13 +211,17 @@ UNDEFINED = (
 
 
 def disagreement(
-    rule: Rule, guard: Guard, bounds: Bounds, undefined: tuple[Undefined, ...] = UNDEFINED
+    rule: Rule,
+    guard: Guard,
+    bounds: Bounds,
+    undefined: tuple[Undefined, ...] = UNDEFINED,
+    enumerated: Callable[[Rule, Bounds], Iterator[ObservedStep]] = steps,
 ) -> ObservedStep | None:
     """A step that only one of a rule and a guard allows, if there is one."""
     finite = [
         FiniteGuard.of(guard, bounds.servers, 2 * bounds.max_log + 1, each) for each in undefined
     ]
-    for step in steps(rule, bounds):
+    for step in enumerated(rule, bounds):
         is_obeyed = rule.predicate(step) is None
         if any(each.obeys(step) is not is_obeyed for each in finite):
             return step
@@ -224,39 +230,43 @@ def disagreement(
 
 def test_each_rule_has_a_guard_or_a_reason_to_have_none() -> None:
     assert list(GUARDS) == [rule.id for rule in GUARDED]
-    assert {rule.id for rule in RULES} - set(GUARDS) == WITHOUT_GUARD.keys()
+    assert {rule.id for rule in SAFETY_RULES} - set(GUARDS) == WITHOUT_GUARD.keys()
 
 
 def test_the_state_of_the_proof_lacks_what_rules_without_a_guard_are_about() -> None:
     """It records neither in which order entries were applied, nor what clients were answered, nor
-    what a disk has yet to write."""
-    of_disks = {rule.id for rule in RULES if rule.group == "disk"}
-    assert set(WITHOUT_GUARD) == {"APPLY-ORDER", "REDIRECT-LEADER"} | of_disks
+    what a disk has yet to write, nor leases."""
+    of_disks = {rule.id for rule in SAFETY_RULES if rule.group == "disk"}
+    of_leases = {rule.id for rule in SAFETY_RULES if rule.id.startswith("LEASE-")}
+    assert (
+        set(WITHOUT_GUARD)
+        == {"APPLY-ORDER", "REDIRECT-LEADER", "SNAPSHOT-APPLIED"} | of_disks | of_leases
+    )
     parts = {each.name for each in fields(ClusterState)}
-    applied = {"applied", "applied_term", "ever_applied", "ever_applied_term"}
+    applied = {"applied", "applied_term", "ever_applied", "last_applied"}
     assert {name for name in parts if "appl" in name} == applied
-    words = "client", "redirect", "disk", "durable", "write"
+    words = "client", "redirect", "disk", "durable", "write", "lease"
     assert not {name for name in parts if any(word in name for word in words)}
     assert not {"StateMachineOrder", "ClientRedirection"} & PROPERTY_LAYERS.keys()
     assert set(FIGURE_3) <= PROPERTY_LAYERS.keys()
     assert all(len(reason) > 50 for reason in WITHOUT_GUARD.values())
 
 
-@pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
+@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
     assert disagreement(rule, GUARDS[rule.id], ALONE, UNDEFINED[:1]) is None
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", [ALONE, PAIR], ids=["one", "two"])
-@pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
+@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
 def test_a_guard_does_not_depend_on_undefined_values(rule: Rule, bounds: Bounds) -> None:
     assert disagreement(rule, GUARDS[rule.id], bounds) is None
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", [THREE, WIDE], ids=["three", "two-values"])
-@pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
+@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule_with_longer_logs(rule: Rule, bounds: Bounds) -> None:
     assert disagreement(rule, GUARDS[rule.id], bounds, UNDEFINED[:2]) is None
 
@@ -265,13 +275,15 @@ def test_a_guard_is_equivalent_to_its_rule_with_longer_logs(rule: Rule, bounds: 
 def test_a_guard_is_equivalent_to_its_rule_on_breaches_of_every_rule(rule: Rule) -> None:
     finite = [FiniteGuard.of(GUARDS[rule.id], frozenset({1, 2, 3}), 5, each) for each in UNDEFINED]
     for _, step in BREACHES:
+        if rule.group == "snapshot" and step.after.disk is not None:
+            continue  # the proof assumes synchronous writes
         is_obeyed = rule.predicate(step) is None
         assert all(each.obeys(step) is is_obeyed for each in finite)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("wrong", [TRUE, FALSE], ids=["nothing", "everything"])
-@pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
+@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
 def test_a_guard_that_forbids_nothing_or_everything_is_found(rule: Rule, wrong: Expr) -> None:
     assert disagreement(rule, lambda _: wrong, PAIR) is not None
 
@@ -314,6 +326,8 @@ SYMBOLS = {
     "role": "role",
     "log_length": "log",
     "log_entry": "log",
+    "log_base": "log",
+    "log_base_term": "log",
     "commit_index": "commit_index",
 }
 

@@ -47,22 +47,36 @@ BY_RULE: dict[str, tuple[str, FiniteDomains]] = {
     "ACK-CONFIRMED": ("consecution/send/sent-acknowledgements-are-matched/0", THREE),
     "COMMIT-QUORUM": ("consecution/commit/committed-is-on-majority/2", TWO),
     "COMMIT-CURRENT-TERM": ("consecution/commit/committed-is-on-majority/2", TWO),
-    "COMMIT-CONFIRMED": ("consecution/commit/commit-index-is-committed/2", ONE),
-    "COMMIT-CLAIMED": ("consecution/commit/commit-index-is-committed/0", ONE),
+    "COMMIT-CONFIRMED": ("consecution/commit/known-index-is-committed/2", ONE),
+    "COMMIT-CLAIMED": ("consecution/commit/known-index-is-committed/0", ONE),
     "APPLY-COMMITTED": ("consecution/apply/applied-is-committed/0", ONE),
     "RESTART-TERM": ("consecution/enter-term/votes-are-of-terms-reached/1", ONE),
     "RESTART-VOTE": ("consecution/vote/one-vote-per-term/0", ONE),
     "RESTART-LOG": ("consecution/append/logs-have-leader-prefixes/0", ONE),
     "MESSAGE-WELL-FORMED": ("consecution/send/sent-votes-were-given/0", ONE),
+    "SNAPSHOT-COMMITTED": ("consecution/compact/bases-are-known/0", TWO),
+    "SNAPSHOT-TRUTHFUL": ("consecution/send/sent-snapshots-match-leader-log/0", TWO),
+    "SNAPSHOT-SOURCE": ("consecution/replace-log/logs-have-leader-prefixes/0", TWO_ENTRIES),
+    "SNAPSHOT-AHEAD": ("consecution/replace-log/logs-have-leader-prefixes/0", TWO_ENTRIES),
+    "SNAPSHOT-KEEPS": ("consecution/replace-log/logs-have-leader-prefixes/0", TWO_ENTRIES),
+    "READ-LEADER": ("property/answer-read/LinearizableReads/0", TWO),
+    "READ-OWN-TERM": ("property/answer-read/LinearizableReads/0", TWO),
+    "READ-INDEX": ("property/answer-read/LinearizableReads/0", TWO),
+    "READ-CONFIRMED": ("property/answer-read/LinearizableReads/0", TWO),
+    "READ-ROUND": ("consecution/send/answered-rounds-were-sent/1", TWO),
+    "READ-APPLIED": ("property/answer-read/LinearizableReads/1", TWO),
 }
-"""By rule: an obligation that is lost without it, that an action preserves an invariant; and
-domains that suffice for a counterexample."""
+"""By rule: an obligation that is lost without it, that an action preserves an invariant or a
+property; and domains that suffice for a counterexample."""
 
 LEMMAS_LOST = {
     "LEADER-APPEND-ONLY": "propose",
     "FOLLOWER-PREV-MATCH": "append",
     "FOLLOWER-SPLICE-SOURCE": "append",
     "COMMIT-CONFIRMED": "commit",
+    "SNAPSHOT-SOURCE": "replace-log",
+    "SNAPSHOT-AHEAD": "replace-log",
+    "SNAPSHOT-KEEPS": "replace-log",
 }
 """By rule: the action of which only a lemma is lost. Without the lemma, an invariant is lost."""
 
@@ -89,14 +103,8 @@ BY_INVARIANT: dict[str, tuple[str, FiniteDomains]] = {
         "consecution/vote/candidates-have-choosable-entries/0",
         ONE,
     ),
-    "logs-have-leader-prefixes": (
-        "consecution/enter-term/start-logs-have-leader-prefixes/1",
-        ONE,
-    ),
-    "leader-logs-have-leader-prefixes": (
-        "consecution/append/logs-have-leader-prefixes/0",
-        TWO,
-    ),
+    "logs-have-leader-prefixes": ("consecution/enter-term/start-logs-have-leader-prefixes/1", ONE),
+    "leader-logs-have-leader-prefixes": ("consecution/append/logs-have-leader-prefixes/0", TWO),
     "start-logs-have-leader-prefixes": (
         "consecution/vote/candidates-have-choosable-entries/0",
         TWO_ENTRIES,
@@ -109,7 +117,7 @@ BY_INVARIANT: dict[str, tuple[str, FiniteDomains]] = {
         "consecution/vote/candidates-have-choosable-entries/0",
         TWO_ENTRIES,
     ),
-    "lengths-are-nonnegative": ("lemma/commit/commits-from-leader-log/0", BELOW_ZERO),
+    "lengths-are-nonnegative": ("lemma/append/leader-has-known-entries/1", BELOW_ZERO),
     "logs-are-unchanged-without-leader": (
         "consecution/vote/candidates-have-choosable-entries/0",
         ONE,
@@ -119,10 +127,7 @@ BY_INVARIANT: dict[str, tuple[str, FiniteDomains]] = {
     "matches-last-for-their-term": ("lemma/commit/commits-from-leader-log/0", ONE),
     "leaders-match-themselves": ("consecution/commit/committed-is-on-majority/4", TWO),
     "confirmed-is-matched": ("lemma/commit/commits-from-leader-log/0", ONE),
-    "received-acknowledgements-are-matched": (
-        "consecution/commit/committed-is-on-majority/4",
-        TWO,
-    ),
+    "received-acknowledgements-are-matched": ("consecution/commit/committed-is-on-majority/4", TWO),
     "append-entries-are-from-leaders": ("consecution/append/logs-have-leader-prefixes/0", TWO),
     "append-entries-match-leader-log": (
         "consecution/append/leader-logs-are-recorded/0",
@@ -142,20 +147,48 @@ BY_INVARIANT: dict[str, tuple[str, FiniteDomains]] = {
         TWO_ENTRIES,
     ),
     "committed-is-on-majority": ("lemma/later-leaders-have-committed-entries/0", ONE),
-    "commit-index-is-committed": ("consecution/apply/applied-is-committed/1", ONE),
-    "ever-applied-is-committed": ("consecution/apply/applied-is-committed/1", ONE),
+    "known-index-is-committed": (
+        "consecution/win-election/leader-commit-index-is-committed/0",
+        TWO,
+    ),
+    "commit-index-is-known": ("consecution/commit/leader-commit-index-is-recorded/0", TWO),
+    "ever-applied-is-known": ("consecution/apply/applied-is-committed/1", ONE),
     "known-committed-is-committed": ("property/LeaderCompleteness/2", TWO_ENTRIES),
-    "leader-commit-index-is-committed": ("consecution/commit/commit-index-is-committed/0", ONE),
+    "leader-commit-index-is-committed": ("consecution/commit/known-index-is-committed/0", ONE),
     "no-leader-commit-index-without-leader": (
         "consecution/win-election/leader-commit-index-is-committed/0",
         TWO,
     ),
     "leader-commit-index-is-recorded": ("consecution/send/sent-leader-commit-is-known/0", TWO),
     "sent-leader-commit-is-known": ("consecution/receive/received-leader-commit-is-known/0", TWO),
-    "received-leader-commit-is-known": ("consecution/commit/commit-index-is-committed/0", ONE),
+    "received-leader-commit-is-known": ("consecution/commit/known-index-is-committed/0", ONE),
     "applied-is-committed": ("property/StateMachineSafety/0", TWO_ENTRIES),
+    "bases-are-in-whole-log": ("consecution/receive/matches-last-for-their-term/0", TWO),
+    "bases-are-known": ("consecution/commit/leader-commit-index-is-recorded/0", TWO),
+    "sent-snapshots-match-leader-log": ("consecution/replace-log/bases-are-in-whole-log/0", TWO),
+    "sent-snapshots-are-known": ("consecution/replace-log/highest-commit-is-a-leaders/0", TWO),
+    "known-entries-were-held": ("consecution/win-election/known-leader-entries-were-held/0", TWO),
+    "known-leader-entries-were-held": ("consecution/compact/known-entries-were-held/0", TWO),
+    "last-applied-is-known": ("property/answer-read/LinearizableReads/1", TWO),
+    "highest-commit-covers-known": ("consecution/replace-log/highest-commit-is-a-leaders/0", TWO),
+    "highest-commit-is-a-leaders": ("consecution/begin-read/required-index-is-committed/0", TWO),
+    "earlier-entries-are-inherited": (
+        "consecution/check-read/confirmed-reads-cover-required-index/0",
+        TWO,
+    ),
+    "rounds-are-sent-by-leaders": ("consecution/begin-read/deposed-leaders-get-no-answers/1", TWO),
+    "rounds-in-messages-are-recorded": ("consecution/receive/received-rounds-were-sent/0", TWO),
+    "received-rounds-were-sent": ("consecution/send/answered-rounds-were-sent/1", TWO),
+    "answered-rounds-were-sent": ("consecution/begin-read/deposed-leaders-get-no-answers/1", TWO),
+    "received-answers-were-given": ("lemma/check-read/no-later-term-is-required/0", TWO),
+    "required-index-is-committed": (
+        "consecution/check-read/confirmed-reads-cover-required-index/0",
+        TWO,
+    ),
+    "deposed-leaders-get-no-answers": ("lemma/check-read/no-later-term-is-required/0", TWO),
+    "confirmed-reads-cover-required-index": ("property/answer-read/LinearizableReads/0", TWO),
 }
-"""By invariant, the same; the obligation may also be a lemma or a property."""
+"""By invariant, the same; the obligation may also be a lemma."""
 
 REDUNDANT = [rule for rule in GUARDS if NECESSITY[rule].need == "redundant" and rule != DERIVED]
 

@@ -22,6 +22,7 @@ from model_check.studies.proof.solvers import (
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import SERVER, ProofAction
 from spec.proof.decomposition import step_hypotheses
+from spec.proof.guards import READ_GUARDS
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import (
     CONSEQUENCES,
@@ -39,7 +40,13 @@ from spec.proof.logic.formulas import (
     subgoals,
 )
 from spec.proof.logic.smtlib import is_alpha_equivalent, script
-from spec.proof.obligations import USABLE_LAYERS, Obligation, ObligationKind, Theory
+from spec.proof.obligations import (
+    PROPERTY_LAYERS,
+    USABLE_LAYERS,
+    Obligation,
+    ObligationKind,
+    Theory,
+)
 from spec.proof.state import PRE, ClusterState
 from spec.proof.vocabulary import ASSUMPTIONS
 from tests.support.write_unsat_cores import unsat_core
@@ -205,6 +212,29 @@ def test_a_layer_uses_only_itself_and_lower_layers() -> None:
             if name in LAYER_OF and (obligation.about, name) != INSTANTIATED
         }
         assert used <= set(USABLE_LAYERS[own]), obligation.name
+
+
+@pytest.mark.parametrize("name", ["ElectionSafety", "LogMatching"])
+def test_the_proof_of_one_property_proves_all_lemmas_that_it_assumes(name: str) -> None:
+    found = list(Theory().obligations([name]))
+    proved = {(each.action, each.about) for each in found if each.kind == "lemma"}
+    assumed = {(each.action, other) for each in found for other in each.hypotheses}
+    assert assumed & LEMMAS.keys() <= proved
+    assert {other for _, other in assumed} & LAYER_OF.keys() <= {each.about for each in found}
+
+
+def test_only_linearizable_reads_assumes_the_rules_on_reads() -> None:
+    """They do not bind a server that reads by lease, or not at all."""
+    for each in Theory().obligations(PROPERTY_LAYERS.keys() - {"LinearizableReads"}):
+        assert not READ_GUARDS.keys() & each.hypotheses.keys(), each.name
+
+
+def test_only_state_machine_safety_needs_the_assumption_on_discarded_entries() -> None:
+    def needing(hypothesis: str) -> set[str]:
+        return {each.about for each in obligations() if hypothesis in UNSAT_CORES[each.name]}
+
+    assert needing("discarded-is-applied-unchanged") == {"side-conditions", "applied-is-committed"}
+    assert needing("applied-is-committed") == {"applied-is-committed", "StateMachineSafety"}
 
 
 def test_no_lemma_is_used_in_its_own_proof_even_indirectly() -> None:

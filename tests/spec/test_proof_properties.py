@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache
-from itertools import combinations
+from itertools import combinations, product
 from typing import Any
 
 import pytest
@@ -25,6 +25,7 @@ from raft_ref import (
     PersistentState,
     Restart,
 )
+from raft_ref.events import ReadReady
 from spec.proof.logic.evaluation import Interpretation, compiled
 from spec.proof.logic.formulas import Expr, FunctionSymbol, Sort, is_number, subexpressions
 from spec.proof.obligations import PROPERTY_LAYERS
@@ -35,12 +36,18 @@ from spec.properties import (
     ElectionSafety,
     LeaderAppendOnly,
     LeaderCompleteness,
+    LinearizableReads,
     LogMatching,
+    LogTermOrder,
     MonotonicTerm,
+    RaftStep,
+    SnapshotsAreCommitted,
     StateMachineSafety,
     VoteOncePerTerm,
 )
 from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeader
+from spec.properties.reads import ReadFact, ReadHistory
+from spec.properties.snapshots import SnapshotHistory
 from spec.property_forms import Step
 
 Comparison = Iterator[tuple[Interpretation, bool]]
@@ -69,6 +76,7 @@ POST = replace(
             "log_entry",
             "log_length",
             "commit_index",
+            "answered",
         )
     },
 )
@@ -112,6 +120,8 @@ def server_symbols(states: Mapping[int, NodeState], prefix: str = "") -> dict[st
         f"{prefix}role": lambda n: 2 if isinstance(states[n].role, Leader) else 0,
         f"{prefix}log_entry": lambda n, i: states[n].log.entry_at(i) or ENTRIES[0],
         f"{prefix}log_length": lambda n: states[n].log.last_index,
+        f"{prefix}log_base": lambda n: states[n].log.snapshot_index,
+        f"{prefix}log_base_term": lambda n: states[n].log.snapshot_term,
         f"{prefix}commit_index": lambda n: states[n].commit_index,
         "entry_term": lambda entry: entry.term,
     }
@@ -185,11 +195,51 @@ def applications(dice: random.Random) -> Comparison:
         )
 
 
+def compacted_state(dice: random.Random) -> NodeState:
+    state = random_state(dice)
+    return state.with_log(state.log.compacted(dice.randint(0, state.log.last_index)))
+
+
+def snapshots(dice: random.Random) -> Comparison:
+    item, empty = SnapshotsAreCommitted(), NodeState(PersistentState(0, None, Log()))
+    for _ in range(SAMPLES):
+        state = compacted_state(dice)
+        held = frozenset(dice.sample(list(product(range(1, MAX_LOG + 1), TERMS)), 4))
+        fact = item.fact(Step(1, empty, HeartbeatTimeout(), state, ())) or SnapshotHistory()
+        symbols = server_symbols({**dict.fromkeys(SERVERS, empty), dice.choice(SERVERS): state})
+        symbols["committed_while_held"] = lambda i, t, held=held: (i, t) in held
+        yield symbols, item.violation(item.remember(SnapshotHistory(held), fact)) is None
+
+
+def compacted_logs(dice: random.Random) -> Comparison:
+    for _ in range(SAMPLES):
+        state = compacted_state(dice)
+        step: RaftStep = Step(1, state.with_log(Log()), HeartbeatTimeout(), state, ())
+        yield server_symbols(dict.fromkeys(SERVERS, state)), LogTermOrder().violation(step) is None
+
+
+def answers(dice: random.Random) -> Comparison:
+    for _ in range(SAMPLES):
+        least, index, most = answer = tuple(dice.choices(range(MAX_LOG + 1), k=3))
+        history = ReadHistory(most, frozenset({(1, 0, least)}))
+        history = LinearizableReads().remember(
+            history, ReadFact(1, None, 0, 0, (ReadReady(0, index),))
+        )
+        symbols = {
+            "answered": lambda *_: False,
+            "after_answered": lambda *each, answer=answer: each == answer,
+        }
+        yield symbols, LinearizableReads().violation(history) is None
+
+
 FOR_STATES: dict[str, Callable[[random.Random], Comparison]] = {
     "ElectionSafety": leaderships,
     "LogMatching": logs,
     "LeaderCompleteness": histories,
     "StateMachineSafety": applications,
+    "SnapshotsAreCommitted": snapshots,
+    "LogTermOrder": compacted_logs,
+    "LinearizableReads": answers,
 }
 FOR_STEPS = {
     "LeaderAppendOnly": LeaderAppendOnly(),
@@ -291,6 +341,27 @@ def test_all_entries_up_to_the_commit_index_of_any_server_are_recorded(role: int
         if state["known_committed"](index, entry, term)
     }
     assert found == {(1, ENTRIES[0], 7), (2, ENTRIES[1], 7)}
+
+
+def test_a_commit_of_a_discarded_entry_does_not_justify_a_snapshot() -> None:
+    state = state_after("commit", 0, new_commit_index=2, log_base=lambda n: 1)
+    found = [each for each in product(range(4), range(9)) if state["committed_while_held"](*each)]
+    assert found == [(2, 1)]
+
+
+@pytest.mark.parametrize("is_pending", [False, True])
+def test_every_answer_is_recorded_with_its_limits(is_pending: bool) -> None:
+    state = state_after(
+        "answer-read",
+        0,
+        read=5,
+        answered_index=2,
+        highest_commit=3,
+        read_is_pending=lambda n, r: is_pending,
+        required_index=lambda n, r: 1,
+    )
+    found = [each for each in product(range(4), repeat=3) if state["answered"](*each)]
+    assert found == [(1 if is_pending else 0, 2, 3)]
 
 
 def test_all_applied_entries_are_recorded() -> None:

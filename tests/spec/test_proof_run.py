@@ -19,7 +19,7 @@ from spec import formats
 from spec.proof.actions import ACTIONS
 
 
-def test_all_hypotheses_hold_in_an_execution_up_to_a_commit_in_a_second_term() -> None:
+def test_all_hypotheses_hold_in_an_execution_with_commits_a_snapshot_and_a_read() -> None:
     assert broken_invariants(initial_state()) == ()
     results = list(replay(EXECUTION))
     assert [each.step for each in results] == EXECUTION
@@ -27,8 +27,8 @@ def test_all_hypotheses_hold_in_an_execution_up_to_a_commit_in_a_second_term() -
         assert (each.step, each.refused, each.broken) == (each.step, (), ())
     assert {each.step.action for each in results} == {action.name for action in ACTIONS}
     committed_index: Any = results[-1].state["committed_index"]
-    assert [results[-1].committed(server) for server in (1, 2, 3)] == [1, 1, 1]
-    assert [committed_index(term) for term in (1, 2)] == [0, 1]
+    assert [results[-1].committed(server) for server in (1, 2, 3)] == [2, 2, 1]
+    assert [committed_index(term) for term in (1, 2)] == [0, 2]
 
 
 def test_the_execution_has_a_duplicate_a_late_message_a_lost_commit_index_and_a_conflict() -> None:
@@ -68,9 +68,15 @@ def test_a_vote_without_a_request_is_refused() -> None:
     assert last.refused == ("VOTE-REQUESTED",)
 
 
+def test_an_answer_before_the_round_is_answered_is_refused() -> None:
+    until = next(n for n, each in enumerate(EXECUTION) if each.action == "check-read") + 1
+    *_, last = replay([*EXECUTION[:until], ProofStep("answer-read", 2, {"answered_index": 2})])
+    assert last.refused == ("READ-CONFIRMED",)
+
+
 def test_a_broken_invariant_is_found() -> None:
     state = {**initial_state(), "commit_index": lambda server: 1}
-    assert "commit-index-is-committed" in broken_invariants(state)
+    assert "commit-index-is-known" in broken_invariants(state)
 
 
 def test_a_broken_consequence_is_found() -> None:
@@ -98,11 +104,11 @@ def test_the_command_shows_each_action_and_the_execution(
     report = json.loads(path.read_text())
     Draft202012Validator(formats.schema("prove_report")).validate(report)
     assert (report["verdict"], len(report["run"])) == ("satisfiable", len(EXECUTION))
-    assert report["committed"] == {"1": 1, "2": 1, "3": 1}
+    assert report["committed"] == {"1": 2, "2": 2, "3": 1}
     lines = capsys.readouterr().out.splitlines()
     assert sum(line.endswith(" possible") for line in lines) == len(ACTIONS)
     assert sum(line.lstrip()[:1].isdigit() for line in lines) == len(EXECUTION)
-    assert lines[-1].endswith("S1 1, S2 1, S3 1")
+    assert lines[-1].endswith("S1 2, S2 2, S3 1")
 
 
 def test_the_command_shows_why_an_execution_is_refused(

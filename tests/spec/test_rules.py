@@ -467,8 +467,8 @@ def test_rules_that_the_proof_does_not_assume_are_named_with_the_reason(
     assert run(["rules", "--json", "-"]) == 0
     rows = json.loads(capsys.readouterr().out)["rules"]
     reasons = {row["id"]: row["not_assumed"] for row in rows}
-    assert all(reasons.pop(rule.id) for rule in RULES_BY_ID.values() if rule.features)
-    assert reasons == {rule.id: WITHOUT_GUARD.get(rule.id) for rule in RULES}
+    assert all(reasons.pop(rule.id) for rule in RULES_BY_ID.values() if rule.serves_liveness)
+    assert reasons == {each: WITHOUT_GUARD.get(each) for each in reasons}
     assert run(["rules"]) == 0
     out = capsys.readouterr().out
     for each, reason in WITHOUT_GUARD.items():

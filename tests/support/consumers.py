@@ -305,7 +305,12 @@ def _said() -> frozenset[Message]:
     )
 
 
-_SYMBOLS = {"term": "message_term", "entries": "sent_entry"}
+_SYMBOLS = {
+    "term": "message_term",
+    "entries": "sent_entry",
+    "round": "message_round",
+    "members": "names_other_members",
+}
 
 
 def proof(kind: type, samples: Samples) -> list[str]:

@@ -36,21 +36,46 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.events import Compact, ReadLost, ReadReady, ReadRequest, Restore
 from raft_ref.members import Members
+from raft_ref.messages import InstallSnapshot
 from spec.most_general.server import ROLES
 from spec.observation.evidence import NO_EVIDENCE, Evidence, MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
+from spec.observation.reads import PendingRead, ReadEvidence
 
+READ_IDS = (1, 2)
 MAX_LOG = 6
 MAX_INDEX = 12
 """No index is greater, of whatever log or message."""
 
 
 def random_steps(seed: int, count: int) -> Iterator[ObservedStep]:
-    """Steps of server 1, among one to five."""
+    """Steps of server 1, among one to five; every other one with snapshots and reads."""
     chance = Random(seed)  # noqa: S311 - not for secrets
-    for _ in range(count):
-        yield _Drawn(chance, range(1, chance.randint(1, 5) + 1)).step()
+    for number in range(count):
+        drawn = _DrawnWithFeatures if number % 2 else _Drawn
+        yield drawn(chance, range(1, chance.randint(1, 5) + 1)).step()
+
+
+def random_run(seed: int, servers: range, length: int) -> Iterator[ObservedStep]:
+    """Consecutive steps of server 1 from its initial state, with snapshots and reads. It often
+    leads. Of all rules it keeps only that terms never decrease, in time and along its log."""
+    drawn = _DrawnWithFeatures(Random(seed), servers)  # noqa: S311 - not for secrets
+    initial = NodeState(PersistentState(0, None, Log()))
+    monitored = MonitorState(
+        1, Members.all_voting(servers), initial, Evidence(reads=ReadEvidence())
+    )
+    for _ in range(length):
+        before = monitored.state
+        after = drawn.later(before)
+        log = replace(after.log, entries=tuple(sorted(after.log.entries, key=lambda e: e.term)))
+        persistent = PersistentState(before.current_term + drawn.is_so(0.15), None, log)
+        role = BARE_ROLES["leader"] if drawn.is_so(0.4) else after.role
+        after = NodeState(persistent, role, after.commit_index)
+        step = observe(monitored, drawn.event(before, after), after, tuple(drawn.outputs(after)))
+        yield step
+        monitored = step.after
 
 
 class Way(TypedDict):
@@ -189,3 +214,71 @@ class _Drawn:
 
     def or_any(self, number: int) -> int:
         return self.chance.randint(0, 3) if self.is_so(0.25) else number
+
+
+class _DrawnWithFeatures(_Drawn):
+    """Likewise, with snapshots and reads."""
+
+    def log(self) -> Log:
+        log = super().log()
+        return log.compacted(self.chance.randint(0, log.last_index))
+
+    def whole(self, log: Log) -> Log:
+        """The log with some entries in place of its snapshot."""
+        return Log((Entry(log.snapshot_term, "a"),) * log.snapshot_index + log.entries)
+
+    def later(self, before: NodeState) -> NodeState:
+        after = super().later(before.with_log(self.whole(before.log)))
+        last = after.log.last_index
+        base = before.log.snapshot_index if self.is_so(0.5) else self.chance.randint(0, last)
+        return after.with_log(after.log.compacted(min(base, last)))
+
+    def number(self) -> int:
+        return self.chance.randint(0, 3)
+
+    def read_id(self) -> int:
+        return self.chance.choice(READ_IDS)
+
+    def evidence(self) -> Evidence:
+        inherited = self.number() if self.is_so(0.7) else None
+        pending = tuple(
+            PendingRead(each, self.number(), self.number(), inherited, self.is_so(0.4))
+            for each in READ_IDS
+            if self.is_so(0.7)
+        )
+        reads = ReadEvidence(received=self.number(), confirmed=self.number(), pending=pending)
+        return replace(super().evidence(), last_applied=self.number(), reads=reads)
+
+    def event(self, before: NodeState, after: NodeState) -> Event:
+        if before.log.base != after.log.base and self.is_so(0.5):
+            way = Way(source=2, destination=1, term=self.or_any(after.current_term))
+            return Receive(self.snapshot(way, after.log, after.log.snapshot_index))
+        if self.is_so(0.25):
+            return ReadRequest(self.read_id()) if self.is_so(0.8) else Compact(self.number())
+        return super().event(before, after)
+
+    def outputs(self, after: NodeState) -> Iterator[Output]:
+        if self.is_so(0.15):
+            yield Restore(self.or_any(after.log.snapshot_index), after.log.snapshot_term)
+        yield from super().outputs(after)
+        if self.is_so(0.3):
+            read = self.read_id()
+            yield ReadReady(read, self.chance.randint(0, 5)) if self.is_so(0.8) else ReadLost(read)
+
+    def message(self, source: int, destination: int, log: Log) -> Message:
+        way = Way(source=source, destination=destination, term=self.number())
+        if self.is_so(0.2):
+            return self.snapshot(way, log, self.chance.randint(0, log.last_index))
+        message = super().message(source, destination, self.whole(log))
+        if isinstance(message, AppendEntries | AppendEntriesReply):
+            return replace(message, round=self.chance.randint(-1, 3))
+        return message
+
+    def snapshot(self, way: Way, log: Log, index: int) -> InstallSnapshot:
+        members = Members.all_voting(self.servers if self.is_so(0.7) else (1, 9))
+        return InstallSnapshot(
+            **way,
+            last_included_index=self.or_any(index),
+            last_included_term=self.or_any(self.whole(log).term_at(index) or 0),
+            members=members if self.is_so(0.5) else None,
+        )

@@ -1,4 +1,4 @@
-"""An execution up to a commit in a second term, as a sequence of the proof's actions.
+"""An execution with a commit in a second term, a snapshot and a read, as actions of the proof.
 
 There are three servers. S1 is elected in term 1 and appends an entry. S2 is elected in term 2
 without that entry, appends another one, and commits it by counting replicas; S3 follows. Then come
@@ -7,12 +7,14 @@ the things that networks and servers may do besides:
 - S2 receives S1's request for a vote again, a term too late.
 - S1 replaces its entry by S2's.
 - S3 crashes, loses its commit index, and learns it again from a duplicated request.
+- S2 commits a second entry, and compacts its log. S1 lacks the entry, and installs the snapshot.
+- S2 answers a read once S1 has answered a round. S3 refuses a read.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from raft_ref import (
@@ -24,6 +26,7 @@ from raft_ref import (
     RequestVote,
     RequestVoteReply,
 )
+from raft_ref.messages import InstallSnapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +71,6 @@ def _append(commit: int, destination: int = 3) -> AppendEntries:
 CORRECTION = _append(1, destination=1)
 LATE_REQUEST = _request(1, 2, 1)
 REFUSAL = RequestVoteReply(source=2, destination=1, term=2, vote_granted=False)
-ACKNOWLEDGEMENT = AppendEntriesReply(source=3, destination=2, term=2, success=True, match_index=1)
 
 
 def _received(message: Message) -> dict[str, Any]:
@@ -96,8 +98,62 @@ def _election(server: int, voter: int, term: int) -> list[ProofStep]:
     ]
 
 
-def _log_of(entry: Entry) -> dict[str, Any]:
-    return {"new_length": 1, "new_entry": lambda index: entry, "first_removed": 1}
+def _log_of(entry: Entry, length: int = 1) -> dict[str, Any]:
+    return {"new_length": length, "new_entry": lambda index: entry, "first_removed": length}
+
+
+def _exchange(request: AppendEntries, match_index: int) -> list[ProofStep]:
+    """The receiver of a request of S2 has its entries, and acknowledges it."""
+    follower = request.destination
+    reply = AppendEntriesReply(
+        source=follower,
+        destination=2,
+        term=2,
+        success=True,
+        match_index=match_index,
+        round=request.round,
+    )
+    return [
+        ProofStep("receive", follower, _received(request)),
+        ProofStep("send", follower, {"sent_message": reply}),
+        ProofStep("receive", 2, _received(reply)),
+    ]
+
+
+def _snapshot() -> list[ProofStep]:
+    request = replace(_append(1), prev_log_index=1, prev_log_term=2)
+    snapshot = InstallSnapshot(
+        source=2, destination=1, term=2, last_included_index=2, last_included_term=2
+    )
+    log, base = _log_of(NEW, length=2), {"new_base": 2, "new_base_term": 2}
+    return [
+        ProofStep("propose", 2, log),
+        ProofStep("send", 2, {"sent_message": request}),
+        ProofStep("append", 3, {**_received(request), **log}),
+        *_exchange(request, 2),
+        ProofStep("commit", 2, {"new_commit_index": 2, "replicated_index": 2, "replicas": SECOND}),
+        ProofStep("apply", 2, {"applied_index": 2, "applied_entry": NEW}),
+        ProofStep("compact", 2, base),
+        ProofStep("send", 2, {"sent_message": snapshot}),
+        ProofStep("replace-log", 1, {**_received(snapshot), **log, **base}),
+        ProofStep("receive", 1, _received(snapshot)),
+        ProofStep("commit", 1, {"new_commit_index": 2}),
+        ProofStep("restore", 1, {"applied_index": 2}),
+    ]
+
+
+def _reads() -> list[ProofStep]:
+    heartbeat = replace(_append(0, destination=1), entries=(), round=1)
+    return [
+        ProofStep("begin-read", 2, {}),
+        ProofStep("check-read", 2, {"confirmers": FIRST}),
+        ProofStep("send", 2, {"sent_message": heartbeat}),
+        *_exchange(heartbeat, 0),
+        ProofStep("check-read", 2, {"confirmers": FIRST}),
+        ProofStep("answer-read", 2, {"answered_index": 2}),
+        ProofStep("begin-read", 3, {}),
+        ProofStep("drop-read", 3, {}),
+    ]
 
 
 EXECUTION: list[ProofStep] = [
@@ -107,9 +163,7 @@ EXECUTION: list[ProofStep] = [
     ProofStep("propose", 2, _log_of(NEW)),
     ProofStep("send", 2, {"sent_message": _append(0)}),
     ProofStep("append", 3, {**_received(_append(0)), **_log_of(NEW)}),
-    ProofStep("receive", 3, _received(_append(0))),
-    ProofStep("send", 3, {"sent_message": ACKNOWLEDGEMENT}),
-    ProofStep("receive", 2, _received(ACKNOWLEDGEMENT)),
+    *_exchange(_append(0), 1),
     ProofStep("commit", 2, {"new_commit_index": 1, "replicated_index": 1, "replicas": SECOND}),
     ProofStep("apply", 2, {"applied_index": 1, "applied_entry": NEW}),
     ProofStep("send", 2, {"sent_message": _append(1)}),
@@ -122,9 +176,12 @@ EXECUTION: list[ProofStep] = [
     ProofStep("append", 1, {**_received(CORRECTION), **_log_of(NEW)}),
     ProofStep("receive", 1, _received(CORRECTION)),
     ProofStep("commit", 1, {"new_commit_index": 1}),
+    ProofStep("forget", 3, {"restarted": True}),
     ProofStep("commit", 3, {"restarted": True, "new_commit_index": 0}),
     ProofStep("receive", 3, _received(_append(1))),
     ProofStep("commit", 3, {**_received(_append(1)), "new_commit_index": 1}),
+    *_snapshot(),
+    *_reads(),
 ]
 
 SENT: list[Message] = [

@@ -82,12 +82,14 @@ class CounterexampleToInduction:
 
         if f"{moment}_{number}_current_term" not in self.values:
             return None
-        terms = " ".join(value(f"entry_{index}") for index in range(1, int(value("length")) + 1))
+        base, last = max(int(value("base")), 0), int(value("length"))
+        snapshot = f"snapshot up to index {base} of term {value('base_term')}, " if base else ""
+        terms = " ".join(value(f"entry_{index}") for index in range(base + 1, last + 1))
         has_voted = value("has_voted") == "True"
         vote = f"voted for {_name(value('voted_for'))}" if has_voted else "has not voted"
         return (
             f"{_ROLES.get(value('role'), value('role'))} in term {value('current_term')}, {vote}, "
-            f"entries of terms [{terms}], commit index {value('commit_index')}"
+            f"{snapshot}entries of terms [{terms}], commit index {value('commit_index')}"
         )
 
 
@@ -169,6 +171,8 @@ def _shown(obligation: Obligation, domains: FiniteDomains) -> dict[str, Expr]:
             for part in ("current_term", "has_voted", "voted_for", "role", "commit_index"):
                 shown[f"{prefix}_{part}"] = getattr(server, part)
             shown[f"{prefix}_length"] = server.log.length
+            shown[f"{prefix}_base"] = server.log.base
+            shown[f"{prefix}_base_term"] = server.log.base_term
             for index in range(1, domains.max_number + 1):
                 shown[f"{prefix}_entry_{index}"] = entry_term(server.log.at(expr_of(index)))
     return shown

@@ -1,7 +1,8 @@
 """Replaying an execution of the proof's actions, with every formula evaluated at each of them.
 
 No solver is asked: all functions and constants have values, and quantifiers range over a few. It
-shows that the hypotheses do not contradict each other on the way to a commit.
+shows that the hypotheses do not contradict each other on the way to a commit, a snapshot and a
+read.
 """
 
 from __future__ import annotations
@@ -19,16 +20,18 @@ from spec.proof.actions.action import ProofAction
 from spec.proof.interpretation import Undefined, majorities, message_symbols
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
+from spec.proof.invariants.invariant import Invariant
 from spec.proof.logic.evaluation import Interpretation, compiled
 from spec.proof.logic.formulas import Expr, Sort, constant
 from spec.proof.state import PRE, ClusterState
 
 MAJORITIES = majorities(SERVERS)
+MAX_NUMBER = 3
+"""Quantifiers range over the terms and indexes up to this one."""
 
 DOMAINS: dict[Sort, Sequence[object]] = {
     "Node": sorted(SERVERS),
     "Quorum": MAJORITIES,
-    "Int": range(4),
     "Entry": (OLD, NEW),
     "Message": SENT,
 }
@@ -36,7 +39,7 @@ DOMAINS: dict[Sort, Sequence[object]] = {
 UNDEFINED = Undefined(server=1, entry=OLD, message=SENT[0], number=0)
 
 RIGID: dict[str, object] = {
-    **message_symbols(UNDEFINED),
+    **message_symbols(UNDEFINED, SERVERS),
     "is_majority_alone": lambda node: False,
     "is_member": lambda node, majority: node in majority,
     "common_member": lambda one, other: min(one & other),
@@ -55,6 +58,8 @@ DEFAULTS: dict[str, object] = {
     "new_vote": 1,
     "replicated_index": 0,
     "replicas": FIRST,
+    "last_inherited": 0,
+    "read": 0,
 }
 """The constants of actions, by default: nothing happens."""
 
@@ -88,11 +93,13 @@ class StepResult:
 
     def _server(self, server: NodeId) -> str:
         role = get_args(RoleName)[self._value("role", server)]
-        indexes = range(1, self._value("log_length", server) + 1)
+        base = self._value("log_base", server)
+        snapshot = f"snapshot up to index {base}, " if base else ""
+        indexes = range(base + 1, self._value("log_length", server) + 1)
         terms = " ".join(str(self._value("log_entry", server, index).term) for index in indexes)
         return (
             f"{role} in term {self._value('current_term', server)}, "
-            f"entries of terms [{terms}], commit index {self.committed(server)}"
+            f"{snapshot}entries of terms [{terms}], commit index {self.committed(server)}"
         )
 
     def _value(self, part: str, *arguments: object) -> Any:
@@ -119,8 +126,9 @@ def initial_state() -> dict[str, object]:
     defaults = {"Bool": False, "Int": 0, "Node": 1, "Quorum": FIRST, "Entry": OLD}
     parts: dict[str, object] = {}
     for part in fields(ClusterState):
-        default = defaults[getattr(PRE, part.name).sort]
-        parts[part.name] = lambda *_, value=default: value
+        symbol = getattr(PRE, part.name)
+        default = defaults[symbol.sort]
+        parts[part.name] = (lambda *_, value=default: value) if symbol.arity else default
     return {**RIGID, **parts}
 
 
@@ -130,21 +138,34 @@ def action_named(name: str) -> ProofAction:
     return next(each for each in ACTIONS if each.name == name)
 
 
-@cache
-def _finite(formula: Expr) -> Callable[[Interpretation], object]:
-    return compiled(formula, DOMAINS)
+def _finite(formula: Expr, max_number: int = MAX_NUMBER) -> Callable[[Interpretation], object]:
+    return compiled(formula, {**DOMAINS, "Int": range(max_number + 1)})
 
 
-def after(action: ProofAction, symbols: Interpretation) -> dict[str, object]:
+def after(
+    action: ProofAction, symbols: Interpretation, max_number: int = MAX_NUMBER
+) -> dict[str, object]:
     """The symbols after an action: those of its post-state have new values."""
-    changed: dict[str, object] = {}
+    changed = {
+        name: _function(body, arguments, symbols) if arguments else body(symbols)
+        for name, arguments, body in _changes(action.post, max_number)
+    }
+    return {**symbols, **changed}
+
+
+@cache
+def _changes(
+    post: ClusterState, max_number: int
+) -> list[tuple[str, list[str], Callable[[Interpretation], object]]]:
+    """The parts in which a state differs from `PRE`: name, names of arguments, and value."""
+    changes = []
     for part in fields(ClusterState):
-        function, symbol = getattr(action.post, part.name), getattr(PRE, part.name)
+        function, symbol = getattr(post, part.name), getattr(PRE, part.name)
         if function is not symbol:
             arguments = [f"argument_{number}" for number in range(symbol.arity)]
-            body = _finite(function(*(constant(each, "Int") for each in arguments)))
-            changed[part.name] = _function(body, arguments, symbols)
-    return {**symbols, **changed}
+            body = _finite(function(*(constant(each, "Int") for each in arguments)), max_number)
+            changes.append((part.name, arguments, body))
+    return changes
 
 
 def _function(
@@ -164,5 +185,10 @@ def broken_invariants(state: Interpretation) -> tuple[str, ...]:
         each.name
         for each in (*INVARIANTS, *CONSEQUENCES)
         for star in (stars if each.layer == "completeness" else stars[:1])
-        if not _finite(each.formula(PRE))({**state, **star})
+        if not _finite_invariant(each)({**state, **star})
     )
+
+
+@cache
+def _finite_invariant(invariant: Invariant) -> Callable[[Interpretation], object]:
+    return _finite(invariant.formula(PRE))

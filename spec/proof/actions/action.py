@@ -38,7 +38,17 @@ RESTARTED, RECEIVED = constant("restarted", "Bool"), constant("received", "Bool"
 MESSAGE = constant("message", "Message")
 """The message received, if `RECEIVED`."""
 EVENT = SymbolicEvent(constant("timed_out", "Bool"), RESTARTED, RECEIVED, MESSAGE)
-NO_OUTPUT = SymbolicOutput(FALSE, MESSAGE, FALSE, expr_of(0), constant("no_entry", "Entry"))
+READ = constant("read", "Int")
+"""The id of the read that the action is about, if any."""
+NO_OUTPUT = SymbolicOutput(
+    is_send=FALSE,
+    message=MESSAGE,
+    is_apply=FALSE,
+    is_restore=FALSE,
+    is_answer=FALSE,
+    index=expr_of(0),
+    entry=constant("no_entry", "Entry"),
+)
 
 
 def is_single_event(event: SymbolicEvent) -> Expr:
@@ -97,6 +107,9 @@ class ProofAction:
     it; then it is a hypothesis."""
     lemma_layer: Layer = "log matching"
     """The layer whose invariants the lemmas may use."""
+    definitions: dict[str, Expr] = field(default_factory=dict)
+    """Formulas, by name, that define new values of ghost variables or of evidence. Such values
+    always exist, and the guards of the action ignore them, so this restricts no behaviour."""
 
     @property
     def guards(self) -> dict[str, Expr]:
@@ -107,7 +120,8 @@ class ProofAction:
         """All constraints on the action, by name, if servers obey all rules but ``without``."""
         guards = {rule: formula for rule, formula in self.guards.items() if rule not in without}
         axioms = {name: each.axiom for name, each in self.skolem_constants.items()}
-        return {"delivery": DELIVERY, **self.side_conditions(self.step), **axioms, **guards}
+        conditions = self.side_conditions(self.step)
+        return {"delivery": DELIVERY, **conditions, **self.definitions, **axioms, **guards}
 
 
 def step_to(
@@ -123,7 +137,7 @@ def step_to(
         before=before,
         event=EVENT,
         after=after,
-        evidence=evidence or PRE.evidence(SERVER),
+        evidence=evidence or PRE.evidence(SERVER, READ),
         output=output,
         first_removed=before.log.length + 1,
         keeps_log=TRUE,
@@ -138,3 +152,14 @@ def was_no_leader(step: SymbolicStep) -> dict[str, Expr]:
 def updated(part: StateSymbol, value: Expr) -> StateSymbol:
     """A part of a state with another value for `SERVER`."""
     return lambda n: If(Equal(n, SERVER), value, part(n))
+
+
+def raised(part: StateSymbol, condition: Expr, value: Expr, *place: Expr) -> StateSymbol:
+    """A part of a state that is at least ``value`` for the arguments ``place``, if a condition
+    holds."""
+
+    def after(*arguments: Expr) -> Expr:
+        is_there = (Equal(*pair) for pair in zip(arguments, place, strict=True))
+        return If(And(*is_there, condition, part(*place) < value), value, part(*arguments))
+
+    return after

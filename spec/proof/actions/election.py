@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from spec.proof.actions.action import (
+    READ,
     SERVER,
     ProofAction,
     SkolemConstants,
@@ -18,6 +19,7 @@ from spec.proof.logic.formulas import (
     Distinct,
     Equal,
     Expr,
+    ForAll,
     If,
     Implies,
     Not,
@@ -26,19 +28,22 @@ from spec.proof.logic.formulas import (
     expr_of,
 )
 from spec.proof.state import PRE
-from spec.proof.step import SymbolicEvidence, SymbolicStep
-from spec.proof.vocabulary import FOLLOWER, LEADER
+from spec.proof.step import SymbolicStep
+from spec.proof.vocabulary import FOLLOWER, LEADER, SymbolicLog, entry_term
 
 _NEW_ROLE = constant("new_role", "Int")
 
 
 def enter_term() -> ProofAction:
     """The term changes. Vote and evidence belonged to the old term, and are reset; the log is
-    recorded as the one with which the server enters the new term."""
+    recorded as the one with which the server enters the new term. Unconfirmed reads begin anew."""
     own, term = PRE.server(SERVER), constant("new_term", "Int")
 
     def is_entered(n: Expr, t: Expr) -> Expr:
         return And(Equal(n, SERVER), Equal(t, term))
+
+    def begins_anew(n: Expr, r: Expr) -> Expr:
+        return And(Equal(n, SERVER), Not(PRE.read_is_confirmed(n, r)))
 
     post = replace(
         PRE,
@@ -49,20 +54,20 @@ def enter_term() -> ProofAction:
         acknowledged_index=lambda n, m: If(Equal(n, SERVER), 0, PRE.acknowledged_index(n, m)),
         confirmed_index=updated(PRE.confirmed_index, expr_of(0)),
         received_leader_commit=updated(PRE.received_leader_commit, expr_of(0)),
+        sent_round=updated(PRE.sent_round, expr_of(0)),
+        received_round=updated(PRE.received_round, expr_of(0)),
+        led_commit_index=updated(PRE.led_commit_index, expr_of(0)),
+        acknowledged_round=lambda n, m: If(Equal(n, SERVER), 0, PRE.acknowledged_round(n, m)),
+        read_round=lambda n, r: If(begins_anew(n, r), 0, PRE.read_round(n, r)),
+        read_commit_index=lambda n, r: If(begins_anew(n, r), 0, PRE.read_commit_index(n, r)),
+        read_has_led=lambda n, r: And(Not(begins_anew(n, r)), PRE.read_has_led(n, r)),
         start_entry=lambda n, t, i: If(
             is_entered(n, t), PRE.log_entry(SERVER, i), PRE.start_entry(n, t, i)
         ),
         start_length=lambda n, t: If(is_entered(n, t), own.log.length, PRE.start_length(n, t)),
     )
-    no_evidence = SymbolicEvidence(
-        votes_granted=lambda _: FALSE,
-        match_index=lambda _: expr_of(0),
-        confirmed_index=expr_of(0),
-        leader_commit=expr_of(0),
-        ever_applied=PRE.ever_applied(SERVER),
-    )
     after = replace(own, current_term=term, has_voted=FALSE, role=_NEW_ROLE)
-    step = step_to(after, evidence=no_evidence)
+    step = step_to(after, evidence=post.evidence(SERVER, READ))
     return ProofAction("enter-term", "enters a new term, without a vote", step, post, _enters)
 
 
@@ -106,9 +111,10 @@ def win_election() -> ProofAction:
     """The role changes to leader: from now on, the server's log is the log of the leader of its
     term."""
     own, quorum = PRE.server(SERVER), constant("voters", "Quorum")
-    term, log = own.current_term, own.log
+    term, log, known = own.current_term, own.log.whole, PRE.known_index(SERVER)
     step = step_to(replace(own, role=LEADER))
-    raises_commit = PRE.leader_commit_index(term) < own.commit_index
+    raises_commit = PRE.leader_commit_index(term) < known
+    inherited, has_led = constant("last_inherited", "Int"), PRE.was_leader(SERVER, term)
 
     def is_own(t: Expr) -> Expr:
         return Equal(t, term)
@@ -116,6 +122,9 @@ def win_election() -> ProofAction:
     post = replace(
         PRE,
         role=updated(PRE.role, LEADER),
+        inherited_index=updated(
+            PRE.inherited_index, If(has_led, PRE.inherited_index(SERVER), inherited)
+        ),
         was_leader=lambda n, t: Or(PRE.was_leader(n, t), And(Equal(n, SERVER), is_own(t))),
         has_leader=lambda t: Or(PRE.has_leader(t), is_own(t)),
         leader=lambda t: If(is_own(t), SERVER, PRE.leader(t)),
@@ -126,7 +135,7 @@ def win_election() -> ProofAction:
             PRE.matched(n, t, i), And(Equal(n, SERVER), is_own(t), log.covers(i))
         ),
         leader_commit_index=lambda t: If(
-            And(is_own(t), raises_commit), own.commit_index, PRE.leader_commit_index(t)
+            And(is_own(t), raises_commit), known, PRE.leader_commit_index(t)
         ),
         leader_commit_term=lambda t: If(
             And(is_own(t), raises_commit), PRE.commit_term(SERVER), PRE.leader_commit_term(t)
@@ -139,6 +148,18 @@ def win_election() -> ProofAction:
         post,
         was_no_leader,
         {"voters": SkolemConstants(("Quorum",), step.is_elected_by, (quorum,))},
-        {"no-other-leader": Implies(PRE.has_leader(term), PRE.was_leader(SERVER, term))},
+        {"no-other-leader": Implies(PRE.has_leader(term), has_led)},
         "election",
+        {"last-inherited": _is_last_before(own.log, term, inherited)},
     )
+
+
+def _is_last_before(log: SymbolicLog, term: Expr, index: Expr) -> Expr:
+    """Whether an index is that of the last entry of a term before ``term``; of the base if there is
+    none."""
+
+    def is_earlier(i: Expr) -> Expr:
+        return And(log.covers(i), entry_term(log.at(i)) < term)
+
+    is_last = ForAll(("Int",), lambda i: Implies(is_earlier(i), i <= index))
+    return And(Or(Equal(index, log.base), is_earlier(index)), is_last)

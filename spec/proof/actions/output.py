@@ -1,21 +1,41 @@
-"""Actions on the commit index, and the outputs of a step: messages and applied entries."""
+"""Actions on the commit index, and the outputs of a step: messages, entries and snapshots."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
+from spec.proof import discarded
 from spec.proof.actions.action import (
     NO_OUTPUT,
     SERVER,
     ProofAction,
     SkolemConstants,
+    raised,
     step_to,
     updated,
 )
-from spec.proof.logic.formulas import TRUE, And, Equal, Expr, If, Implies, Or, constant, expr_of
-from spec.proof.state import PRE
+from spec.proof.logic.formulas import (
+    TRUE,
+    And,
+    Equal,
+    Expr,
+    If,
+    Implies,
+    Max,
+    Or,
+    constant,
+    expr_of,
+)
+from spec.proof.state import PRE, ClusterState
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import entry_term
+from spec.proof.vocabulary import (
+    APPEND_ENTRIES,
+    APPEND_ENTRIES_REPLY,
+    LEADER,
+    entry_term,
+    message_round,
+    message_term,
+)
 
 
 def commit() -> ProofAction:
@@ -26,7 +46,8 @@ def commit() -> ProofAction:
     replicated, quorum = constant("replicated_index", "Int"), constant("replicas", "Quorum")
     step = step_to(replace(own, commit_index=index))
     leads = step.commits_as_leader
-    commit_term = If(leads, term, PRE.leader_commit_term(term))
+    learns, is_highest = PRE.known_index(SERVER) < index, PRE.highest_commit() < index
+    commit_term = If(learns, If(leads, term, PRE.leader_commit_term(term)), PRE.commit_term(SERVER))
 
     def is_countable(i: Expr, q: Expr) -> Expr:
         return And(step.is_replicated_on(q, i), Equal(entry_term(own.log.at(i)), term))
@@ -41,12 +62,19 @@ def commit() -> ProofAction:
         is_new = And(own.commit_index < i, expr_of(1) <= i, i <= index)
         return And(is_new, Equal(e, own.log.at(i)), Equal(t, term))
 
+    def is_held(i: Expr, t: Expr) -> Expr:
+        is_new = And(own.commit_index < i, i <= index, own.log.covers(i))
+        return Or(PRE.committed_while_held(i, t), And(is_new, Equal(t, entry_term(own.log.at(i)))))
+
     post = replace(
         PRE,
         commit_index=updated(PRE.commit_index, index),
-        commit_term=updated(
-            PRE.commit_term, If(step.commits, commit_term, PRE.commit_term(SERVER))
-        ),
+        known_index=raised(PRE.known_index, TRUE, index, SERVER),
+        commit_term=updated(PRE.commit_term, commit_term),
+        committed_while_held=is_held,
+        led_commit_index=raised(PRE.led_commit_index, Equal(own.role, LEADER), index, SERVER),
+        highest_commit=lambda: Max(PRE.highest_commit(), index),
+        highest_commit_term=lambda: If(is_highest, term, PRE.highest_commit_term()),
         known_committed=lambda i, e, t: Or(PRE.known_committed(i, e, t), becomes_known(i, e, t)),
         known_committed_in=lambda i, e, t: If(
             becomes_known(i, e, t), commit_term, PRE.known_committed_in(i, e, t)
@@ -78,9 +106,17 @@ def _has_commit_index(step: SymbolicStep) -> dict[str, Expr]:
 def send() -> ProofAction:
     """One message is sent, of all that a step may send."""
     message = constant("sent_message", "Message")
-    output = replace(NO_OUTPUT, is_send=TRUE, message=message)
-    post = replace(PRE, sent=lambda m: Or(PRE.sent(m), Equal(m, message)))
-    return ProofAction("send", "sends a message", step_to(PRE.server(SERVER), output=output), post)
+    step = step_to(PRE.server(SERVER), output=replace(NO_OUTPUT, is_send=TRUE, message=message))
+    asks, answers = step.sends(APPEND_ENTRIES), step.sends(APPEND_ENTRIES_REPLY)
+    term, number = message_term(message), message_round(message)
+    post = replace(
+        PRE,
+        sent=lambda m: Or(PRE.sent(m), Equal(m, message)),
+        sent_round=raised(PRE.sent_round, asks, number, SERVER),
+        leader_round=raised(PRE.leader_round, asks, number, term),
+        answered_round=raised(PRE.answered_round, answers, number, SERVER, term),
+    )
+    return ProofAction("send", "sends a message", step, post)
 
 
 def apply() -> ProofAction:
@@ -92,19 +128,30 @@ def apply() -> ProofAction:
     def is_applied(i: Expr, e: Expr) -> Expr:
         return And(Equal(i, index), Equal(e, entry))
 
-    # A restart may reset the commit index below what was applied, which may be applied again.
-    highest, highest_term = PRE.ever_applied(SERVER), PRE.ever_applied_term(SERVER)
-    is_higher = highest < index
-    commit_term = PRE.commit_term(SERVER)
+    in_term = PRE.commit_term(SERVER)
     post = replace(
-        PRE,
+        _applied_up_to(index),
         applied=lambda i, e: Or(PRE.applied(i, e), is_applied(i, e)),
-        applied_term=lambda i, e: If(
-            is_applied(i, e),
-            If(index <= own.commit_index, commit_term, highest_term),
-            PRE.applied_term(i, e),
-        ),
-        ever_applied=updated(PRE.ever_applied, If(is_higher, index, highest)),
-        ever_applied_term=updated(PRE.ever_applied_term, If(is_higher, commit_term, highest_term)),
+        applied_term=lambda i, e: If(is_applied(i, e), in_term, PRE.applied_term(i, e)),
     )
-    return ProofAction("apply", "applies an entry", step_to(own, output=output), post)
+    step = step_to(own, output=output)
+    return ProofAction("apply", "applies an entry", step, post, _applies_unchanged)
+
+
+def _applies_unchanged(step: SymbolicStep) -> dict[str, Expr]:
+    return {"discarded-is-applied-unchanged": discarded.is_applied_unchanged(step)}
+
+
+def restore() -> ProofAction:
+    """The state machine loads a snapshot, whose entries then count as applied."""
+    index = constant("applied_index", "Int")
+    step = step_to(PRE.server(SERVER), output=replace(NO_OUTPUT, is_restore=TRUE, index=index))
+    return ProofAction("restore", "restores a snapshot", step, _applied_up_to(index))
+
+
+def _applied_up_to(index: Expr) -> ClusterState:
+    return replace(
+        PRE,
+        ever_applied=raised(PRE.ever_applied, TRUE, index, SERVER),
+        last_applied=updated(PRE.last_applied, index),
+    )

@@ -14,11 +14,34 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
-from spec.proof.guards import append, apply, commit, election, log, message, restart, term, vote
+from spec.proof.guards import (
+    append,
+    apply,
+    commit,
+    election,
+    log,
+    message,
+    read,
+    restart,
+    snapshot,
+    term,
+    vote,
+)
 from spec.proof.logic.formulas import TRUE, Expr
 from spec.proof.step import SymbolicStep
 
 Guard: TypeAlias = Callable[[SymbolicStep], Expr]
+
+READ_GUARDS: dict[str, Guard] = {
+    "READ-LEADER": read.read_leader,
+    "READ-OWN-TERM": read.read_own_term,
+    "READ-INDEX": read.read_index,
+    "READ-CONFIRMED": read.read_confirmed,
+    "READ-ROUND": read.read_round,
+    "READ-APPLIED": read.read_applied,
+}
+"""They bind only servers with the feature ``read_index``, so only the proof of LinearizableReads
+assumes them."""
 
 GUARDS: dict[str, Guard] = {
     "TERM-MONOTONIC": term.term_monotonic,
@@ -56,6 +79,12 @@ GUARDS: dict[str, Guard] = {
     "RESTART-VOTE": restart.restart_vote,
     "RESTART-LOG": restart.restart_log,
     "MESSAGE-WELL-FORMED": message.message_well_formed,
+    "SNAPSHOT-COMMITTED": snapshot.snapshot_committed,
+    "SNAPSHOT-TRUTHFUL": snapshot.snapshot_truthful,
+    "SNAPSHOT-SOURCE": snapshot.snapshot_source,
+    "SNAPSHOT-AHEAD": snapshot.snapshot_ahead,
+    "SNAPSHOT-KEEPS": snapshot.snapshot_keeps,
+    **READ_GUARDS,
 }
 """By rule, in the order of `spec.rules`."""
 
@@ -67,6 +96,8 @@ _SYNCHRONOUS = (
     "the proof assumes synchronous writes: every step is durable before its messages leave, as the "
     "persistence contract of the core says"
 )
+
+_NO_CLOCKS = "the proof has no clocks: LinearizableReads is proved of reads by index, not by lease"
 
 WITHOUT_GUARD = {
     "APPLY-ORDER": "the proof has no state machines. It records which entries were applied at "
@@ -81,6 +112,11 @@ WITHOUT_GUARD = {
     "ACK-DURABLE": _SYNCHRONOUS,
     "VOTE-STORED-WITH-TERM": _SYNCHRONOUS,
     "CANDIDATE-NEW-TERM": _SYNCHRONOUS,
+    "SNAPSHOT-APPLIED": "the proof has no state machines: its servers may compact any entry that "
+    "they know to be committed. Only StateMachineOrder, which is not proved, needs more",
+    "LEASE-GRANT": _NO_CLOCKS,
+    "LEASE-KEPT": _NO_CLOCKS,
+    "LEASE-TRANSFER": _NO_CLOCKS,
 }
 """The rules that the proof does not assume, each with the reason."""
 

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from spec.proof.logic.formulas import And, Expr, Implies, Or
+from spec.proof.logic.formulas import And, Expr, If, Implies, Or
 from spec.proof.step import SymbolicStep
 
 
 def apply_committed(step: SymbolicStep) -> Expr:
-    output, after = step.output, step.after
-    is_committed = Or(
-        output.index <= after.commit_index, output.index <= step.evidence.ever_applied
+    output, before, after = step.output, step.before.log, step.after.log
+    index, entry = output.index, output.entry
+    is_committed = step.knows_committed(step.after, index)
+    was_in_log = Or(before.has_discarded(index), before.has(index, entry))
+    may_apply = And(
+        is_committed,
+        Implies(step.replaces_log, step.knows_committed(step.before, index)),
+        If(after.base < index, after.has(index, entry), was_in_log),
     )
-    is_in_log = after.log.has(output.index, output.entry)
-    return Implies(output.is_apply, And(is_committed, is_in_log))
+    may_restore = Or(is_committed, index <= after.base)
+    return And(Implies(output.is_apply, may_apply), Implies(output.is_restore, may_restore))

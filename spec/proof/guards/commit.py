@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from spec.proof.logic.formulas import And, Equal, Exists, Expr, ForAll, Implies, Not, Or, expr_of
+from spec.proof.logic.formulas import And, Equal, Exists, Expr, ForAll, Implies, Not, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import entry_term
 
@@ -45,6 +45,8 @@ def commit_stable(step: SymbolicStep) -> Expr:
 
     are_kept = ForAll(
         ("Int",),
-        lambda i: Implies(And(expr_of(1) <= i, i <= step.before.commit_index), is_kept(i)),
+        lambda i: Implies(
+            And(before.base < i, after.base < i, i <= step.before.commit_index), is_kept(i)
+        ),
     )
     return Or(step.event.is_restart, are_kept)

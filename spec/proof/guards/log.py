@@ -27,7 +27,7 @@ def leader_entry_term(step: SymbolicStep) -> Expr:
         ("Int",),
         lambda i: Implies(
             And(before.length < i, i <= after.log.length),
-            Equal(entry_term(after.log.at(i)), after.current_term),
+            after.log.has_term(i, after.current_term),
         ),
     )
     return Implies(step.leads, are_of_current_term)
@@ -45,7 +45,7 @@ def follower_current_term(step: SymbolicStep) -> Expr:
 def follower_prev_match(step: SymbolicStep) -> Expr:
     request = step.event.message
     adds = Exists(("Int",), step.adds)
-    matches = step.before.log.has_term(prev_log_index(request), prev_log_term(request))
+    matches = step.before.log.accepts(prev_log_index(request), prev_log_term(request))
     return Implies(And(step.changes_log_on_append, adds), matches)
 
 

@@ -7,6 +7,7 @@ from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import (
     APPEND_ENTRIES,
     APPEND_ENTRIES_REPLY,
+    INSTALL_SNAPSHOT,
     PRE_VOTE,
     PRE_VOTE_REPLY,
     REQUEST_VOTE,
@@ -14,11 +15,14 @@ from spec.proof.vocabulary import (
     entry_term,
     has_entry_for,
     kind,
+    last_included_index,
+    last_included_term,
     last_log_index,
     last_log_term,
     last_new_index,
     leader_commit,
     match_index,
+    message_round,
     message_term,
     prev_log_index,
     prev_log_term,
@@ -49,9 +53,14 @@ def message_well_formed(step: SymbolicStep) -> Expr:
             Equal(kind(message), APPEND_ENTRIES_REPLY),
             And(
                 expr_of(0) <= match_index(message),
+                expr_of(0) <= message_round(message),
                 Or(success(message), Equal(match_index(message), 0)),
             ),
         ),
+        _is_position(
+            INSTALL_SNAPSHOT, message, last_included_index(message), last_included_term(message)
+        ),
+        Implies(Equal(kind(message), INSTALL_SNAPSHOT), expr_of(1) <= last_included_index(message)),
     )
     return Implies(step.output.is_send, And(is_routed, *contents))
 
@@ -82,5 +91,6 @@ def _is_ordered(request: Expr) -> Expr:
     return And(
         prev_log_index(request) <= last_new_index(request),
         expr_of(0) <= leader_commit(request),
+        expr_of(0) <= message_round(request),
         are_ordered,
     )

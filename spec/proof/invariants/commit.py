@@ -2,7 +2,8 @@
 
 An entry is *committed in* a term if the leader of that term committed it by counting replicas of an
 entry of the term, itself or a later one. A server's commit index may be based on an earlier term
-than its current one; ghost variables record which.
+than its current one; ghost variables record which. A server *knows* the entries to be committed
+up to the highest commit index that it has had, or the last snapshot that it has installed.
 """
 
 from __future__ import annotations
@@ -54,26 +55,28 @@ def _is_committed(
 
 
 @invariant("commit")
-def commit_index_is_committed(state: ClusterState) -> Expr:
-    """A server's log up to its commit index was committed in its current term or an earlier one."""
+def known_index_is_committed(state: ClusterState) -> Expr:
+    """A server's log, as far as it knows it to be committed, was committed in its current term or
+    an earlier one. This includes the entries that it has discarded."""
 
     def is_committed(n: Expr) -> Expr:
-        index, in_term = state.commit_index(n), state.commit_term(n)
+        index, in_term = state.known_index(n), state.commit_term(n)
         return _is_committed(state, state.log(n), index, in_term, state.current_term(n))
 
-    return ForAll(("Node",), lambda n: Implies(expr_of(0) < state.commit_index(n), is_committed(n)))
+    return ForAll(("Node",), lambda n: Implies(expr_of(0) < state.known_index(n), is_committed(n)))
 
 
 @invariant("commit")
-def ever_applied_is_committed(state: ClusterState) -> Expr:
-    """A server's log up to the highest index it has ever applied was committed in its current term
-    or an earlier one, even if a restart has reset its commit index."""
+def commit_index_is_known(state: ClusterState) -> Expr:
+    """A server knows its log to be committed up to its commit index."""
+    return ForAll(("Node",), lambda n: state.commit_index(n) <= state.known_index(n))
 
-    def is_committed(n: Expr) -> Expr:
-        index, in_term = state.ever_applied(n), state.ever_applied_term(n)
-        return _is_committed(state, state.log(n), index, in_term, state.current_term(n))
 
-    return ForAll(("Node",), lambda n: Implies(expr_of(0) < state.ever_applied(n), is_committed(n)))
+@invariant("commit")
+def ever_applied_is_known(state: ClusterState) -> Expr:
+    """A server knows all entries that it has ever applied to be committed, even if a restart has
+    reset its commit index."""
+    return ForAll(("Node",), lambda n: state.ever_applied(n) <= state.known_index(n))
 
 
 @invariant("commit")
@@ -98,7 +101,7 @@ def known_committed_is_committed(state: ClusterState) -> Expr:
 
 @invariant("commit")
 def leader_commit_index_is_committed(state: ClusterState) -> Expr:
-    """The log of the leader of a term, up to the highest commit index that it has had, was
+    """The log of the leader of a term, as far as it has known it to be committed, was
     committed in that term or an earlier one."""
 
     def is_committed(t: Expr) -> Expr:
@@ -121,20 +124,20 @@ def no_leader_commit_index_without_leader(state: ClusterState) -> Expr:
 
 @invariant("commit")
 def leader_commit_index_is_recorded(state: ClusterState) -> Expr:
-    """A leader's commit index does not exceed the highest one recorded for its term."""
+    """A leader knows no more entries to be committed than are recorded for its term."""
     return ForAll(
         ("Node",),
         lambda n: Implies(
             Equal(state.role(n), LEADER),
-            state.commit_index(n) <= state.leader_commit_index(state.current_term(n)),
+            state.known_index(n) <= state.leader_commit_index(state.current_term(n)),
         ),
     )
 
 
 @invariant("commit")
 def sent_leader_commit_is_known(state: ClusterState) -> Expr:
-    """The leaderCommit of an AppendEntries does not exceed the highest commit index that the leader
-    of its term has had."""
+    """The leaderCommit of an AppendEntries does not exceed the highest index that the leader of its
+    term has known to be committed."""
     return ForAll(
         ("Message",),
         lambda m: Implies(
@@ -147,7 +150,7 @@ def sent_leader_commit_is_known(state: ClusterState) -> Expr:
 @invariant("commit")
 def received_leader_commit_is_known(state: ClusterState) -> Expr:
     """The highest leaderCommit that a server has received in its current term does not exceed the
-    highest commit index that the leader of that term has had."""
+    highest index that the leader of that term has known to be committed."""
     return ForAll(
         ("Node",),
         lambda n: Or(

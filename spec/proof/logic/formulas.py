@@ -151,6 +151,11 @@ def If(condition: Expr, then: Expr | int, otherwise: Expr | int) -> Expr:
     return Expr(first.sort, "ite", (condition, first, second))
 
 
+def Max(one: Expr, other: Expr) -> Expr:
+    """The greater of two numbers."""
+    return If(one < other, other, one)
+
+
 def _compare(head: str, one: Expr, other: Expr) -> Expr:
     if one == other:
         return TRUE if head == "<=" else FALSE
@@ -206,6 +211,7 @@ def subgoals(goal: Expr) -> Iterator[Expr]:
 
 def subexpressions(expr: Expr) -> Iterator[Expr]:
     """An expression, and all expressions within it."""
-    yield expr
-    for argument in expr.arguments:
-        yield from subexpressions(argument)
+    waiting = [expr]
+    while waiting:
+        yield (part := waiting.pop())
+        waiting += part.arguments[::-1]

@@ -6,9 +6,9 @@ whether a solver finds a proof may depend on names.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from re import fullmatch
 
 from spec.proof.logic.formulas import (
     OPERATORS,
@@ -24,6 +24,8 @@ LABEL = "by:"
 """The prefix of the names of hypotheses, which keeps them apart from function symbols."""
 
 SORT_DECLARATIONS = tuple(f"(declare-sort {sort} 0)" for sort in UNINTERPRETED)
+
+_VARIABLE = re.compile(r"[a-z]_\d+")
 
 
 def script(hypotheses: Mapping[str, Expr], goal: Expr, *, cores: bool = False) -> str:
@@ -48,10 +50,12 @@ def declarations(formulas: Iterable[Expr], printer: Printer) -> list[str]:
     """Declarations of all functions and constants that ``formulas`` use."""
     found: dict[str, str] = {}
     for formula in formulas:
-        bound = {variable for part in subexpressions(formula) for variable in part.bound}
-        for part in subexpressions(formula):
-            is_known = part.head in OPERATORS | QUANTIFIERS or part.head in ("true", "false")
-            if not is_known and not is_number(part) and part not in bound:
+        skipped = {"true", "false", *OPERATORS, *QUANTIFIERS}
+        for part in subexpressions(formula):  # a quantifier precedes its variables
+            if part.bound:
+                skipped.update(variable.head for variable in part.bound)
+            elif part.head not in skipped and not is_number(part):
+                skipped.add(part.head)
                 sorts = " ".join(argument.sort for argument in part.arguments)
                 name = printer.symbol(part)
                 found[name] = f"(declare-fun {name} ({sorts}) {part.sort})"
@@ -71,7 +75,7 @@ class Printer:
 
     def symbol(self, expr: Expr) -> str:
         """The name of the outermost function, constant or variable of an expression."""
-        if not fullmatch(r"[a-z]_\d+", expr.head):
+        if not _VARIABLE.fullmatch(expr.head):
             return expr.head
         return self._names.setdefault(expr.head, f"{expr.head[0]}{len(self._names)}")
 

@@ -1,0 +1,155 @@
+"""Actions on pending reads, as in `spec.observation.reads.ReadEvidence` without leases.
+
+They change only evidence and ghost variables. Each is about one read; a step takes it for every
+read that it concerns.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from spec.proof.actions.action import (
+    NO_OUTPUT,
+    READ,
+    SERVER,
+    ProofAction,
+    SkolemConstants,
+    step_to,
+    updated,
+)
+from spec.proof.logic.formulas import (
+    FALSE,
+    TRUE,
+    And,
+    Distinct,
+    Equal,
+    Expr,
+    ForAll,
+    If,
+    Implies,
+    Not,
+    Or,
+    constant,
+    expr_of,
+)
+from spec.proof.state import PRE, ClusterState, StateSymbol
+from spec.proof.step import SymbolicStep
+from spec.proof.vocabulary import (
+    LEADER,
+    entry_term,
+    is_member,
+)
+
+
+def _with(**values: Expr) -> ClusterState:
+    """The state in which these parts have other values for `READ` at `SERVER`."""
+
+    def changed(part: StateSymbol, value: Expr) -> StateSymbol:
+        return lambda n, r: If(And(Equal(n, SERVER), Equal(r, READ)), value, part(n, r))
+
+    return replace(PRE, **{name: changed(getattr(PRE, name), new) for name, new in values.items()})
+
+
+def begin_read() -> ProofAction:
+    """A read is requested. From now on it requires all that any server has committed."""
+    post = _with(
+        read_is_pending=TRUE,
+        read_round=PRE.sent_round(SERVER),
+        read_commit_index=PRE.led_commit_index(SERVER),
+        read_has_led=FALSE,
+        read_is_confirmed=FALSE,
+        required_index=PRE.highest_commit(),
+        required_term=PRE.highest_commit_term(),
+        required_quorum=PRE.commit_quorum(PRE.highest_commit_term()),
+    )
+    return ProofAction(
+        "begin-read", "is asked for a read", step_to(PRE.server(SERVER)), post, _is_new
+    )
+
+
+def _is_new(step: SymbolicStep) -> dict[str, Expr]:
+    return {"new-read": Not(step.evidence.read.is_pending)}
+
+
+def check_read() -> ProofAction:
+    """The server leads while a read is unconfirmed. The read is confirmed if a majority has
+    answered a round that was first sent after it began."""
+    quorum = constant("confirmers", "Quorum")
+
+    def has_answered(m: Expr) -> Expr:
+        is_later = PRE.read_round(SERVER, READ) < PRE.acknowledged_round(SERVER, m)
+        return Or(Equal(m, SERVER), is_later)
+
+    def confirms(q: Expr) -> Expr:
+        return ForAll(("Node",), lambda m: Implies(is_member(m, q), has_answered(m)))
+
+    post = _with(
+        read_has_led=TRUE,
+        read_inherited_index=PRE.inherited_index(SERVER),
+        read_is_confirmed=confirms(quorum),
+    )
+    term, required_term = PRE.current_term(SERVER), PRE.required_term(SERVER, READ)
+    requires = expr_of(0) < PRE.required_index(SERVER, READ)
+    log, last = PRE.leader_log(term), PRE.committed_index(required_term)
+    lemmas = {
+        "no-later-term-is-required": Implies(
+            And(requires, confirms(quorum)), required_term <= term
+        ),
+        "earlier-commit-is-in-log": Implies(
+            And(requires, required_term < term),
+            And(log.covers(last), entry_term(log.at(last)) < term),
+        ),
+    }
+    return ProofAction(
+        "check-read",
+        "counts the answers to its rounds for a read",
+        step_to(PRE.server(SERVER)),
+        post,
+        _is_unconfirmed_at_leader,
+        {"confirmers": SkolemConstants(("Quorum",), confirms, (quorum,))},
+        lemmas,
+        "read",
+    )
+
+
+def _is_unconfirmed_at_leader(step: SymbolicStep) -> dict[str, Expr]:
+    read = step.evidence.read
+    return {
+        "leader": Equal(step.before.role, LEADER),
+        "unconfirmed-read": And(read.is_pending, Not(read.is_confirmed)),
+    }
+
+
+def answer_read() -> ProofAction:
+    """One read is answered, of all that a step may answer."""
+    index = constant("answered_index", "Int")
+    required = If(PRE.read_is_pending(SERVER, READ), PRE.required_index(SERVER, READ), 0)
+
+    def is_answered(least: Expr, i: Expr, most: Expr) -> Expr:
+        is_this = And(Equal(least, required), Equal(i, index), Equal(most, PRE.highest_commit()))
+        return Or(PRE.answered(least, i, most), is_this)
+
+    step = step_to(PRE.server(SERVER), output=replace(NO_OUTPUT, is_answer=TRUE, index=index))
+    post = replace(_with(read_is_pending=FALSE), answered=is_answered)
+    return ProofAction("answer-read", "answers a read", step, post)
+
+
+def drop_read() -> ProofAction:
+    """A read ends without an answer."""
+    post = _with(read_is_pending=FALSE)
+    return ProofAction("drop-read", "gives up a read", step_to(PRE.server(SERVER)), post)
+
+
+def forget() -> ProofAction:
+    """A restart ends all pending reads, and nothing has been applied since."""
+    post = replace(
+        PRE,
+        read_is_pending=lambda n, r: And(Distinct(n, SERVER), PRE.read_is_pending(n, r)),
+        last_applied=updated(PRE.last_applied, expr_of(0)),
+    )
+    does = "forgets its reads in a restart"
+    return ProofAction("forget", does, step_to(PRE.server(SERVER)), post, _is_restart)
+
+
+def _is_restart(step: SymbolicStep) -> dict[str, Expr]:
+    return {"restart": step.event.is_restart}
