@@ -109,7 +109,7 @@ def prove_command(
     require_writable(json_path)
     chosen, theory = properties or usual_properties(rules), _theory(rules, invariants)
     deadline = deadline_of(max_seconds)
-    with live_status("generating the obligations") as update, enforced(deadline):
+    with live_status("generating the obligations") as update:
         proof = prove(
             theory.obligations(chosen),
             solvers,

@@ -10,7 +10,7 @@ from importlib.resources import files
 from time import monotonic
 from typing import Literal, TypeAlias
 
-from model_check.kernel.deadline import Deadline
+from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.studies.proof.solvers import Attempt, SolverName, is_proved
 from spec.proof.logic.smtlib import script
@@ -170,7 +170,8 @@ def prove(
     """
     start, deadline = monotonic(), deadline or Deadline()
     questions = []
-    with deadline.phase("writing the obligations"):
+    # Later, the deadline is polled: a signal while the workers shut down would lose the results.
+    with enforced(deadline), deadline.phase("writing the obligations"):
         for obligation in obligations:
             deadline.check()
             questions.append(ProofQuestion.of(obligation))
