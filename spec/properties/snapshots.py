@@ -44,10 +44,11 @@ class SnapshotsAreCommitted(
     def fact(self, step: RaftStep) -> SnapshotHistory | None:
         before, after = step.before.log, step.after.log
         committed = {(index, entry.term) for index, entry in newly_committed(step)}
-        index, term = after.base
-        is_new = index > 0 and after.base != before.base
-        if is_new and index <= step.before.commit_index and before.term_at(index) == term:
-            committed.add(after.base)  # it may have been committed from the start
+        is_new = after.snapshot_index > 0 and after.base != before.base
+        if is_new:  # these may have been committed from the start, and a restart may return to any
+            last = min(step.before.commit_index, before.last_index)
+            indexes = range(max(before.snapshot_index, 1), last + 1)
+            committed |= {(index, before.term_at(index) or 0) for index in indexes}
         bases = frozenset({after.base} if is_new else ())
         return SnapshotHistory(frozenset(committed), bases) if committed or bases else None
 

@@ -3,19 +3,26 @@
 from __future__ import annotations
 
 import subprocess
+from collections import Counter
 from collections.abc import Callable
+from contextlib import closing
 
 import pytest
 
+from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.play.campaign import Campaign, run_campaign
-from model_check.oracle.play.plan import Plan, ScheduleKind
+from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
+from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, NetworkName, Setup
+from raft_ref import Leader, ReadRequest
 from spec.monitor.profiles import PROFILES
 from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
 from tests.support.paths import PEERS
 
 Build = Callable[..., tuple[str, ...]]
@@ -78,14 +85,53 @@ def play(
     profile: str = "paper",
     options: tuple[tuple[str, str], ...] = (),
     escalates: bool = True,
+    ignored: frozenset[str] = frozenset(),
 ) -> Campaign:
-    space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True)
+    space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True, ignored=ignored)
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=10.0)
     setup = ForeignSetup(
         adapter=adapter, space=space, profile=PROFILES[profile], escalates=escalates
     )
     return run_campaign(setup, Plan(kinds=kinds, walks=walks))
 
+
+def options_in(text: str) -> tuple[tuple[str, str], ...]:
+    """The options in ``a b=2``; one without a value is true."""
+    parts = (word.partition("=") for word in text.split())
+    return tuple((name, value or "true") for name, _, value in parts)
+
+
+def situations(
+    command: tuple[str, ...], options: str, kind: ScheduleKind, walks: int, profile: str = "paper"
+) -> Counter[str]:
+    """How many runs reach each milestone, and ``read_at_stale_leader``. None may have a finding."""
+    adapter = Adapter(command=command, servers=3, options=options_in(options), step_timeout=30)
+    found = Counter[str]()
+    with closing(Player(adapter, Setup(bounds=Bounds(), rules=True), PROFILES[profile])) as player:
+        plan = Plan(kinds=(kind,), walks=walks, features=frozenset(player.table.init.features))
+        for _, run in named_runs(plan, 3):
+            played = player.play(run)
+            assert played.finding is None
+            found.update(played.coverage.reached.keys())
+            found["read_at_stale_leader"] += _reads_at_stale_leader(played.run)
+    return +found
+
+
+def _reads_at_stale_leader(run: ForeignReplay) -> bool:
+    """Whether a read begins at a leader after an entry of a later term is committed."""
+    committed_term = 0
+    for moment in run.moments:
+        assert moment.outcome is not None
+        state = moment.outcome.state
+        committed_term = max(committed_term, state.log.term_at(state.commit_index) or 0)
+        is_read = isinstance(moment.action, Occur) and isinstance(moment.action.event, ReadRequest)
+        if is_read and isinstance(state.role, Leader) and state.current_term < committed_term:
+            return True
+    return False
+
+
+OF_SNAPSHOTS = {name for name, each in RULES_BY_ID.items() if each.group == "snapshot"}
+OF_READS = {name for name, each in RULES_BY_ID.items() if each.group == "read"}
 
 PRE_VOTE = (("pre_vote", "true"),)
 
