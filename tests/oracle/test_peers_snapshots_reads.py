@@ -53,7 +53,7 @@ def test_the_adapter_passes_its_self_test(peer: str, options: str, build: Build)
 # --- etcd ----------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("more", ["", f"{BATCHES} async_disk pre_vote check_quorum"])
+@pytest.mark.parametrize("more", ["", f"{BATCHES} async_disk defer_campaign pre_vote check_quorum"])
 def test_etcd_conforms_in_played_runs_that_exercise_every_rule(more: str, build: Build) -> None:
     options = options_in(f"{BOTH} {more}")
     result = play(build("etcd"), "snapshots", "reads", walks=30, profile="etcd", options=options)
@@ -64,7 +64,7 @@ def test_etcd_conforms_in_played_runs_that_exercise_every_rule(more: str, build:
 def test_many_runs_of_etcd_reach_what_they_are_for(build: Build) -> None:
     assert situations(build("etcd"), BOTH, "snapshots", 30, "etcd")["snapshot_installed"] >= 15
     found = situations(build("etcd"), BOTH, "reads", 30, "etcd")
-    assert min(found["read_at_new_leader"], found["read_at_stale_leader"]) >= 5
+    assert min(found["read_at_new_leader"], found["read_at_stale_leader"]) >= 15
 
 
 @pytest.mark.parametrize(
@@ -127,6 +127,13 @@ def test_etcd_answers_a_stale_read_only_if_a_forwarded_one_arrives_twice(build: 
     assert played(once, build("etcd"), PROFILES["etcd"]).verdict == "played"
 
 
+def test_etcd_panics_if_it_campaigns_with_an_unwritten_snapshot(build: Build) -> None:
+    text = (PEERS / "etcd/campaign-with-snapshot.txt").read_text("utf-8")
+    (finding,) = played(text, build("etcd")).replay.findings
+    assert "unexpected error getting unapplied entries" in finding.violation.explanation
+    assert played(f"option defer_campaign=true\n{text}", build("etcd")).verdict == "played"
+
+
 # --- canonical raft ------------------------------------------------------------------------------
 
 
@@ -146,7 +153,7 @@ def test_the_snapshots_of_canonical_raft_break_no_further_rule(build: Build) -> 
     bounds = scripted("timeout 1, request 1, request 1, heartbeat 1", 2, 3)
     explored = explore(command, bounds, eager=True, options=options_in(THRESHOLD))
     for result in (explored, play_canonical(command)):
-        assert (result.verdict, [*result.unjudged]) == ("conforms", ["REDIRECT-LEADER"])
+        assert (result.verdict, {*result.unjudged.values()}) == ("conforms", {("redirect",)})
         assert result.vacuous.keys() & OF_SNAPSHOTS == {"SNAPSHOT-KEEPS"}  # see its README
 
 

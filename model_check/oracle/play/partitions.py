@@ -74,22 +74,44 @@ class PartitionedRun:
             reached = chance.sample(others, chance.randrange(count))
             self._deliver({leader, *reached}, chance.randint(1, 10) * len(reached))
 
-    def _elect(self) -> tuple[NodeId, list[NodeId]]:
+    def _elect(self, *, avoids_leader: bool = False) -> tuple[NodeId, list[NodeId]]:
         """An election among a bare majority, which may fail; its candidate, and all others."""
         chance, count = self._chance, len(self._states)
-        # A leader does not time out, so it comes last.
-        leader, *others = sorted(
-            self._states, key=lambda node: (self._leads(node), chance.random())
-        )
+
+        def rank(node: NodeId) -> tuple[bool, tuple[int, ...], float]:
+            """A leader does not time out. Without its vote, only the best log can win."""
+            log = self._states[node].log
+            return (
+                self._leads(node),
+                (-log.last_term, -log.last_index) if avoids_leader else (),
+                chance.random(),
+            )
+
+        leader, *others = sorted(self._states, key=rank)
         for _ in range(2):  # the first attempt may only bring it up to the current term
             if not self._leads(leader):
                 self._in_flight.clear()
-                self._campaign(leader, chance.sample(others, count // 2))
+                voters = others if avoids_leader else chance.sample(others, count // 2)
+                self._campaign(leader, voters[: count // 2])
         return leader, others
 
     def _propose(self, leader: NodeId, times: int) -> None:
         for _ in range(times):
             self._cause(leader, ClientRequest(self._chance.choice(("v1", "v2"))))
+
+    def _settle(self, leader: NodeId, connected: Collection[NodeId]) -> None:
+        """A heartbeat, and all messages between the ``connected`` servers, in order."""
+        self._cause(leader, HeartbeatTimeout())
+        while possible := self._between(connected):
+            self._in_flight.remove(possible[0])
+            self._arrive(possible[:1])
+
+    def _between(self, connected: Collection[NodeId]) -> list[Message]:
+        return [
+            each
+            for each in self._in_flight
+            if each.source in connected and each.destination in connected
+        ]
 
     def _repeat(self, is_wanted: Callable[[Message], bool], most: int) -> None:
         """Some of the wanted messages arrive, however long ago they were sent."""
@@ -126,11 +148,7 @@ class PartitionedRun:
                 self._cause(*self._core.arrival(chance.choice(self._sent)))
             if chance.random() < CRASH:
                 self._cause(chance.choice([*self._states]), Restart())
-            possible = [
-                each
-                for each in self._in_flight
-                if each.source in connected and each.destination in connected
-            ]
+            possible = self._between(connected)
             if not possible:
                 return
             message = chance.choice(possible) if chance.random() < REORDERED else possible[0]

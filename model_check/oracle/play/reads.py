@@ -32,7 +32,7 @@ def read_runs(
     """The `BATCH` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
     used = features if "lease_reads" in features else {*features, "read_index"}
-    bounds = with_features(Bounds(servers=servers, max_entries=3), used)
+    bounds = with_features(Bounds(servers=servers), used)
     return [_ReadRun(bounds, chance).generate() for _ in range(BATCH)]
 
 
@@ -41,15 +41,17 @@ class _ReadRun(PartitionedRun):
 
     def _phase(self) -> None:
         chance, half = self._chance, len(self._states) // 2
-        leader, others = self._elect()
+        leader, others = self._elect(avoids_leader=True)
         connected = {leader, *others[:half]}  # a deposed leader is the last of the others
         if chance.random() < 0.6:
             self._in_flight.clear()
             self._read(leader, connected)
         for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
             self._propose(leader, 1)
-            self._cause(leader, HeartbeatTimeout())
-            self._deliver(connected, chance.randint(3, 8) * half)
+            if chance.random() < 0.7:
+                self._settle(leader, connected)
+            else:
+                self._deliver(connected, chance.randint(1, 4) * half)
             if chance.random() < 0.6:
                 self._read(leader, connected)
         if others and self._core.bounds.reads == "lease":

@@ -33,7 +33,7 @@ def snapshot_runs(
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
     cores = (
         Bounds(
-            servers=servers, max_entries=chance.choice((1, 3, 3)), window=chance.choice((None, 4))
+            servers=servers, max_entries=chance.choice((1, 1, 3)), window=chance.choice((None, 4))
         )
         for _ in range(BATCH)
     )
@@ -78,18 +78,19 @@ class _SnapshotRun(PartitionedRun):
     def _leave_behind(self, leader: NodeId, ahead: list[NodeId]) -> None:
         """The leader commits with the servers ``ahead``, compacts, and then reaches all."""
         self._propose(leader, self._chance.randint(1, 3))
-        self._replicate(leader, ahead, 12)
+        self._settle(leader, {leader, *ahead})
         self._propose(leader, self._chance.randint(0, 1))
         self._compact(leader)
         self._in_flight.clear()
-        self._replicate(leader, self._states.keys() - {leader}, self._chance.randint(2, 6))
+        self._cause(leader, HeartbeatTimeout())
+        self._deliver(self._states, self._chance.randint(2, 5) * len(self._states))
 
     def _overtake_snapshot(self, leader: NodeId, ahead: list[NodeId], behind: list[NodeId]) -> None:
         """Two entries are reordered on their way to the servers ``behind``, so the leader sends a
         snapshot of the first. Both entries arrive before it."""
-        self._settle(leader)
+        self._settle(leader, self._states)
         self._propose(leader, 1)
-        self._settle(leader)
+        self._settle(leader, self._states)
         self._propose(leader, 1)
         first = self._sent_to(behind)
         self._arrive(self._sent_to(ahead))
@@ -104,16 +105,6 @@ class _SnapshotRun(PartitionedRun):
             sent = self._sent_to(behind)
         self._cause(leader, HeartbeatTimeout())  # some leaders wait for it after a refusal
         self._arrive([*first, *second, *sent])
-
-    def _settle(self, leader: NodeId) -> None:
-        """A heartbeat, and all messages in order until none is left."""
-        self._cause(leader, HeartbeatTimeout())
-        while self._in_flight:
-            self._arrive(self._sent_to(self._states))
-
-    def _replicate(self, leader: NodeId, followers: Collection[NodeId], most: int) -> None:
-        self._cause(leader, HeartbeatTimeout())
-        self._deliver({leader, *followers}, most * len(followers))
 
     def _sent_to(self, nodes: Collection[NodeId]) -> list[Message]:
         """The messages in flight to ``nodes``, which are taken out of the network."""

@@ -55,6 +55,8 @@ type cluster struct {
 	early   string
 	// These say whether the environment may ask for transfers, compactions and reads.
 	transfers, compacts, hasReads bool
+	// defersCampaign stops the election timer while a snapshot is unwritten; see README.md.
+	defersCampaign bool
 }
 
 // reset puts a server back into its initial state, including its disk.
@@ -103,6 +105,9 @@ func (c *cluster) do(s *server, r request, out *outputs) error {
 func (c *cluster) step(s *server, r request, received raftpb.Message) error {
 	switch r.Type {
 	case "election_timeout":
+		if c.defersCampaign && !raft.IsEmptySnap(s.unwrittenSnapshot()) {
+			return nil
+		}
 		return s.node.Campaign()
 	case "heartbeat_timeout":
 		s.heartbeatTimeout()
@@ -241,13 +246,15 @@ func (c *cluster) configure(options map[string]string) error {
 			c.config.MaxSizePerMsg, err = strconv.ParseUint(value, 10, 64)
 		case "async_disk":
 			c.lags, err = strconv.ParseBool(value)
+		case "defer_campaign":
+			c.defersCampaign, err = strconv.ParseBool(value)
 		case "early":
 			c.early = value
 			if _, known := raftpb.MessageType_value[value]; !known {
 				err = fmt.Errorf("early: no type of message %s; try MsgAppResp", value)
 			}
 		default:
-			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, snapshots, read_index, forwarding, max_size_per_msg, async_disk, early", name)
+			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, snapshots, read_index, forwarding, max_size_per_msg, async_disk, defer_campaign, early", name)
 		}
 		if err != nil {
 			return unsupported{err.Error()}
