@@ -119,6 +119,8 @@ def answer_reads(before: NodeState, transition: Transition) -> Transition:
     if not isinstance(leader, Leader):
         lost = before.role.reads.waiting if isinstance(before.role, Leader) else ()
         return transition.then(*(ReadLost(each.id) for each in lost))
+    if not leader.reads.waiting:
+        return transition
     ready = [each for each in leader.reads.waiting if is_ready(state, leader.reads, each)]
     waiting = tuple(
         each for each in leader.reads.waiting if not is_ready(state, leader.reads, each)

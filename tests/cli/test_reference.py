@@ -16,7 +16,7 @@ from model_check.studies.necessity import NECESSITY
 from raft_ref.cluster.io.settings import read_settings
 from spec.milestones import DESCRIPTIONS
 from spec.properties import PROPERTY_NAMES
-from spec.rules import FEATURE_RULES, RULES
+from spec.rules import FEATURE_RULES, RULES, SAFETY_RULES
 from spec.rules.rule import Rule
 from tests.support.markdown import CURRENT, FENCED, README, name_of
 from tests.support.paths import ROOT
@@ -97,11 +97,11 @@ def row_of(rule: Rule) -> str:
 
 def test_every_rule_is_listed_with_what_it_is_needed_for() -> None:
     listed = re.findall(r"^\| [A-Z]+-[A-Z-]+ \| .* breaks.* \|$", text_of("rules"), re.MULTILINE)
-    assert listed == [row_of(rule) for rule in RULES]
+    assert listed == [row_of(rule) for rule in SAFETY_RULES]
 
 
 def test_every_rule_of_a_feature_is_listed() -> None:
-    for rule in FEATURE_RULES:
+    for rule in (each for each in FEATURE_RULES if each.serves_liveness):
         features = "` and `".join("` or `".join(sorted(each)) for each in rule.features)
         assert f"| {rule.id} | {rule.statement} | `{features}` |" in text_of("rules")
 
