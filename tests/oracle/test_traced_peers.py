@@ -68,6 +68,14 @@ def test_hashicorp_is_not_accused_in_a_long_run(run_hashicorp: Run) -> None:
     require_no_accusation(run_hashicorp(100_000))
 
 
+@pytest.mark.slow
+def test_hashicorp_is_not_accused_with_snapshots(run_hashicorp: Run) -> None:
+    trace = run_hashicorp(10_000, "--snapshot-threshold", "20")
+    assert trace.steps.shows_bases
+    require_no_accusation(trace)
+    require_no_accusation(trace.without_claims())
+
+
 @pytest.mark.parametrize(
     ("bug", "faults"),
     [

@@ -261,6 +261,7 @@ RECORDED = {
     "raftos": ("paper", "RESTART-VOTE"),
     "pyraftlog": ("paper", "RESTART-TERM"),
     "ovsdb": ("paper", None),
+    "ovsdb_snapshots": ("paper", None),
     "ovsdb_votes": ("paper", "VOTE-REQUESTED"),
 }
 """By implementation: its profile, and the rule that it breaks; see tests/support/record_traces.py,

@@ -20,6 +20,7 @@ func startCluster(names []string, t *trace) (*cluster, error) {
 	var all raft.Configuration
 	for _, name := range names {
 		s := &server{name: name, disk: raft.NewInmemStore()}
+		s.snapshots.byID = map[string]*snapshotSink{}
 		c.servers = append(c.servers, s)
 		all.Servers = append(all.Servers, raft.Server{ID: raft.ServerID(name), Address: s.address()})
 	}

@@ -2,7 +2,7 @@
 package main
 
 import (
-	"errors"
+	"fmt"
 	"io"
 
 	"github.com/hashicorp/raft"
@@ -38,8 +38,20 @@ func (m *stateMachine) applies(log *raft.Log) {
 	m.observer.applies(log)
 }
 
-var errNoSnapshots = errors.New("there are no snapshots")
+// Snapshot returns the state: the index of the last entry applied.
+func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) { return machineSnapshot(m.last), nil }
 
-// Snapshot and Restore are never called: the rules do not cover snapshots, so there are none.
-func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) { return nil, errNoSnapshots }
-func (m *stateMachine) Restore(io.ReadCloser) error         { return errNoSnapshots }
+// Restore replaces the state by that of a snapshot.
+func (m *stateMachine) Restore(snapshot io.ReadCloser) error {
+	_, err := fmt.Fscan(snapshot, &m.last)
+	return err
+}
+
+type machineSnapshot uint64
+
+func (s machineSnapshot) Release() {}
+
+func (s machineSnapshot) Persist(sink raft.SnapshotSink) error {
+	_, err := fmt.Fprint(sink, uint64(s))
+	return err
+}

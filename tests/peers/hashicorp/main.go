@@ -27,6 +27,13 @@ var bug string
 // This finds a bug of the library itself; see ../findings.
 var slowDisks bool
 
+// snapshotThreshold is the number of new entries after which a server takes a snapshot; 0 for never.
+var snapshotThreshold uint64
+
+// oldSnapshots lets a snapshot arrive even if the receiver's log already reaches it. This finds
+// another bug of the library.
+var oldSnapshots bool
+
 func fail(err error) {
 	fmt.Fprintln(os.Stderr, "error:", err)
 	os.Exit(1)
@@ -49,6 +56,8 @@ func main() {
 	out := flag.String("out", "", "file for the trace (default standard output)")
 	flag.Func("bug", "one of "+strings.Join(bugs, ", "), readBug)
 	flag.BoolVar(&slowDisks, "slow-disks", false, "let leaders crash, and the disks of new ones be slow")
+	flag.Uint64Var(&snapshotThreshold, "snapshot-threshold", 0, "take a snapshot after so many entries")
+	flag.BoolVar(&oldSnapshots, "old-snapshots", false, "also deliver snapshots that a log already reaches")
 	flag.Parse()
 	if *lines < 1 || flag.NArg() > 0 {
 		flag.Usage()

@@ -27,8 +27,17 @@ func describe(request interface{}, to raft.ServerAddress) *message {
 			"term": r.Term, "prev_log_index": r.PrevLogEntry, "prev_log_term": r.PrevLogTerm,
 			"entries": encode(r.Entries...), "leader_commit": r.LeaderCommitIndex,
 		}}
+	case *raft.InstallSnapshotRequest:
+		voters := []raft.ServerID{}
+		for _, s := range raft.DecodeConfiguration(r.Configuration).Servers {
+			voters = append(voters, s.ID)
+		}
+		return &message{string(r.Leader), string(to), "raft.InstallSnapshot", fields{
+			"term": r.Term, "last_included_index": r.LastLogIndex, "last_included_term": r.LastLogTerm,
+			"members": fields{"voters": voters},
+		}}
 	}
-	panic("a request of an unknown type") // snapshots and transfers of leadership do not happen here
+	panic("a request of an unknown type") // transfers of leadership do not happen here
 }
 
 // describeReply returns the reply to a request, sent is that request as a message.
@@ -44,6 +53,14 @@ func describeReply(sent *message, request, reply interface{}) *message {
 		if r.Success {
 			asked := request.(*raft.AppendEntriesRequest)
 			match = asked.PrevLogEntry + uint64(len(asked.Entries))
+		}
+		return &message{sent.To, sent.From, "AppendEntriesReply", fields{
+			"term": r.Term, "success": r.Success, "match_index": match,
+		}}
+	case *raft.InstallSnapshotResponse:
+		match := uint64(0)
+		if r.Success {
+			match = request.(*raft.InstallSnapshotRequest).LastLogIndex
 		}
 		return &message{sent.To, sent.From, "AppendEntriesReply", fields{
 			"term": r.Term, "success": r.Success, "match_index": match,

@@ -3,6 +3,7 @@ package main
 
 import (
 	"errors"
+	"io"
 	"math/rand"
 	"sync"
 	"time"
@@ -78,14 +79,15 @@ func (n *network) carry(from, to raft.ServerAddress) *endpoint {
 }
 
 // deliver carries a request to its destination, and the reply back.
-func (n *network) deliver(from, to raft.ServerAddress, request interface{}, reply chan<- interface{}) {
+func (n *network) deliver(from, to raft.ServerAddress, request raft.RPC, reply chan<- interface{}) {
 	target := n.carry(from, to)
 	if target == nil {
 		return
 	}
 	replies := make(chan raft.RPCResponse, 1)
+	request.RespChan = replies
 	select {
-	case target.calls <- raft.RPC{Command: request, RespChan: replies}:
+	case target.calls <- request:
 	case <-target.closed:
 		return
 	}
@@ -102,7 +104,7 @@ func (n *network) deliver(from, to raft.ServerAddress, request interface{}, repl
 func (e *endpoint) Consumer() <-chan raft.RPC { return e.calls }
 
 // call sends a request and waits for its reply, but not for ever.
-func (e *endpoint) call(to raft.ServerAddress, request interface{}) (interface{}, error) {
+func (e *endpoint) call(to raft.ServerAddress, request raft.RPC) (interface{}, error) {
 	if !e.network.accepts(to) {
 		return nil, errRefused
 	}
@@ -120,7 +122,7 @@ func (e *endpoint) call(to raft.ServerAddress, request interface{}) (interface{}
 func (e *endpoint) RequestVote(_ raft.ServerID, to raft.ServerAddress,
 	request *raft.RequestVoteRequest, reply *raft.RequestVoteResponse) error {
 	sent := *request
-	response, err := e.call(to, &sent)
+	response, err := e.call(to, raft.RPC{Command: &sent})
 	if err == nil {
 		*reply = *response.(*raft.RequestVoteResponse)
 	}
@@ -131,9 +133,19 @@ func (e *endpoint) RequestVote(_ raft.ServerID, to raft.ServerAddress,
 func (e *endpoint) AppendEntries(_ raft.ServerID, to raft.ServerAddress,
 	request *raft.AppendEntriesRequest, reply *raft.AppendEntriesResponse) error {
 	sent := *request
-	response, err := e.call(to, &sent)
+	response, err := e.call(to, raft.RPC{Command: &sent})
 	if err == nil {
 		*reply = *response.(*raft.AppendEntriesResponse)
+	}
+	return err
+}
+
+// InstallSnapshot sends a snapshot in one piece.
+func (e *endpoint) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress,
+	request *raft.InstallSnapshotRequest, reply *raft.InstallSnapshotResponse, data io.Reader) error {
+	response, err := e.call(to, raft.RPC{Command: request, Reader: data})
+	if err == nil {
+		*reply = *response.(*raft.InstallSnapshotResponse)
 	}
 	return err
 }

@@ -50,15 +50,16 @@ var roles = map[interface{}]string{raft.Follower: "follower", raft.Leader: "lead
 func unchanged(*state) {}
 
 // begins shows what is on the disk when a server starts. It knows of no committed entry yet.
-func (o *observer) begins(event string, disk *raft.InmemStore) {
+func (o *observer) begins(event string, disk *raft.InmemStore, snapshot raft.SnapshotMeta) {
 	logs := []*raft.Log{}
 	last, _ := disk.LastIndex()
-	for index := uint64(1); index <= last; index++ {
+	for index := snapshot.Index + 1; index <= last; index++ {
 		logs = append(logs, entryAt(disk, index))
 	}
 	term, vote := termAndVote(disk)
 	o.step(line{Event: event}, func(s *state) {
-		*s = state{term, vote, "follower", new(uint64), log{1, encode(logs...)}}
+		after := log{snapshot.Index + 1, encode(logs...)}
+		*s = state{term, vote, "follower", new(uint64), after, snapshot.Index, snapshot.Term}
 	})
 }
 
@@ -91,7 +92,36 @@ func (o *observer) storesVote(vote *string) {
 
 // storesLog shows a log that has changed from an index on, where it now has these entries.
 func (o *observer) storesLog(from uint64, logs ...*raft.Log) {
-	o.step(line{Event: otherwise}, func(s *state) { s.Log = log{from, encode(logs...)} })
+	o.step(line{Event: otherwise}, func(s *state) {
+		s.Log = log{from, encode(logs...)}
+		s.endAtSnapshot()
+	})
+}
+
+// storesSnapshot shows a new snapshot. Raft keeps all entries after it.
+func (o *observer) storesSnapshot(index, term uint64) {
+	event := otherwise
+	if index < o.now().Log.From {
+		event = "compact"
+	}
+	o.step(line{Event: event}, func(s *state) {
+		s.SnapshotIndex, s.SnapshotTerm = index, term
+		s.endAtSnapshot()
+	})
+}
+
+// endAtSnapshot lets a log that is shorter than the snapshot end with that, as Raft does.
+func (s *state) endAtSnapshot() {
+	if s.Log.From+uint64(len(s.Log.Entries)) <= s.SnapshotIndex {
+		s.Log = log{s.SnapshotIndex + 1, encode()}
+	}
+}
+
+// now returns the state that the lines have shown.
+func (o *observer) now() state {
+	o.trace.Lock()
+	defer o.trace.Unlock()
+	return o.shown
 }
 
 // changesRole is a filter for Raft's observations, since Raft calls filters where it changes its

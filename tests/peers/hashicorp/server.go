@@ -15,9 +15,10 @@ var errDown = errors.New("the server is down")
 
 // server is a disk and, while the server runs, a process.
 type server struct {
-	name    string
-	disk    *raft.InmemStore
-	process atomic.Pointer[process]
+	name      string
+	disk      *raft.InmemStore
+	snapshots snapshots
+	process   atomic.Pointer[process]
 }
 
 type process struct {
@@ -35,7 +36,12 @@ func (s *server) config() *raft.Config {
 	config.LeaderLeaseTimeout = 100 * time.Millisecond
 	config.CommitTimeout = 15 * time.Millisecond
 	config.MaxAppendEntries = 8
-	config.SnapshotThreshold = math.MaxUint64 // none: the rules do not cover snapshots
+	config.SnapshotThreshold = math.MaxUint64
+	if snapshotThreshold > 0 {
+		config.SnapshotThreshold = snapshotThreshold
+		config.SnapshotInterval = 20 * time.Millisecond
+		config.TrailingLogs = snapshotThreshold / 2
+	}
 	config.Logger = hclog.NewNullLogger()
 	return config
 }
@@ -56,9 +62,9 @@ func (s *server) start(event string, n *network, t *trace) error {
 		_ = s.disk.DeleteRange(last, last)
 	}
 	o := &observer{server: s.name, trace: t, ready: make(chan struct{})}
-	o.begins(event, s.disk)
+	o.begins(event, s.disk, s.snapshots.latest)
 	r, err := raft.NewRaft(s.config(), &stateMachine{observer: o, disk: s.disk},
-		logStore{s.disk, o}, stableStore{s.disk, o}, raft.NewDiscardSnapshotStore(),
+		logStore{s.disk, o}, stableStore{s.disk, o}, snapshotStore{&s.snapshots, o},
 		newTransport(n.connect(s.address()), o))
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-// The stores of a server, wrapped. Only Raft's main goroutine writes to them. It often needs several
+// The stores of a server, wrapped. Raft's main goroutine writes to them. It often needs several
 // writes for one step of the paper, such as one for a new term and one for the vote.
 package main
 
@@ -78,12 +78,14 @@ func (s logStore) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange removes the end of the log: nothing else is removed without snapshots.
+// DeleteRange removes the end of the log, or entries that the snapshot covers, which shows nothing new.
 func (s logStore) DeleteRange(min, max uint64) error {
 	if err := s.LogStore.DeleteRange(min, max); err != nil {
 		return err
 	}
-	s.observer.storesLog(min)
+	if max > s.observer.now().SnapshotIndex {
+		s.observer.storesLog(min)
+	}
 	return nil
 }
 

@@ -35,11 +35,13 @@ type line struct {
 
 // state is the state of a server, as far as its lines have shown it.
 type state struct {
-	CurrentTerm uint64  `json:"current_term"`
-	VotedFor    *string `json:"voted_for"`
-	Role        string  `json:"role"`
-	CommitIndex *uint64 `json:"commit_index,omitempty"`
-	Log         log     `json:"log"`
+	CurrentTerm   uint64  `json:"current_term"`
+	VotedFor      *string `json:"voted_for"`
+	Role          string  `json:"role"`
+	CommitIndex   *uint64 `json:"commit_index,omitempty"`
+	Log           log     `json:"log"`
+	SnapshotIndex uint64  `json:"snapshot_index,omitempty"`
+	SnapshotTerm  uint64  `json:"snapshot_term,omitempty"`
 }
 
 // log is a log that is as before up to an index, and from there on has exactly these entries.

@@ -5,6 +5,8 @@
 package main
 
 import (
+	"io"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -40,11 +42,16 @@ func (t *transport) serve() {
 }
 
 func (t *transport) handle(call raft.RPC) {
+	snapshot, isSnapshot := call.Command.(*raft.InstallSnapshotRequest)
+	if isSnapshot && !oldSnapshots && snapshot.LastLogIndex < t.observer.now().Log.From {
+		call.Respond(nil, errTimeout) // it is lost
+		return
+	}
 	request := describe(call.Command, t.LocalAddr())
 	t.observer.receives(request)
 	replies := make(chan raft.RPCResponse, 1)
 	select {
-	case t.calls <- raft.RPC{Command: call.Command, RespChan: replies}:
+	case t.calls <- raft.RPC{Command: call.Command, Reader: call.Reader, RespChan: replies}:
 	case <-t.closed:
 		return
 	}
@@ -84,6 +91,14 @@ func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	}
 	return t.call(to, request, reply, func() error {
 		return t.Transport.AppendEntries(id, to, request, reply)
+	})
+}
+
+// InstallSnapshot sends a snapshot.
+func (t *transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress,
+	request *raft.InstallSnapshotRequest, reply *raft.InstallSnapshotResponse, data io.Reader) error {
+	return t.call(to, request, reply, func() error {
+		return t.Transport.InstallSnapshot(id, to, request, reply, data)
 	})
 }
 

@@ -34,7 +34,7 @@ def entry(record: Json) -> Json:
     return {"term": record["term"], "command": record.get("eid", command)}
 
 
-def kind_and_fields(method: str, rpc: Json) -> tuple[str, Json]:
+def kind_and_fields(method: str, rpc: Json, names: Mapping[str, str]) -> tuple[str, Json]:
     """The kind of a message and its fields other than the term, by the names of the paper."""
     match method:
         case "vote_request":
@@ -42,21 +42,21 @@ def kind_and_fields(method: str, rpc: Json) -> tuple[str, Json]:
         case "vote_reply":
             return "RequestVoteReply", {"vote_granted": rpc["vote"] == rpc["to"]}
         case "append_request":
-            names = ("prev_log_index", "prev_log_term", "leader_commit")
+            same = ("prev_log_index", "prev_log_term", "leader_commit")
             entries = [entry(each) for each in rpc["log"]]
-            return "AppendEntries", {name: rpc[name] for name in names} | {"entries": entries}
+            return "AppendEntries", {name: rpc[name] for name in same} | {"entries": entries}
         case "append_reply":
             success = rpc["result"] == "OK"
             match_index = rpc["prev_log_index"] + rpc["n_entries"] if success else 0
             return "AppendEntriesReply", {"success": success, "match_index": match_index}
         case "install_snapshot_request":
-            last = {
+            return "raft.InstallSnapshot", {
                 "last_included_index": rpc["last_index"],
                 "last_included_term": rpc["last_term"],
+                "members": {"voters": sorted(names[each] for each in rpc["last_servers"])},
             }
-            return "InstallSnapshot", last
         case "install_snapshot_reply":
-            return "InstallSnapshotReply", {}
+            return "AppendEntriesReply", {"success": True, "match_index": rpc["last_index"]}
         case _:  # become_leader, with which a leader passes its leadership on
             return method, {}
 
@@ -64,7 +64,13 @@ def kind_and_fields(method: str, rpc: Json) -> tuple[str, Json]:
 def key_of_request(asking: str, rpc: Json) -> tuple[object, ...]:
     """The server that sent a request, and the fields that the reply repeats."""
     entries = rpc.get("n_entries", len(rpc.get("log", ())))
-    return asking, rpc.get("prev_log_index"), rpc.get("prev_log_term"), entries
+    return (
+        asking,
+        rpc.get("prev_log_index"),
+        rpc.get("prev_log_term"),
+        entries,
+        rpc.get("last_index"),
+    )
 
 
 @dataclass
@@ -104,8 +110,6 @@ class Server:
         """Read what the server did from a start until it was killed."""
         lines = [line.split("|", 4) for line in log.read_text().splitlines()]
         state = stored_state(records(database), self.names)
-        if self.steps:  # a snapshot has replaced entries, but not changed them
-            del state["snapshot_index"], state["snapshot_term"]
         self.begin(lines[0][0], "restart" if self.steps else "start", state=state)
         for time, _, module, _, text in lines:
             if module == "raft":
@@ -131,7 +135,7 @@ class Server:
 
     def add_message(self, time: str, direction: str, method: str, rpc: Json) -> None:
         """Add a message that the server has received or sends."""
-        kind, fields = kind_and_fields(method, rpc)
+        kind, fields = kind_and_fields(method, rpc, self.names)
         message = {
             "from": self.names[rpc["from"]],
             "to": self.names[rpc["to"]],
@@ -162,6 +166,9 @@ class Server:
             case "append_reply":
                 step = self.requests[key_of_request(rpc["to"], rpc)]
                 step.show(current_term=rpc["term"], last_log_index=rpc["log_end"] - 1)
+            case "install_snapshot_reply":
+                step = self.requests[key_of_request(rpc["to"], rpc)]
+                step.show(current_term=rpc["term"])
             case "append_request" if self.is_spontaneous(step, rpc):
                 return self.begin(time, "heartbeat_timeout")
             case "append_request" if rpc.get("comment") == "execute command":
