@@ -21,6 +21,7 @@ from tests.support.recorded_runs import random_trace
 from tests.support.trace_lines import (
     BEAT,
     RESTART,
+    SPARSE,
     START,
     TIMEOUT,
     UNCLAIMED,
@@ -364,3 +365,17 @@ def test_a_promise_leaves_when_it_is_durable(lines: list[Json], rule: str | None
 
 def test_writes_without_lines_may_have_ended() -> None:
     assert verdict_on(encoded([HEADER, START, VOTED, VOTES])).verdict == "conforms"
+
+
+def test_a_candidate_may_ask_for_votes_before_its_own_shows() -> None:
+    """As hashicorp's Raft does, which stores that vote while other threads send."""
+    state = {"current_term": 1, "role": "candidate", "voted_for": None}
+    asks = sends("RequestVote", term=1, last_log_index=0, last_log_term=0)
+    lines = [SPARSE | {"synchronous": False}, START, showing(TIMEOUT, **state), asks]
+    for line, verdict in (
+        (showing(BEAT, **state), "conforms"),
+        (showing(BEAT, **state | {"voted_for": 2}), "violates"),
+        (showing(BEAT, **state | {"role": "follower"}), "violates"),
+        (showing(RESTART, **state), "violates"),
+    ):
+        assert verdict_on(encoded([*lines, line])).verdict == verdict

@@ -86,7 +86,10 @@ class Promises:
             expected = f"at least {self.term}, which it has stored or promised in a message"
             mismatch = Mismatch("the term", expected, str(seen.current_term))
             return restart_term if is_restart else term_monotonic, mismatch
-        if self.voted_for is not None and seen.voted_for not in (UNSET, self.voted_for):
+        is_kept = self.voted_for is None or seen.voted_for in (UNSET, self.voted_for)
+        # A candidate's requests may leave before its vote for itself shows (`late.VOTES_LATER`).
+        is_pending = (seen.role, seen.voted_for, self.voted_for) == ("candidate", None, step.server)
+        if not is_kept and (is_restart or not is_pending):
             found = "none" if seen.voted_for is None else f"for S{seen.voted_for}"
             mismatch = Mismatch(
                 f"the vote in term {self.term}",
