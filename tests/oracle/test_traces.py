@@ -346,8 +346,16 @@ def test_recorded_lines_match_the_schema() -> None:
             "line 3: Object missing required field `term`",
         ),
         (
-            [HEAD, START, {"event": "restart", "server": 1, "state": {"snapshot_index": 1}}],
-            "line 3: log both snapshot_index and snapshot_term, or neither",
+            [
+                HEAD,
+                START,
+                {
+                    "event": "restart",
+                    "server": 1,
+                    "state": {"snapshot_index": 1, "last_log_index": 0},
+                },
+            ],
+            "line 3: the log ends at 0, before snapshot_index 1",
         ),
     ],
 )

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from model_check.oracle.traces.late import MAX_MESSAGES
-from model_check.oracle.traces.steps import TraceError
 from tests.support.paths import TRACES
 from tests.support.snapshot_traces import LOGGERS, feature_trace, outcome
 from tests.support.trace_lines import (
@@ -205,11 +204,6 @@ def test_logs_with_different_bases_are_compared(lines: list[Json], fault: str) -
 def test_the_base_at_a_start_need_not_be_a_snapshot(line: Json, verdict: str) -> None:
     start = based(START, 5, 1, current_term=1, voted_for=None, role="follower", commit_index=3)
     assert outcome([SPARSE, start, line]) == verdict
-
-
-def test_a_log_does_not_end_before_its_snapshot() -> None:
-    with pytest.raises(TraceError, match="line 3: the log ends at 2, before snapshot_index 3"):
-        outcome([SPARSE, START, showing(BEAT, snapshot_index=3, snapshot_term=1, last_log_index=2)])
 
 
 # --- real implementations ------------------------------------------------------------------------

@@ -56,10 +56,8 @@ class Logger:
     def _thin_out_state(self, state: Json) -> None:
         log = state["log"]
         for name in tuple(state):
-            if name != "snapshot_term" and self.leaves_out(name):
+            if self.leaves_out(name):
                 del state[name]
-        if "snapshot_index" not in state:
-            state.pop("snapshot_term", None)
         if "log" not in state and self.leaves_out("end of the log"):
             state["last_log_index"] = log["from"] - 1 + len(log["entries"])
 

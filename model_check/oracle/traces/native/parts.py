@@ -224,7 +224,7 @@ class Parts:
             log=UNSET if isinstance(part.log, UnsetType) else _log_change(part.log),
             last_log_index=part.last_log_index,
             last_log_term=part.last_log_term,
-            base=UNSET if isinstance(part.snapshot_index, UnsetType) else _base(part),
+            base=UNSET if UNSET in (part.snapshot_index, part.snapshot_term) else _base(part),
         )
 
 
@@ -246,10 +246,8 @@ def _require_complete(place: Place, part: ObservedFieldsPart) -> None:
 
 
 def _require_base(place: Place, part: ObservedFieldsPart) -> None:
-    """A snapshot has an index and a term, and the log does not end before it."""
+    """A log does not end before its snapshot."""
     base = _base(part)
-    if base != LogBase(0, 0) and UNSET in (part.snapshot_index, part.snapshot_term):
-        raise TraceError(f"{place}: log both snapshot_index and snapshot_term, or neither")
     end = part.last_log_index
     if not isinstance(part.log, UnsetType):
         end = part.log.start - 1 + len(part.log.entries)
