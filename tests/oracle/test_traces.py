@@ -34,7 +34,7 @@ from spec.monitor.profiles import Departure, Profile
 from spec.monitor.run import RunMonitor
 from spec.properties import PROPERTY_NAMES
 from spec.property_forms import Step
-from spec.rules import RULES
+from spec.rules import ALL_RULES
 from tests.support.bug_traces import lines_of
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import CALM, placed, random_run, random_trace
@@ -97,12 +97,21 @@ def test_the_run_of_each_bug_breaks_its_rule(name: str) -> None:
     assert found.violation.name == MUTANTS[name].breaks
 
 
-# A trace that ends with a redirection does not show whether the server named to the client leads.
-@pytest.mark.parametrize(
-    "name", [name for name in recorded_runs() if MUTANTS[name].expected != ("ClientRedirection",)]
-)
+ONLY_BY_RULES = {
+    # A trace that ends with a redirection does not show whether the server that is named leads.
+    *(name for name, mutant in MUTANTS.items() if mutant.expected == ("ClientRedirection",)),
+    # The properties compare commits that lines show; they do not conclude that there was none.
+    "snapshot-sent-with-last-index",
+    "new-leader-reads-inherited-entries",
+    "read-sees-uncommitted-entries",
+    # Restoring a snapshot has no line, so its absence shows nothing.
+    "compacted-before-applied",
+}
+
+
+@pytest.mark.parametrize("name", [name for name in recorded_runs() if name not in ONLY_BY_RULES])
 def test_no_profile_tolerates_a_violated_property(name: str) -> None:
-    everything = tuple(Departure(rule.id, rule, "", lambda _: True) for rule in RULES)
+    everything = tuple(Departure(rule.id, rule, "", lambda _: True) for rule in ALL_RULES)
     found = judge_trace(reader.read(placed(lines_of(name))), Profile("lenient", everything))
     assert found.violation is not None
     assert found.violation.name in (*PROPERTY_NAMES, NEVER_SENT)

@@ -166,6 +166,22 @@ def test_a_compaction_is_not_compared_with_applied_entries_that_may_lack_lines()
     assert verdict_on(encoded([SPARSE, START, *HAS_THREE])).trace.unjudged == {}
 
 
+@pytest.mark.parametrize(
+    ("durable", "expected"),
+    [
+        ({"snapshot_index": 5, "snapshot_term": 2}, "conforms"),
+        ({"last_log_index": 5}, "conforms"),
+        ({"last_log_index": 3}, "ACK-DURABLE"),
+        ({}, "ACK-DURABLE"),
+    ],
+)
+def test_a_snapshot_is_acknowledged_only_when_it_is_durable(durable: Json, expected: str) -> None:
+    header = SPARSE | {"complete": [*SPARSE["complete"], "persist"], "synchronous": False}
+    persists = {"event": "persist", "server": 1, "durable": {"current_term": 2, **durable}}
+    lines = [*HAS_THREE, based(offered(5, 2), 5, 2), persists, ACKNOWLEDGES]
+    assert outcome([header, START, *lines]) == expected
+
+
 def at_third(line: Json) -> Json:
     return (
         line

@@ -186,7 +186,8 @@ class TracedServer:
         if logs and len(self.estimated.beliefs) == 1:
             common = (last_common_index(SharedLog(now.log), SharedLog(each)) for each in logs)
             self._past.store(now.log, min(common))
-        if end is not None and (not logs or last_term(stored) is None):
+        is_replaced = bool(logs) and logs[0].last_index < now.log.beginning.last_index
+        if end is not None and (not logs or last_term(stored) is None) and not is_replaced:
             logs = [now.log.until(end)]
         if self.durable is not None:
             term, vote = stored.current_term, stored.voted_for
