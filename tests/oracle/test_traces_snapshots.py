@@ -65,7 +65,7 @@ def based(line: Json, index: int, term: int, *entries: Json, **state: Any) -> Js
 
 
 def resends(prev_log_term: int) -> Json:
-    fields = {"prev_log_index": 1, "entries": [ENTRY] * 2, "leader_commit": 0}
+    fields: Json = {"prev_log_index": 1, "entries": [ENTRY] * 2, "leader_commit": 0}
     return sends("AppendEntries", **fields, prev_log_term=prev_log_term, term=2)
 
 

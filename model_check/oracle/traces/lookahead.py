@@ -224,8 +224,8 @@ def committed_by(step: TraceStep) -> Iterator[Index]:
     yield from (applied.index for applied in step.applied)
     if isinstance(step.cause, Compact) and step.cause.index:
         yield step.cause.index
-    told = (committed_in(sent.message) for sent in step.sent)
-    yield from (index for index in told if index is not None)
+    claimed = (committed_in(sent.message) for sent in step.sent)
+    yield from (index for index in claimed if index is not None)
 
 
 def committed_in(message: ObservedMessage) -> Index | None:
