@@ -170,7 +170,7 @@ def test_a_frame_of_millions_of_entries_takes_little_memory(
             )
         )
     )[LENGTH_SIZE:]
-    beginning, no_entries, end = empty[:-2], empty[-2:-1], empty[-1:]
+    beginning, no_entries, end = empty[:-3], empty[-3:-2], empty[-2:]
     assert no_entries == b"\x90"
     entries = b"\xdd" + count.to_bytes(4, "big") + b"\x92\x01\xa0" * count
     as_server(leader, other, with_length(beginning + entries + end))

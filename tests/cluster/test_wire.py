@@ -97,7 +97,7 @@ def test_a_frame_can_be_decoded(frame: Frame) -> None:
 
 def test_a_change_of_the_format_requires_a_new_version() -> None:
     digest = sha256(b"".join(map(encode_frame, FRAMES))).hexdigest()
-    assert (VERSION, digest[:16]) == (6, "c3aea7521670e989")
+    assert (VERSION, digest[:16]) == (7, "cc0f1d4c38c3502f")
 
 
 def test_entries_are_encoded_without_overhead() -> None:
