@@ -225,6 +225,17 @@ SUFFICIENT: tuple[SearchScope, ...] = (
     SearchScope(max_term=4, restarts=False, reduced=True),
     _FIVE_SERVERS,
     _FOUR_TERMS,
+    SearchScope(snapshots=True, candidates=(1, 2), reduced=True),
+    replace(_SNAPSHOTS, max_log=2, candidates=(1,), reduced=True),
+    replace(_TWO_LEADERS, snapshots=True, max_log=2),
+    SearchScope(
+        servers=2, snapshots=True, asynchronous_disks=True, candidates=(1, 2), reduced=True
+    ),
+    replace(_STALE_READS, participants=()),
+    replace(_STALE_READS, restarts=True),
+    replace(_STALE_READS, rounds=2),
+    replace(_LEASES, restarts=True),
+    replace(_LEASES, transfers=True),
 )
 """The scopes in which sufficiency is checked."""
 

@@ -74,7 +74,10 @@ def test_an_option_is_refused_without_the_one_that_it_needs(
         "network replayable": ["--network", "once"],
         "engine compiled": ["--engine", "reference"],
         "disk async": ["--disk", "sync"],
+        "reads": [],
+        "reads lease": ["--reads", "index"],
     }.get(need, [f"--no-{other}"])
     is_flag = isinstance(default, bool) or name == "symmetry"
-    assert run(["check", option, *(() if is_flag else ("1",)), *without]) == 2
+    value = default if isinstance(default, str) else "1"
+    assert run(["check", option, *(() if is_flag else (value,)), *without]) == 2
     assert f"needs --{need}" in capsys.readouterr().err

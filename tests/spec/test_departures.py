@@ -19,7 +19,7 @@ from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutants import commit_by_vote
 from model_check.studies import departures
 from model_check.studies.departures import explore_departures, scopes_for
-from model_check.studies.necessity import SearchScope
+from model_check.studies.necessity import NECESSITY, SearchScope
 from raft_ref import Entry, Event, HeartbeatTimeout, Restart
 from spec import formats
 from spec.monitor.checker import RuleChecker
@@ -252,3 +252,10 @@ def test_the_lock_of_a_built_in_profile_is_true(lock: Path, tmp_path: Path) -> N
     path.write_bytes(lock.with_suffix("").read_bytes())
     assert run(["rules", "sufficient", "--departure", str(path)]) == 0
     assert lock_of(path).read_text() == lock.read_text()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("rule", ["SNAPSHOT-AHEAD", "READ-CONFIRMED"])
+def test_the_departure_of_etcd_is_also_safe_with_snapshots_and_with_reads(rule: str) -> None:
+    found = explore_departures(PROFILES["etcd"], NECESSITY[rule].searches[0]).exploration
+    assert (found.verdict, [*found.reached]) == ("holds", ["acknowledges-what-is-committed"])

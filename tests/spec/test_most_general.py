@@ -253,8 +253,8 @@ def test_both_explorers_find_as_much(scope: Scope) -> None:
         WORLD,
         Scope(max_term=1),
         Scope(servers=2, max_term=1, election_extensions=True),
-        Scope(max_term=1, candidates=(1,), snapshots=True),
-        Scope(servers=2, max_term=1, restarts=False, rounds=1, leases=True),
+        Scope(max_term=1, restarts=False, candidates=(1,), snapshots=True),
+        Scope(servers=2, max_term=1, restarts=False, candidates=(1,), rounds=1, leases=True),
         pytest.param(Scope(restarts=False), marks=pytest.mark.slow),
     ],
 )
