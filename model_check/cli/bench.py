@@ -63,7 +63,8 @@ def bench_command(
     and with two, explore the same configurations of three servers one after the other; their
     results must be equal. "faster" compares transitions a second with the reference engine on the
     same configuration. Then the reductions: they must keep the verdict, and "fewer" is how many
-    times fewer states they have than the full space.
+    times fewer states they have than the full space. On FIFO links, that is the symbolic engine,
+    and "fewer" compares what it stores.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
@@ -165,7 +166,7 @@ def _way(each: Measurement) -> str:
     if each.engine == "reference":
         return "reference" if each.complete else "reference, in part"
     ways = [name for name in ("symmetry", "eager", "forget") if getattr(each, name)]
-    return ", ".join(["compiled", *ways, *(["2 workers"] if each.workers > 1 else [])])
+    return ", ".join([each.engine, *ways, *(["2 workers"] if each.workers > 1 else [])])
 
 
 def _bytes(each: Measurement) -> str:

@@ -217,7 +217,7 @@ def conform_command(context: click.Context, /, *, workers: int | None, **_: obje
 @common_options
 @options_from(Bounds, *(name for name in options_of(Bounds) if name not in OF_THE_CORE))
 @options_from(Setup, "network", "max_in_flight", "loss")
-@options_from(Means, "engine", "workers", "eager")
+@options_from(Means, "engine", "workers", "eager", "reduce")
 @beam_options
 @budget_options
 @click.option(

@@ -21,6 +21,7 @@ from click.core import ParameterSource
 from model_check.cli.output import announce
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Beam, Budget
+from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.present.text.runs import Rendering
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup
@@ -253,6 +254,8 @@ def means_from(context: click.Context) -> Means:
         click.UsageError: if an option was given that needs another one.
     """
     chosen, params = chosen_options(context, Means), context.params
+    if params["engine"] == "symbolic" and params["servers"] > MOST_SYMBOLIC_NODES:
+        raise click.UsageError(f"--engine symbolic takes at most {MOST_SYMBOLIC_NODES} servers")
     if params["search"] == "bfs":
         refuse(given(context, ["width", "seed"]), "needs --search beam")
         return Means(**chosen)

@@ -57,7 +57,8 @@ The modules, in the order in which to read them:
 - `interning`: the same system over numbers, which makes the reference explorer faster;
 - `counterexample`: replays and shortens runs;
 - `engine`: the compiled explorer;
+- `symbolic`: the explorer that keeps what is in flight in decision diagrams, for FIFO links;
 - `graphs`: fair cycles and backward search, for liveness;
 - `relaxation`: the local steps that nodes could take if messages and states never vanished;
-- `deadline`, `worker_processes`: time budgets, and processes to share work with.
+- `deadline`, `machine`, `worker_processes`: budgets of time and memory, and worker processes.
 """

@@ -98,7 +98,10 @@ class Figures:
     """States that are stored but not yet expanded; 0 after a complete exploration."""
     seconds: float = 0.0
     orbits: int = 0
-    """States stored: with symmetry reduction, one for each orbit."""
+    """States stored: with symmetry reduction, one for each orbit. The symbolic explorer stores
+    control states and vertices of decision diagrams."""
+    control_states: int | None = None
+    """The number of control states, if the explorer was the symbolic one."""
     renamings: int = 1
     """The size of the symmetry group that was used; 1 without symmetry reduction."""
     workers: int = 1
@@ -176,7 +179,7 @@ def explore(
         found.states = found.orbits = len(parents)
         found.seconds = time.monotonic() - started
 
-    with _without_garbage_collection():
+    with without_garbage_collection():
         try:
             for before, action, after, violation, reached in _breadth_first(
                 system, parents, found, budget
@@ -233,7 +236,7 @@ def _precedes(
 
 
 @contextmanager
-def _without_garbage_collection() -> Iterator[None]:
+def without_garbage_collection() -> Iterator[None]:
     """Disable the garbage collector, which would traverse all states again and again.
 
     The search creates no cyclic garbage.

@@ -96,6 +96,10 @@ class InternedNode(Node[int, int, int, int], Generic[S, E, O, M]):
         """The interned outcomes. Each puts out the number of the original outcome."""
         return self._outcomes[node, state, event]
 
+    def prefetch(self, steps: Iterable[tuple[NodeNumber, int, int]]) -> None:
+        states, events = self.state_numbers, self.event_numbers
+        self.node.prefetch((node, states[state], events[event]) for node, state, event in steps)
+
     @property
     def calls(self) -> int:
         """The number of calls of the original step function."""

@@ -51,6 +51,14 @@ class Network(ABC, Generic[M, Q]):
     """Whether the order in which messages to the same node were sent matters."""
     breaks_on_restart: bool
     """Whether a restart of a node loses messages that it sent, or that were sent to it."""
+    has_independent_links = False
+    """Whether the messages from one node to another are kept, delivered and lost regardless of all
+    other messages. The symbolic explorer believes this."""
+
+    @property
+    def is_monotonic(self) -> bool:
+        """Whether further messages in flight never prevent a delivery, now or later."""
+        return self.keeps_delivered
 
     @abstractmethod
     def empty(self) -> Q:
@@ -72,8 +80,7 @@ class Network(ABC, Generic[M, Q]):
         """``in_flight`` without ``messages``.
 
         Raises:
-            TypeError: if the network cannot remove messages. Only one that keeps what it delivers
-                has to.
+            TypeError: if the network cannot remove messages. Only a monotonic one has to.
         """
         raise TypeError(f"{type(self).__name__} cannot drop messages")
 
@@ -106,6 +113,7 @@ class Replayable(Network[M, "Messages[M]"], Generic[M]):
     keeps_delivered = True
     keeps_order = False
     breaks_on_restart = False
+    has_independent_links = True
 
     def empty(self) -> Messages[M]:
         return ()
@@ -153,6 +161,11 @@ class Once(Replayable[M]):
 
     keeps_delivered = False
 
+    @property
+    def is_monotonic(self) -> bool:
+        """True: sending and delivering the same messages keeps a superset a superset."""
+        return True
+
     def deliveries(self, in_flight: Messages[M]) -> Iterator[tuple[Deliver[M], Messages[M]]]:
         return (
             (Deliver(message), in_flight[:position] + in_flight[position + 1 :])
@@ -174,6 +187,7 @@ class Fifo(Network[M, "Queues[M]"], Generic[M]):
     keeps_delivered = False
     keeps_order = True
     breaks_on_restart = True
+    has_independent_links = True
 
     capacity: int = 2
     loss: bool = True

@@ -136,7 +136,7 @@ class System(Generic[S, E, O, M, Q, H]):
         """The target of each enabled choice that ``node`` has on ``event``."""
         before = state.nodes[node - 1]
         for choice, local in enumerate(self.local_steps(node, before, event)):
-            target = self._apply(state, node, local, remaining)
+            target = self.apply(state, node, local, remaining)
             if target is not None:
                 yield choice, target
 
@@ -175,7 +175,7 @@ class System(Generic[S, E, O, M, Q, H]):
         local_steps = self.local_steps(node, state.nodes[node - 1], event)
         if choice >= len(local_steps):
             return None
-        return self._apply(state, node, local_steps[choice], remaining)
+        return self.apply(state, node, local_steps[choice], remaining)
 
     def step_of(
         self, state: State[S, Q, H], action: Action[E, M]
@@ -203,7 +203,7 @@ class System(Generic[S, E, O, M, Q, H]):
         is_restart = self.node.is_restart(event)
         return LocalStep(outcome.state, messages, is_restart, fact, violation, reached)
 
-    def _apply(
+    def apply(
         self,
         state: State[S, Q, H],
         node: NodeNumber,

@@ -16,13 +16,15 @@ from model_check.kernel.explore import (
     Budget,
     Exploration,
     Figures,
+    UnsoundReductionError,
     explore,
     ignore,
 )
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Memory
 from model_check.kernel.network import Fifo, Once, Replayable
-from model_check.kernel.node import M
+from model_check.kernel.node import M, Node
+from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.disk import disk_system
@@ -37,7 +39,7 @@ from spec.monitor.profiles import PAPER, profile_named
 from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
 from spec.property_forms import E, O, Property, S
 
-EngineName: TypeAlias = Literal["compiled", "reference"]
+EngineName: TypeAlias = Literal["compiled", "reference", "symbolic"]
 NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
 RaftReplay: TypeAlias = Replay[NodeState, ServerEvent, Output, Message]
 
@@ -201,7 +203,8 @@ class Means:
         "compiled",
         choices=ENGINE_NAMES,
         help="compiled: fast. reference: plain Python, which defines what the compiled one must "
-        "find.",
+        "find. symbolic: keeps the messages in flight in decision diagrams; for --network fifo and "
+        "once.",
     )
     workers: int | None = option(
         None,
@@ -230,8 +233,23 @@ class Means:
         needs=("engine compiled", "network replayable"),
     )
     """Likewise."""
+    reduce: bool = option(
+        False,
+        help="Use the reductions that suit the network, and say which. The verdict is the same; a "
+        "counterexample may not be the shortest.",
+        needs=("engine compiled",),
+    )
     beam: Beam | None = None
     """Which states of each level the compiled engine follows; None for all of them."""
+
+    @property
+    def needs_single_states(self) -> bool:
+        """Whether it asks for something that the symbolic engine cannot do."""
+        return self.beam is not None or bool(self.symmetry)
+
+    def engine_of(self, found: Figures) -> EngineName:
+        """The engine that has ``found`` these figures; ``reduce`` may have chosen it."""
+        return self.engine if found.control_states is None else "symbolic"
 
 
 FASTEST = Means()
@@ -253,7 +271,7 @@ def check(
     budget, deadline = budget.begun()
     found = explore_system(setup.system(), budget, means, on_progress)
     run = None if found.violation is None else replayed(setup.system(), found, deadline)
-    return CheckResult(setup, means.engine, found, run)
+    return CheckResult(setup, means.engine_of(found), found, run)
 
 
 def explore_system(
@@ -287,6 +305,12 @@ def _explore_system(
         actions: list[Action[E, M]] = [interned.original(action) for action in found.actions]
         translated = cast("Exploration[E, M]", found)
         return replace(translated, actions=actions, core_calls=interned.core_calls)
+    if means.engine == "symbolic":
+        from model_check.kernel.symbolic import search as symbolic  # a browser has no psutil
+
+        return symbolic.explore(system, budget, on_progress=on_progress)
+    if means.reduce:
+        return _explore_reduced(system, budget, replace(means, reduce=False), on_progress)
     # Imported here, since it takes a second that the reference engine need not spend.
     from model_check.kernel.engine import explorer, search
 
@@ -298,6 +322,33 @@ def _explore_system(
         beam=means.beam,
     )
     return explorer.explore(system, budget, options, on_progress=on_progress)
+
+
+def _explore_reduced(
+    system: System[S, E, O, M, Hashable, Memory],
+    budget: Budget,
+    means: Means,
+    on_progress: Callable[[Figures], None],
+) -> Exploration[E, M]:
+    """Add the reductions that suit ``system`` to ``means``, and name them in a note."""
+
+    def by(chosen: Means, words: str) -> Exploration[E, M]:
+        found = _explore_system(system, budget, chosen, on_progress)
+        found.notes.insert(0, f"--reduce chose {words}")
+        return found
+
+    network, eager = system.network, replace(means, eager=True)
+    is_suited = network.has_independent_links and system.node.count <= MOST_SYMBOLIC_NODES
+    if is_suited and not network.keeps_delivered and not means.needs_single_states:
+        return by(Means(engine="symbolic"), "--engine symbolic")
+    if not network.is_monotonic:
+        return by(means, "nothing: the symbolic engine does not go with the other options")
+    if type(system.node).is_dead_message is Node.is_dead_message:  # it declares none
+        return by(eager, "--eager")
+    try:
+        return by(replace(eager, forget=True), "--eager --forget")
+    except UnsoundReductionError as error:
+        return by(eager, f"--eager without --forget: {error}")
 
 
 def replayed(

@@ -14,7 +14,7 @@ from typing import Literal, TypeAlias, get_args
 from model_check.kernel.deadline import INTERRUPT
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import EngineName, Means, Setup, check
+from model_check.raft.check import EngineName, Means, NetworkName, Setup, check
 from model_check.studies.tlc import run_tlc
 
 Size: TypeAlias = Literal["small", "medium", "large"]
@@ -35,6 +35,7 @@ class BenchConfiguration:
     """The smallest benchmark that contains it."""
     complete_reference: Size | None
     """The smallest benchmark in which the reference explorer explores it completely."""
+    network: NetworkName = "replayable"
 
     @property
     def is_for_tlc(self) -> bool:
@@ -60,8 +61,12 @@ CONFIGURATIONS = (
     BenchConfiguration("1 term, 3 entries", Bounds(max_log=3, values=1), "medium", "large"),
     BenchConfiguration("1 term, 3 entries, 2 values", Bounds(max_log=3), "large", None),
     BenchConfiguration("2 terms, 1 entry", Bounds(max_term=2, values=1), "large", None),
+    BenchConfiguration("FIFO: 1 term, 1 entry, 2 values", Bounds(), "small", None, "fifo"),
+    BenchConfiguration(
+        "FIFO: 1 term, 2 entries, 2 values", Bounds(max_log=2), "medium", None, "fifo"
+    ),
 )
-"""All with three servers, the replayable network, and all properties."""
+"""All with three servers and all properties."""
 
 WAYS = (
     Means(engine="compiled", workers=1, symmetry=False),
@@ -107,7 +112,8 @@ class Measurement:
     transitions than most. None for a reduced space.
     """
     reduction: float | None
-    """For a reduced space, how many times fewer states it has than the full one."""
+    """For a reduced space, how many times fewer states it has than the full one. For the symbolic
+    engine, the states for each control state or vertex that it stores."""
     progress: tuple[tuple[float, int, int], ...]
     """Samples over time: seconds, stored states, and their size in bytes."""
     states_per_second: int
@@ -145,6 +151,14 @@ def _measure(
         _require_equal(whole, found)
         speedup = found.transitions_per_second / reference.transitions_per_second
         yield replace(found, speedup=speedup)
+    if configuration.network == "fifo":
+        found = _explore(configuration, Means(reduce=True), UNLIMITED, on_progress)
+        if not found.complete:
+            raise MeasurementError(f"{configuration.name}: does not hold any more when reduced")
+        _require_equal(whole, replace(found, depth=whole.depth))  # it knows no distances
+        speedup = found.transitions_per_second / reference.transitions_per_second
+        yield replace(found, speedup=speedup, reduction=found.states / found.orbits)
+        return
     for means in REDUCED:
         found = _explore(configuration, means, UNLIMITED, on_progress)
         if not found.complete:
@@ -174,7 +188,8 @@ def _explore(
             progress.append((found.seconds, found.orbits, found.state_bytes or 0))
         on_progress(found)
 
-    result = check(Setup(bounds=configuration.bounds), budget, means, note)
+    setup = Setup(bounds=configuration.bounds, network=configuration.network)
+    result = check(setup, budget, means, note)
     found = result.exploration
     if found.stopped_by == INTERRUPT:
         raise KeyboardInterrupt

@@ -49,6 +49,13 @@ def test_reductions_are_measured_by_what_they_save() -> None:
     assert both.states * (both.reduction or 0) == pytest.approx(285)
 
 
+def test_fifo_is_measured_with_and_without_reduction(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(bench, "CONFIGURATIONS", [replace(TINY[0], network="fifo")])
+    full, *_, reduced = measure("small")
+    assert (reduced.engine, reduced.states) == ("symbolic", full.states)
+    assert reduced.reduction == full.states / reduced.orbits > 1
+
+
 def test_a_reduction_that_changes_the_verdict_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     explore = bench._explore
 

@@ -16,7 +16,6 @@ from model_check.explorer.page import RunPage
 from model_check.explorer.recordings import finding_files
 from model_check.explorer.scenarios import SCENARIOS
 from model_check.explorer.search import nearest
-from model_check.raft.check import ENGINE_NAMES
 from model_check.raft.mutants import MUTANTS
 from raft_ref import Leader
 from spec.rules import FEATURE_RULES
@@ -176,7 +175,9 @@ def test_both_explorers_find_an_equally_near_moment(
     query: str, goal: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(search, "MOST_SECONDS", None)
-    found = [nearest(position_of(query), goal, engine).moves for engine in ENGINE_NAMES]
+    found = [
+        nearest(position_of(query), goal, engine).moves for engine in ("compiled", "reference")
+    ]
     assert len(found[0]) == len(found[1]) > 0
     for moves in found:
         end = position_of(f"{query}.{write_moves(moves)}")

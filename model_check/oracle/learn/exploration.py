@@ -305,7 +305,7 @@ class _ConformanceCheck:
         findings, unconfirmed = self._findings(confirmed=True), self._findings(confirmed=False)
         return Conformance(
             setup=self._setup,
-            engine=self._means.engine,
+            engine=self._means.engine_of(self._found),
             name=self._table.init.name,
             judged=self._judged,
             hidden=self._table.hidden,

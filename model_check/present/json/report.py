@@ -125,13 +125,15 @@ class ExplorationReport(Report, frozen=True, kw_only=True):
     """Threads that explored."""
     reduced: bool
     """Whether states, transitions and depths are those of a space reduced beyond symmetry."""
+    control_states: Count | None
+    """For the symbolic engine, the states without their messages in flight; otherwise null. Its
+    frontier counts these, and its depths the changes between them."""
     beam: Beam | None
     """Null if all states were followed."""
     shortest: bool
     """Whether no run to a violation within the bounds is shorter."""
     state_bytes: Count | None
-    """Bytes of memory for the stored states, with parents and index; null for the reference engine.
-    """
+    """Bytes of memory for the stored states, with parents and index; compiled engine only."""
     memory_bytes: Count | None
     """Bytes of memory of the whole process; null for the reference engine."""
     notes: Sequence[str]

@@ -143,6 +143,10 @@ def describe_reductions(found: Exploration[E, M]) -> Iterator[str]:
     """How the exploration was reduced."""
     if found.is_reduced:
         yield "reduced (so are the figures)"
+    if found.control_states is not None:
+        vertices = found.orbits - found.control_states
+        yield f"{found.control_states:,} control states and {vertices:,} diagram vertices stored"
+        yield "depths in changes of control state"
     if found.beam is not None:
         yield f"a beam of width {found.beam.width}, seed {found.beam.seed}"
 

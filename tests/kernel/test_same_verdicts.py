@@ -1,0 +1,93 @@
+"""Reductions keep the verdict: on random systems and on all mutants, on every network."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import count
+
+import pytest
+
+from model_check.kernel.actions import Deliver, Occur
+from model_check.kernel.explore import UNLIMITED, Budget
+from model_check.kernel.system import System
+from model_check.raft.bounds import scripted
+from model_check.raft.check import Means, NetworkName, Setup, explore_system
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.system import RaftSystem
+from model_check.studies.kept_runs import kept_actions
+from tests.support.engines import by_reference
+from tests.support.same_verdicts import SendingOnly, assert_same_verdict, world
+
+FULL = Means(workers=1)
+SYMBOLIC = Means(engine="symbolic")
+EXPLICIT = (
+    Means(workers=1, eager=True),
+    Means(workers=1, forget=True),
+    Means(workers=1, eager=True, forget=True),
+    Means(workers=1, eager=True, forget=True, symmetry=False),
+)
+
+
+@pytest.mark.parametrize(
+    ("first", "worlds"),
+    [(0, 100), *(pytest.param(n * 10**6, 1000, marks=pytest.mark.slow) for n in range(1, 11))],
+)
+def test_random_worlds(first: int, worlds: int) -> None:
+    """A world counts if its full space is small enough to be explored, and is not trivial."""
+    verdicts: Counter[str] = Counter()
+    seeds = count(first)
+    while verdicts.total() < worlds:
+        system = world(seed := next(seeds))
+        full = by_reference(system, Budget(max_states=600))
+        if full.verdict == "inconclusive" or full.states < 10:
+            continue
+        explicit = [EXPLICIT[seed % len(EXPLICIT)]] * system.network.keeps_delivered
+        for means in (SYMBOLIC, *explicit):
+            try:
+                assert_same_verdict(system, full, explore_system(system, UNLIMITED, means))
+            except Exception as error:
+                error.add_note(f"in world({seed}), by {means}")
+                raise
+        verdicts[full.verdict] += 1
+    assert min(verdicts["holds"], verdicts["violated"]) > worlds // 10
+
+
+def narrowing(setup: Setup) -> Iterator[tuple[str, RaftSystem]]:
+    """Ever smaller systems with a mutant: its own bounds are often too wide for a full search."""
+    bounds, run = setup.bounds, kept_actions(setup.mutant or "")
+    if 0 < len(run) < 10 or bounds.servers == 2 or bounds.max_term == 1:
+        yield "its own bounds", setup.system()
+    if not run:
+        two = replace(bounds, servers=2, max_heartbeats=1 if bounds.heartbeats else None)
+        yield "two servers", replace(setup, bounds=two).system()
+        yield "two servers", replace(setup, bounds=replace(two, max_log=1, max_term=2)).system()
+        return
+    lines = (scripted(each.node, each.event) for each in run if isinstance(each, Occur))
+    system = replace(setup, bounds=replace(bounds, script=tuple(filter(None, lines)))).system()
+    yield "the events of its run", system
+    node = SendingOnly(system.node, {each.message for each in run if isinstance(each, Deliver)})
+    yield "the events and messages of its run", System(node, system.network, system.monitor)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("network", "loss"), [("replayable", True), ("once", True), ("fifo", True), ("fifo", False)]
+)
+@pytest.mark.parametrize("name", MUTANTS)
+def test_mutants(name: str, network: NetworkName, loss: bool) -> None:
+    """``pytest -s`` shows in which system each was compared, and its verdict."""
+    mutant = MUTANTS[name]
+    setup = Setup(
+        bounds=mutant.bounds, properties=mutant.violable, mutant=name, network=network, loss=loss
+    )
+    within, system, full = next(
+        (within, system, full)
+        for within, system in narrowing(setup)
+        if not (full := explore_system(system, Budget(max_states=50_000), FULL)).stopped_by
+    )
+    print(f"\n{network}, loss {loss}, {mutant.kind}, {within}: {full.verdict}")
+    assert network != "replayable" or (full.verdict == "violated") == bool(mutant.expected)
+    for means in (replace(FULL, reduce=True), *[EXPLICIT[2]] * (network == "oncE")):
+        assert_same_verdict(system, full, explore_system(system, UNLIMITED, means))
