@@ -176,7 +176,7 @@ def _has_effect(context: click.Context, name: str, needs: Iterable[str]) -> bool
         if other not in context.params:  # the adapter decides that
             continue
         chosen = context.params[other]
-        is_met = chosen == value if value else chosen and chosen != "none"
+        is_met = chosen in value.split(" or ") if value else chosen and chosen != "none"
         if not is_met:
             refuse(given(context, [name]), f"needs --{need}")
             return False

@@ -223,14 +223,14 @@ class Means:
         False,
         help="Servers send at once all that they could send without changing state. The verdict is "
         "the same, with far fewer states; a counterexample may not be the shortest.",
-        needs=("engine compiled", "network replayable"),
+        needs=("engine compiled", "network replayable or once"),
     )
     """States, transitions and depths are then those of the reduced space."""
     forget: bool = option(
         False,
         help="Drop messages that can no longer affect their receiver. As with --eager, with which "
         "it goes well.",
-        needs=("engine compiled", "network replayable"),
+        needs=("engine compiled", "network replayable or once"),
     )
     """Likewise."""
     reduce: bool = option(

@@ -28,7 +28,7 @@ class Option:
     """The words to choose from."""
     needs: tuple[str, ...] = ()
     """The options without which this one has no effect: such as ``restarts``, or with a value, such
-    as ``network fifo``."""
+    as ``network fifo`` or ``network replayable or once``."""
     is_of_core: bool = False
     """Whether it configures the reference core; another implementation decides that itself."""
 

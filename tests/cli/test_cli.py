@@ -488,7 +488,7 @@ DEEP = b'{"violation": {"actions": [{"action": "occur", "event": ' + b"[" * 100_
         (["check", "--engine", "reference", "--symmetry"], "--symmetry/--no-symmetry needs --"),
         (["check", "--engine", "reference", "--eager"], "--eager/--no-eager needs --engine"),
         (
-            ["check", "--network", "once", "--eager"],
+            ["check", "--network", "fifo", "--eager"],
             "--eager/--no-eager needs --network replayable",
         ),
         (["check", "--workers", "0"], "0 is not in the range x>=1"),

@@ -162,11 +162,11 @@ def violated(result: CheckResult) -> str:
 @pytest.mark.parametrize(
     "options", [EngineOptions(eager=True), EngineOptions(forget=True)], ids=str
 )
-def test_reductions_need_a_network_that_keeps_what_it_delivers(
+def test_reductions_need_a_monotonic_network(
     options: EngineOptions,
 ) -> None:
-    system = Setup(bounds=Bounds(servers=2), network="once").system()
-    with pytest.raises(ValueError, match="keeps what it delivers"):
+    system = Setup(bounds=Bounds(servers=2), network="fifo").system()
+    with pytest.raises(ValueError, match="need a monotonic network"):
         explore(system, UNLIMITED, options)
 
 

@@ -43,7 +43,7 @@ def test_random_worlds(first: int, worlds: int) -> None:
         full = by_reference(system, Budget(max_states=600))
         if full.verdict == "inconclusive" or full.states < 10:
             continue
-        explicit = [EXPLICIT[seed % len(EXPLICIT)]] * system.network.keeps_delivered
+        explicit = [EXPLICIT[seed % len(EXPLICIT)]] * system.network.is_monotonic
         for means in (SYMBOLIC, *explicit):
             try:
                 assert_same_verdict(system, full, explore_system(system, UNLIMITED, means))
@@ -89,5 +89,5 @@ def test_mutants(name: str, network: NetworkName, loss: bool) -> None:
     )
     print(f"\n{network}, loss {loss}, {mutant.kind}, {within}: {full.verdict}")
     assert network != "replayable" or (full.verdict == "violated") == bool(mutant.expected)
-    for means in (replace(FULL, reduce=True), *[EXPLICIT[2]] * (network == "oncE")):
+    for means in (replace(FULL, reduce=True), *[EXPLICIT[2]] * (network == "once")):
         assert_same_verdict(system, full, explore_system(system, UNLIMITED, means))

@@ -194,6 +194,7 @@ def test_systems_that_it_cannot_explore_are_refused() -> None:
     [
         ("", "compiled", "--eager --forget"),
         ("--network once", "symbolic", "--engine symbolic"),
+        ("--network once --symmetry", "compiled", "--eager --forget"),
         ("--network fifo --no-loss", "symbolic", "--engine symbolic"),
         ("--network fifo --symmetry", "compiled", "nothing"),
     ],

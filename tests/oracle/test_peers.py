@@ -11,7 +11,7 @@ from model_check.cli import main
 from model_check.explorer.recordings import finding_files
 from model_check.oracle.learn.exploration import Conformance
 from model_check.raft.bounds import Bounds
-from tests.support.peers import ASYNC_DISK, PRE_VOTE, Build, explore, play
+from tests.support.peers import ASYNC_DISK, PRE_VOTE, Build, assert_reduced_alike, explore, play
 from tests.support.write_findings import peer_of, recording_of
 
 pytestmark = pytest.mark.peers
@@ -237,6 +237,14 @@ def test_pysyncobj_forgets_its_vote(build: Build) -> None:
 def test_pysyncobj_of_today_remembers_its_vote(build: Build) -> None:
     result = explore(build("pysyncobj"), RESTART, network="fifo", max_in_flight=1)
     assert result.verdict == "conforms"
+
+
+@pytest.mark.slow
+def test_pysyncobj_has_the_same_verdicts_with_reductions(build: Build) -> None:
+    assert_reduced_alike(build("pysyncobj"), Bounds())
+    old = build("pysyncobj", "0.3.11")
+    result = explore(old, RESTART, network="fifo", properties=FIGURE_3, reduce=True)
+    assert broken(result) == ("ElectionSafety", "RESTART-TERM")
 
 
 def test_pysyncobj_conforms_in_a_campaign(build: Build) -> None:

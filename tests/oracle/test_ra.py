@@ -11,8 +11,10 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.raft.bounds import Bounds
 from spec.monitor.profiles import PROFILES
 from tests.support.paths import PEERS
+from tests.support.peers import assert_reduced_alike
 from tests.support.schedules import played
 
 pytestmark = pytest.mark.slow
@@ -66,6 +68,10 @@ def test_each_departure_is_needed(rule: str, ra: str) -> None:
     assert breach is not None
     assert breach.rule.id == rule
     assert played(text, (ra,), PROFILES["ra"]).verdict == "played"
+
+
+def test_it_has_the_same_verdict_with_reductions(ra: str) -> None:
+    assert_reduced_alike((ra,), Bounds(max_election_timeouts=1), "ra")
 
 
 def test_the_plain_command_finds_its_bug(ra: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -54,6 +54,7 @@ def explore(
     network: NetworkName = "replayable",
     properties: tuple[str, ...] = PROPERTY_NAMES,
     eager: bool = False,
+    reduce: bool = False,
     max_in_flight: int = 2,
     loss: bool = True,
     options: tuple[tuple[str, str], ...] = (),
@@ -74,7 +75,18 @@ def explore(
         step_timeout=10.0,
     )
     setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES[profile])
-    return conform(setup, means=Means(eager=eager))
+    return conform(setup, means=Means(eager=eager, reduce=reduce))
+
+
+def assert_reduced_alike(command: tuple[str, ...], bounds: Bounds, profile: str = "paper") -> None:
+    """On FIFO links, it conforms in the same steps and states, of which far fewer are stored."""
+    full, reduced = (
+        explore(command, bounds, network="fifo", profile=profile, reduce=reduce)
+        for reduce in (False, True)
+    )
+    assert full.verdict == reduced.verdict == "conforms"
+    assert full.steps_judged == reduced.steps_judged
+    assert full.exploration.states == reduced.exploration.states > 20 * reduced.exploration.orbits
 
 
 def play(

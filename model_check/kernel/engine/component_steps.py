@@ -150,7 +150,7 @@ def derive_steps(
     Returns the number of misses, and a bit for each milestone that the list reaches by these steps.
     """
     # The columns of an effect are the fields of `steps.Effect`. The order is that of
-    # `System._apply`: the message is removed, then a restart breaks the connections, then the node
+    # `System.apply`: the message is removed, then a restart breaks the connections, then the node
     # sends.
     reached = ZERO
     for at in range(found[0], found[0] + found[1]):

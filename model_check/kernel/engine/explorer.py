@@ -51,11 +51,10 @@ def explore(
         more
             than `search.ROOM` actions in one state.
         MistakenClaim: if a claim of the node that a reduction relied on is wrong.
-        ValueError: if ``options`` request a reduction for which the network would have to keep what
-            it delivers.
+        ValueError: if ``options`` request a reduction that needs `Network.is_monotonic`.
     """
-    if (options.eager or options.forget) and not system.network.keeps_delivered:
-        raise ValueError("reductions need a network that keeps what it delivers")
+    if (options.eager or options.forget) and not system.network.is_monotonic:
+        raise ValueError("eager steps and dropping dead messages need a monotonic network")
     if system.node.count > MOST_NODES:
         raise ContractError(f"at most {MOST_NODES} nodes, not {system.node.count}")
     budget, deadline = budget.begun()

@@ -34,8 +34,8 @@ EAGER = cast(int, np.int64(1 << 29))
 """A flag of an entry: the step disables nothing and is invisible to the properties.
 
 That is, the node sends something, or moves to a state that `Node.simulates` the one before; the
-step leaves no fact, violates nothing and breaks no connections. On a network that keeps what it
-delivers, everything that can happen before such a step can also happen after it, and leads to a
+step leaves no fact, violates nothing, breaks no connections and uses up no message. On a monotonic
+network, everything that can happen before such a step can also happen after it, and leads to a
 state that differs only by more messages in flight and by nodes that simulate those before. So the
 state after the step *simulates* the state before it: transitions are monotonic in what is in flight
 (P. A. Abdulla, K. Cerans, B. Jonsson and Y.-K. Tsay, "General Decidability Theorems for

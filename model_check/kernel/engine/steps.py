@@ -125,7 +125,11 @@ class Steps(Generic[S, E, O, M, Q, H]):
     def _delivery_effects(self, local: Number, message: Number) -> Effects:
         node, state = self._values.locals[local]
         _, event = self._node.arrival(self._values.messages[message])
-        return self._effects_of(node, state, event)
+        effects = self._effects_of(node, state, event)
+        if self._values.network.keeps_delivered:
+            return effects
+        # It uses up its message, which may have another effect later.
+        return tuple(effect._replace(is_eager=False) for effect in effects)
 
     def _environment_effects(self, local: Number) -> dict[E, Effects]:
         node, state = self._values.locals[local]
@@ -306,7 +310,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
                     frontier.append(key)
 
     def _no_effect(self, local: Number) -> Effect:
-        """The effect of a step that changes nothing."""
+        """The effect of a delivery that changes nothing."""
         sent, fact = self._values.nothing_sent, self._values.no_fact
         return Effect(
             local,
@@ -316,7 +320,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
             restarts=False,
             reached=0,
             is_limited=False,
-            is_eager=True,
+            is_eager=self._values.network.keeps_delivered,
         )
 
     def _is_claimed_dead(self, local: Number, message: Number) -> bool:
