@@ -139,9 +139,9 @@ def test_a_group_looks_at_the_clock() -> None:
 
 
 def test_more_renamings_than_can_be_kept_are_not_made_use_of() -> None:
-    found = check(Setup(bounds=Bounds(servers=7)), Budget(max_states=100)).exploration
+    found = check(Setup(bounds=Bounds(servers=9)), Budget(max_states=100)).exploration
     assert found.renamings == 1
-    assert found.notes == ["explored without symmetry: there are more than 1,440 renamings"]
+    assert found.notes == ["explored without symmetry: there are more than 80,640 renamings"]
 
 
 def test_a_run_is_shown_as_far_as_it_is_shortened() -> None:

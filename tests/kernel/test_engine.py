@@ -177,10 +177,10 @@ def test_a_counterexample_is_reproducible(monkeypatch: pytest.MonkeyPatch) -> No
     assert summary(one) == summary(other)
 
 
-def test_a_state_of_three_servers_takes_at_most_forty_bytes() -> None:
+def test_a_state_of_three_servers_takes_at_most_24_bytes() -> None:
     found = compiled(SOME.system(), workers=2, symmetry=False)
     assert found.state_bytes is not None
-    assert found.state_bytes <= 40 * found.orbits
+    assert found.state_bytes <= 24 * found.orbits
 
 
 # --- budgets and interrupts --------------------------------------------------------------------

@@ -235,7 +235,7 @@ def test_images_are_computed_once_for_each_orbit() -> None:
         assert images[node].tolist() == expected
     assert set(asked) == {1}
     with pytest.raises(AsymmetryError, match="two different images"):
-        images.enter([2, 2, 2, 2, 2, 2])
+        images.enter(np.full(6, 2, np.int32))
     assert images[3].dtype == np.int32
 
 

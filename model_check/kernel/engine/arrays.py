@@ -8,7 +8,7 @@ from typing import Generic, TypeVar
 import numpy as np
 import numpy.typing as npt
 
-from model_check.kernel.engine.compiled import EMPTY_KEY, UNKNOWN, Int32s, UInt64s, put_all
+from model_check.kernel.engine.compiled import EMPTY_KEY, UNKNOWN, Int32s, Int64s, UInt64s, put_all
 
 Whole = TypeVar("Whole", np.int32, np.int64)
 
@@ -28,6 +28,11 @@ class GrowingArray(Generic[Whole]):
     def append(self, value: int | Sequence[int]) -> None:
         """Add a number or a row at the end. It is copied to the array on the next access."""
         self._pending.append(value)
+
+    def put(self, at: int, row: Sequence[int] | Int64s) -> None:
+        """Set a row, and `pad` the array up to it."""
+        self.pad(at + 1)
+        self.array[at] = row
 
     def pad(self, length: int) -> None:
         """Extend the array to at least ``length`` with `UNKNOWN`."""

@@ -18,6 +18,7 @@ from model_check.kernel.engine.compiled import UNKNOWN
 from model_check.kernel.engine.component_steps import node_pair
 from model_check.kernel.engine.layout import BaseTables
 from model_check.kernel.engine.steps import Effect, Effects, Steps
+from model_check.kernel.engine.symmetry import mapped
 from model_check.kernel.engine.values import Number, Values
 from model_check.kernel.interning import Memo, Numbering
 from model_check.kernel.network import Addressed, Q
@@ -36,7 +37,7 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         self.pruned_outboxes = Memo(self._without_dead)
         """By outbox and the local state of a receiver: the outbox without the messages that are
         dead there."""
-        nodes, renamings = self._node.count, len(values.group)
+        nodes, generators = self._node.count, len(values.group.generators)
         self._environment, self._environment_effects = numbers(2), numbers()
         self._effects = GrowingArray(len(Effect._fields), np.int64)
         self._choices, self._choice_effects = numbers(2), numbers()
@@ -49,7 +50,10 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         self._remaining_outboxes = numbers()
         self._outbox_losses, self._loss_outboxes = numbers(2), numbers()
         self._sent, self._restarted, self._pruned = Lookup(), Lookup(), Lookup()
-        self._local_images, self._outbox_images = numbers(renamings), numbers(renamings)
+        self._local_images, self._outbox_images = numbers(generators), numbers(generators)
+        coloured = nodes if values.group.is_large else 0
+        self._local_colours = GrowingArray(coloured, np.int64)
+        self._outbox_colours = GrowingArray(coloured, np.int64)
         self._most_choices = 1
         self._most_events = self._longest_inbox = self._most_losses = 0
         self._inbox(())  # gets the number 0
@@ -63,7 +67,8 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         each of them must stay below this bound, and it must be known before they are called.
         """
         deliveries = self._longest_inbox * self._most_choices
-        return len(self._values.group) + deliveries + self._most_events + self._most_losses + 2
+        images = len(self._values.group.generators)
+        return images + deliveries + self._most_events + self._most_losses + 2
 
     def messages_of(self, inbox: Number) -> Iterator[M]:
         """The messages of an inbox."""
@@ -74,11 +79,13 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         locals_, outboxes = len(self._values.locals), len(self._values.outboxes)
         self._environment.pad(locals_)
         self._local_images.pad(locals_)
+        self._local_colours.pad(locals_)
         for column in (
             self._outbox_inboxes,
             self._outbox_remaining,
             self._outbox_losses,
             self._outbox_images,
+            self._outbox_colours,
         ):
             column.pad(outboxes)
         known: dict[str, Any] = {}
@@ -92,7 +99,7 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
             **known,
             local_node=self._values.local_node.array,
             local_view=self._values.local_view.array,
-            origins=self._values.group.origins,
+            group=self._values.group.tables,
         )
 
     def missed_steps(self, misses: list[list[int]]) -> Iterator[tuple[NodeNumber, S, E]]:
@@ -132,19 +139,44 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
                 self._pruned.enter(high, low, self.pruned_outboxes[high, low])
             case layout.BASE_MISS_OUTBOX:
                 self.analyse_outbox(high)
+            case _:
+                self._fill_images(kind, high, low)
+
+    def _fill_images(self, kind: int, high: int, low: int) -> None:
+        match kind:
             case layout.BASE_MISS_LOCAL_IMAGES:
-                images = self._values.local_images[high]
-                self._values.view_images.enter(
-                    [self._values.local_views[image] for image in images.tolist()]
-                )
-                self._local_images.pad(len(self._values.locals))
-                self._local_images.array[high] = images
+                self._enter_orbit(high)
             case layout.BASE_MISS_OUTBOX_IMAGES:
-                images = self._values.outbox_images[high]
-                self._outbox_images.pad(len(self._values.outboxes))
-                self._outbox_images.array[high] = images
+                self._outbox_images.put(high, self._values.outbox_images.by_generator(high))
+            case layout.BASE_MISS_OUTBOX_COLOURS:
+                self._outbox_colours.put(high, self._values.outbox_colours(high))
+            case layout.BASE_MISS_WORD:
+                self._follow_word(high, low)
             case _:
                 raise AssertionError(f"there is no base miss of kind {kind}")
+
+    def _enter_orbit(self, local: Number) -> None:
+        """Enter the images and colours of all local states in the orbit of one."""
+        if self._local_images.array[local, 0] != UNKNOWN:
+            return
+        values = self._values
+        images = values.local_images[local]
+        values.view_images.enter(mapped(values.local_views.__getitem__, images))
+        for image in np.unique(images).tolist():
+            self._local_images.put(image, values.local_images.by_generator(image))
+            if values.group.is_large:
+                self._local_colours.put(image, values.local_images.colours(image))
+
+    def _follow_word(self, outbox: Number, renaming: int) -> None:
+        """Enter and analyse the images of an outbox under the generators of a renaming, in turn."""
+        for generator in self._values.group.word(renaming):
+            self._outbox_images.pad(outbox + 1)
+            images = self._outbox_images.array[outbox].tolist()
+            if images[generator] == UNKNOWN:
+                images[generator] = self._values.rename_outbox(outbox, generator)
+                self._outbox_images.put(outbox, images)
+                self.analyse_outbox(images[generator])
+            outbox = images[generator]
 
     def _send(self, outbox: Hashable, messages: tuple[Addressed[int], ...]) -> Hashable:
         """An outbox after its node has sent ``messages``, in the order of `Values.messages_sent`.

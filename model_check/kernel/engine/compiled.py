@@ -20,6 +20,7 @@ Function = TypeVar("Function", bound=Callable[..., object])
 
 Int32s: TypeAlias = npt.NDArray[np.int32]
 Int64s: TypeAlias = npt.NDArray[np.int64]
+UInt8s: TypeAlias = npt.NDArray[np.uint8]
 UInt32s: TypeAlias = npt.NDArray[np.uint32]
 UInt64s: TypeAlias = npt.NDArray[np.uint64]
 
@@ -31,6 +32,7 @@ Bits: TypeAlias = np.uint64
 UNKNOWN = cast(int, np.int64(-1))
 """Marks an entry of a table that has not been computed."""
 ZERO = cast(int, np.int64(0))
+ONE = np.uint64(1)
 EMPTY_KEY = np.uint64(0xFFFFFFFFFFFFFFFF)
 """Marks a free slot of a hash table."""
 
@@ -87,6 +89,23 @@ def wide(value: int | np.integer[Any]) -> int:
 
 
 @inlined
+def natural(value: int | np.integer[Any]) -> int:
+    """A 32-bit number that is not negative, in a form from which the compiler can tell that.
+
+    Otherwise, each use as an index tests whether it counts from the end.
+    """
+    return wide(value) & 0xFFFFFFFF
+
+
+@inlined
+def first_slot(key: Bits, mask: Bits) -> Bits:
+    """Where the search for a key begins in a hash table of ``mask + 1`` slots."""
+    return (
+        ((key ^ (key >> np.uint64(19))) * np.uint64(0x9E3779B97F4A7C15)) >> np.uint64(32)
+    ) & mask
+
+
+@inlined
 def mix(value: Bits) -> Bits:
     """Mix the bits of a 64-bit number (the finalizer of MurmurHash3)."""
     value ^= value >> np.uint64(33)
@@ -108,7 +127,7 @@ def find(keys: UInt64s, values: Int32s, high: int, low: int) -> int:
     """The value of a key in a hash table, or `UNKNOWN`."""
     key = pair_key(high, low)
     mask = np.uint64(keys.shape[0] - 1)
-    slot = mix(key) & mask
+    slot = first_slot(key, mask)
     while True:
         if keys[slot] == key:
             return wide(values[slot])
@@ -121,7 +140,7 @@ def find(keys: UInt64s, values: Int32s, high: int, low: int) -> int:
 def put(keys: UInt64s, values: Int32s, key: Bits, value: int) -> None:
     """Enter a new key into a hash table that has room for it."""
     mask = np.uint64(keys.shape[0] - 1)
-    slot = mix(key) & mask
+    slot = first_slot(key, mask)
     while keys[slot] != EMPTY_KEY:
         slot = (slot + np.uint64(1)) & mask
     keys[slot] = key

@@ -13,11 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TypeVar, cast
 
-import numpy as np
-
 from model_check.kernel.engine.growing import SMALLEST, empty_tables, with_room
-from model_check.kernel.engine.insertion import rebuild
-from model_check.kernel.engine.layout import GROUP
 from model_check.kernel.engine.prepared import directory, is_prepared, marker, source_stamp
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.engine.symmetry import RenamingGroup
@@ -47,10 +43,10 @@ def compile_everything() -> None:
         node, Replayable[_Greeting](), PropertyMonitor[int, object, object, _Greeting](())
     )
     group = RenamingGroup(node.count, node.renamings())
-    CompiledSearch(system, group, EngineOptions(workers=1), UNLIMITED, ignore).run()
-    with_room(empty_tables(node.count, len(group)), SMALLEST + 1)
-    rows, index = np.zeros((1, node.count + 1), np.int32), np.zeros(4, np.uint64)
-    rebuild(rows, 1, index, np.empty(GROUP, np.uint64))
+    search = CompiledSearch(system, group, EngineOptions(workers=1), UNLIMITED, ignore)
+    search.run()
+    search.partitions[0].reindex()
+    with_room(empty_tables(node.count, group), SMALLEST + 1)
 
 
 @contextmanager

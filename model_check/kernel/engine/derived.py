@@ -32,24 +32,25 @@ from model_check.kernel.engine.component_steps import (
     node_pair,
     record_miss,
 )
+from model_check.kernel.engine.derived_images import derive_colours, derive_images, derive_word
 from model_check.kernel.engine.kernels import find_received
 from model_check.kernel.engine.layout import (
     BASE_MISS_DELIVERY,
     BASE_MISS_ENVIRONMENT,
-    BASE_MISS_LOCAL_IMAGES,
     BASE_MISS_OUTBOX,
-    BASE_MISS_OUTBOX_IMAGES,
     BASE_MISS_PRUNED,
     BASE_MISS_RESTARTED,
     COMPONENTS,
     ENTRIES,
     LEAST_RENAMINGS,
+    MISS_COLOURS,
     MISS_DISCONNECTED,
     MISS_IMAGES,
     MISS_INTERNAL,
     MISS_PRUNED,
     MISS_RECEIVED,
     MISS_REMAINING,
+    MISS_WORD,
     NO_VIOLATION,
     PRUNED,
     RECEIVED,
@@ -258,46 +259,6 @@ def derive_pruned(
     return missed
 
 
-@inlined
-def derive_images(
-    base: BaseTables, derived: DerivedTables, component: int, misses: Int64s, missed: int
-) -> int:
-    """Derive the images of a component, and the least one in which its node is node 1.
-
-    Returns the number of misses.
-    """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
-    missed_before = missed
-    if base.local_images[local, 0] == UNKNOWN:
-        missed = record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, ZERO)
-    if base.outbox_images[outbox, 0] == UNKNOWN:
-        missed = record_miss(misses, missed, BASE_MISS_OUTBOX_IMAGES, outbox, ZERO)
-    if missed > missed_before:
-        return missed
-    renamings = derived.images.shape[1]
-    for renaming in range(renamings):
-        image_outbox = wide(base.outbox_images[outbox, renaming])
-        image = component_of(base, derived, wide(base.local_images[local, renaming]), image_outbox)
-        if image == UNKNOWN:
-            missed = record_miss(misses, missed, BASE_MISS_OUTBOX, image_outbox, ZERO)
-        derived.images[component, renaming] = image
-    if missed > missed_before:
-        return missed
-    node, least = base.local_node[local], 0x7FFFFFFF
-    for renaming in range(renamings):
-        if base.origins[renaming, 0] == node:
-            least = min(least, wide(derived.images[component, renaming]))
-    first = end = derived.counts[LEAST_RENAMINGS]
-    for renaming in range(renamings):
-        if base.origins[renaming, 0] == node and derived.images[component, renaming] == least:
-            derived.least_renamings[end] = renaming
-            end += 1
-    derived.counts[LEAST_RENAMINGS] = end
-    derived.least_images[component, 0] = least
-    derived.least_images[component, 1], derived.least_images[component, 2] = first, end - first
-    return missed
-
-
 @compiled
 def derive(
     base: BaseTables,
@@ -343,6 +304,10 @@ def derive(
             missed = derive_pruned(base, derived, high, low, misses, missed)
         elif kind == MISS_IMAGES:
             missed = derive_images(base, derived, high, misses, missed)
+        elif kind == MISS_COLOURS:
+            missed = derive_colours(base, derived, high, misses, missed)
+        elif kind == MISS_WORD:
+            missed = derive_word(base, derived, high, low, misses, missed)
         if missed > before:
             deferred[deferrals, 0], deferred[deferrals, 1], deferred[deferrals, 2] = kind, high, low
             deferrals += 1

@@ -28,9 +28,9 @@ from spec.property_forms import E, H, O, S
 
 MOST_NODES = 255
 """So that two nodes fit in one number: see `component_steps.node_pair`."""
-MOST_RENAMINGS = 1440
-"""The number of renamings of six nodes and two values. The images of the values in one orbit take
-memory that grows with its square: 100 MB for the renamings of seven nodes."""
+MOST_RENAMINGS = 80_640
+"""The number of renamings of eight nodes and two values. To verify the symmetry of a step takes
+time in proportion to it."""
 
 
 DEFAULT = EngineOptions()

@@ -32,7 +32,7 @@ def first_uses(search: CompiledSearch[S, E, O, M, Q, H]) -> Iterator[FirstUse[S,
     """
     (partition,) = search.partitions  # States are numbered in the order in which they are found.
     tables = search.tables
-    rows = partition.rows[: partition.stored, :-1]
+    rows = partition.rows(np.arange(partition.stored))[:, :-1]
     known = tables.kernel_tables()
     locals_ = known.local[rows]
     for node in range(1, rows.shape[1] + 1):

@@ -15,11 +15,12 @@ from model_check.kernel.engine.layout import (
     REMAINING,
     DerivedTables,
 )
+from model_check.kernel.engine.symmetry import RenamingGroup
 
 SMALLEST = 1 << 12
 
 
-def empty_tables(nodes: int, renamings: int) -> DerivedTables:
+def empty_tables(nodes: int, group: RenamingGroup) -> DerivedTables:
     """Tables without any component."""
 
     def unknown(*shape: int) -> Int32s:
@@ -40,7 +41,8 @@ def empty_tables(nodes: int, renamings: int) -> DerivedTables:
         entries=unknown(4),
         entry_reached=np.zeros(SMALLEST, np.int64),
         received=np.full((2 * SMALLEST, 4), UNKNOWN, np.int64),
-        images=unknown(renamings),
+        images=unknown(len(group.generators)),
+        colours=np.full((SMALLEST, nodes if group.is_large else 0), UNKNOWN, np.int64),
         least_images=unknown(3),
         least_renamings=unknown(),
         pruned_keys=np.full(2 * SMALLEST, EMPTY_KEY, np.uint64),
@@ -57,6 +59,7 @@ _COUNTED = {
     "remaining": COMPONENTS,
     "disconnected": COMPONENTS,
     "images": COMPONENTS,
+    "colours": COMPONENTS,
     "least_images": COMPONENTS,
     "remaining_targets": REMAINING,
     "entries": ENTRIES,

@@ -1,122 +1,167 @@
 """The compiled loops that store rows: see `model_check.kernel.engine.storage`.
 
-A slot of the hash index is one 64-bit word: 32 bits of the row's hash, the *tag*, and the number of
-the row plus 1. 0 marks a free slot. The tag saves most accesses to rows that merely have the same
-slot. Equal tags prove nothing: then the rows are compared.
+The hash index consists of *buckets* of one cache line each. A bucket has `SLOTS` slots. It holds a
+*tag* for each, which is one byte of the row's hash; then the number of slots in use; then the place
+of each row. All tags of a bucket are compared by one instruction, as in the F14 tables of Folly.
+Equal tags prove nothing: then the rows are compared. A full bucket overflows into the next one.
 
-The index is far larger than any cache, so nearly every access waits for memory. Rows are therefore
-processed in groups of `GROUP`. For each group, a first loop reads all slots and a second loop reads
-the rows that these point to, so that the waits overlap; only then are the rows inserted.
+The index is far larger than any cache. So the bucket of a row is prefetched `AHEAD` rows before its
+turn, and the waits for memory overlap.
 """
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 import numpy as np
 
 from model_check.kernel.engine.compiled import (
+    ONE,
     Bits,
     Int32s,
+    UInt8s,
     UInt32s,
     UInt64s,
     compiled,
     inlined,
-    wide,
+    natural,
 )
-from model_check.kernel.engine.layout import GROUP, Buffers
-from model_check.kernel.engine.rows import hash_row, is_same
+from model_check.kernel.engine.intrinsics import equal_bytes, lowest_bit, prefetch
+from model_check.kernel.engine.layout import Buffers
+from model_check.kernel.engine.packing import WORD, PackedRows, has_row, read_row, write_row
+from model_check.kernel.engine.rows import hash_row
+
+BUCKET_BYTES = np.uint64(64)
+SLOTS = np.uint64(12)
+AHEAD = 32
+
+
+class HashIndex(NamedTuple):
+    """Two views of the same buckets. A bucket is named by the position of its first byte."""
+
+    tags: UInt8s
+    places: UInt32s
 
 
 @inlined
-def slot_of(hashed: Bits, slots: Bits) -> Bits:
-    """The slot at which the search for a row begins, from the upper half of its hash."""
-    return ((hashed >> np.uint64(32)) * slots) >> np.uint64(32)
+def _bucket_of(index: HashIndex, hashed: Bits) -> Bits:
+    """The bucket at which the search for a row begins, from the upper half of its hash."""
+    buckets = np.uint64(index.tags.shape[0]) // BUCKET_BYTES
+    return (((hashed >> np.uint64(32)) * buckets) >> np.uint64(32)) * BUCKET_BYTES
 
 
 @inlined
-def tag_of(hashed: Bits) -> Bits:
-    """The tag of a row, which is the lower half of its hash, in the upper half of a word."""
-    return hashed << np.uint64(32)
+def _next(index: HashIndex, bucket: Bits) -> Bits:
+    bucket += BUCKET_BYTES
+    return np.uint64(0) if bucket == np.uint64(index.tags.shape[0]) else bucket
+
+
+@inlined
+def _tag_of(hashed: Bits) -> Bits:
+    """Not the lowest bits, which may be the same for all rows of an owner."""
+    return (hashed >> np.uint64(24)) & np.uint64(0xFF)
+
+
+@inlined
+def _used(index: HashIndex, bucket: Bits) -> Bits:
+    return np.uint64(index.tags[bucket + SLOTS])
+
+
+@inlined
+def _matches(index: HashIndex, bucket: Bits, hashed: Bits) -> Bits:
+    """A bit for each slot of a bucket that has the tag of this hash."""
+    return equal_bytes(index.tags, bucket, _tag_of(hashed)) & ((ONE << _used(index, bucket)) - ONE)
+
+
+@inlined
+def _position(bucket: Bits, slot: Bits) -> Bits:
+    """The position of a slot in `HashIndex.places`: the slots are at the end of their bucket."""
+    return (bucket + BUCKET_BYTES) // np.uint64(4) - SLOTS + slot
+
+
+@inlined
+def _enter(index: HashIndex, bucket: Bits, hashed: Bits, place: int) -> None:
+    slot = _used(index, bucket)
+    index.tags[bucket + slot], index.tags[bucket + SLOTS] = _tag_of(hashed), slot + ONE
+    index.places[_position(bucket, slot)] = place
+
+
+@inlined
+def _search(rows: PackedRows, index: HashIndex, row: Int32s, hashed: Bits) -> tuple[bool, Bits]:
+    """Whether ``row`` is stored; and its bucket, or else the one that has room for it."""
+    bucket = _bucket_of(index, hashed)
+    while True:
+        matches = _matches(index, bucket, hashed)
+        while matches:
+            if has_row(rows, np.uint64(index.places[_position(bucket, lowest_bit(matches))]), row):
+                return True, bucket
+            matches &= matches - ONE
+        if _used(index, bucket) < SLOTS:
+            return False, bucket
+        bucket = _next(index, bucket)
+
+
+@inlined
+def _prefetch_further(rows: PackedRows, index: HashIndex, hashed: Bits) -> None:
+    """Prefetch what `_search` reads after the first bucket: a row, or the next bucket."""
+    bucket = _bucket_of(index, hashed)
+    # Without branches, which could not be predicted: a useless prefetch costs less.
+    matches = _matches(index, bucket, hashed)
+    slot = min(lowest_bit(matches), SLOTS - ONE)
+    place = index.places[_position(bucket, slot)] * np.uint64(matches != 0)
+    prefetch(rows.words, place * rows.row_bits // WORD)
+    prefetch(index.tags, bucket + BUCKET_BYTES * np.uint64(_used(index, bucket) == SLOTS))
 
 
 @compiled
 def insert(
-    rows: Int32s,
+    rows: PackedRows,
     parents: UInt32s,
-    index: UInt64s,
+    index: HashIndex,
     stored: int,
     limit: int,
     buffers: Buffers,
     owner: int,
     start: int,
     renamings: int,
-) -> tuple[int, int, int, int]:
+) -> tuple[int, int, int]:
     """Store the rows in ``buffers`` for ``owner``, from ``start`` on, that are not stored yet.
 
     Stops when ``limit`` rows are stored and there is another new one. Returns the position reached,
-    the number of stored rows, the number of states that the new ones represent, and a checksum
-    without meaning.
+    the number of stored rows, and the number of states that the new ones represent.
     """
-    slots = np.uint64(index.shape[0])
-    tags = np.uint64(0xFFFFFFFF00000000)
-    low = np.uint64(0xFFFFFFFF)
-    prefetched = buffers.prefetched
-    width = rows.shape[1]
-    states, checksum = 0, 0
-    end = buffers.counts[owner]
-    for first in range(start, end, GROUP):
-        last = min(first + GROUP, end)
-        # The next two loops only prefetch. The compiler would remove them if nothing depended on
-        # what they read: hence the checksum.
-        for at in range(first, last):
-            prefetched[at - first] = index[slot_of(buffers.hashes[owner, at], slots)]
-        for at in range(first, last):
-            value = prefetched[at - first]
-            if value != 0 and (value & tags) == tag_of(buffers.hashes[owner, at]):
-                checksum += rows[(value & low) - np.uint64(1), 0]
-        for at in range(first, last):
-            hashed = buffers.hashes[owner, at]
-            slot = slot_of(hashed, slots)
-            tag = tag_of(hashed)
-            while True:
-                value = index[slot]
-                if value == 0:
-                    if stored == limit:
-                        return at, stored, states, checksum
-                    index[slot] = tag | np.uint64(stored + 1)
-                    for position in range(width):
-                        rows[stored, position] = buffers.rows[owner, at, position]
-                    parents[stored] = np.uint32(buffers.parents[owner, at])
-                    stored += 1
-                    states += renamings // buffers.stabilizers[owner, at]
-                    break
-                if (value & tags) == tag and is_same(
-                    rows[(value & low) - np.uint64(1)], buffers.rows[owner, at]
-                ):
-                    break
-                slot += np.uint64(1)
-                if slot == slots:
-                    slot = np.uint64(0)
-    return end, stored, states, checksum
+    found, hashes, end = buffers.rows[owner], buffers.hashes[owner], buffers.counts[owner]
+    states = 0
+    for at in range(natural(start), natural(end)):
+        if at + AHEAD < end:
+            prefetch(index.tags, _bucket_of(index, hashes[at + AHEAD]))
+            _prefetch_further(rows, index, hashes[at + AHEAD // 2])
+        is_known, bucket = _search(rows, index, found[at], hashes[at])
+        if not is_known:
+            if stored >= limit:
+                return at, stored, states
+            _enter(index, bucket, hashes[at], stored)
+            write_row(rows, np.uint64(stored), found[at])
+            parents[stored] = buffers.parents[owner, at]
+            stored += 1
+            stabilizer = buffers.stabilizers[owner, at]
+            states += renamings if stabilizer == 1 else renamings // stabilizer
+    return end, stored, states
 
 
 @compiled
-def rebuild(rows: Int32s, stored: int, index: UInt64s, hashes: UInt64s) -> int:
-    """Enter all stored rows into an empty index. Returns a checksum without meaning.
+def rebuild(rows: PackedRows, stored: int, index: HashIndex, row: Int32s, hashes: UInt64s) -> None:
+    """Enter all stored rows into an empty index.
 
-    ``hashes`` is scratch space of `GROUP` words.
+    ``row`` and ``hashes`` are scratch space, the latter of `AHEAD` words.
     """
-    slots = np.uint64(index.shape[0])
-    checksum = np.uint64(0)
-    for first in range(0, stored, GROUP):
-        last = min(first + GROUP, stored)
-        for at in range(first, last):
-            hashes[at - first] = hash_row(rows[at])
-            checksum += index[slot_of(hashes[at - first], slots)]
-        for at in range(first, last):
-            slot = slot_of(hashes[at - first], slots)
-            while index[slot] != 0:
-                slot += np.uint64(1)
-                if slot == slots:
-                    slot = np.uint64(0)
-            index[slot] = tag_of(hashes[at - first]) | np.uint64(at + 1)
-    return wide(checksum)
+    for at in range(stored + AHEAD):
+        if at >= AHEAD:
+            bucket = _bucket_of(index, hashes[at % AHEAD])
+            while _used(index, bucket) == SLOTS:
+                bucket = _next(index, bucket)
+            _enter(index, bucket, hashes[at % AHEAD], at - AHEAD)
+        if at < stored:
+            read_row(rows, np.uint64(at), row)
+            hashes[at % AHEAD] = hash_row(row)
+            prefetch(index.tags, _bucket_of(index, hashes[at % AHEAD]))

@@ -13,17 +13,20 @@ from __future__ import annotations
 import numpy as np
 
 from model_check.kernel.engine.compiled import (
+    ONE,
     UNKNOWN,
     ZERO,
     Int32s,
     Int64s,
     compiled,
     find,
+    first_slot,
     inlined,
-    mix,
+    natural,
     pair_key,
     wide,
 )
+from model_check.kernel.engine.intrinsics import prefetch
 from model_check.kernel.engine.layout import (
     EAGER,
     LIMITED,
@@ -48,10 +51,23 @@ def find_received(received: Int64s, component: int, inbox: int) -> int:
     """The slot of a component and an inbox in `KernelTables.received`, or an empty slot."""
     key = pair_key(component, inbox)
     mask = np.uint64(received.shape[0] - 1)
-    slot = mix(key) & mask
+    slot = first_slot(key, mask)
     while received[slot, 0] != UNKNOWN and received[slot, 0] != wide(key):
         slot = (slot + np.uint64(1)) & mask
-    return wide(slot)
+    return natural(slot)
+
+
+@inlined
+def prefetch_lists(tables: KernelTables, row: Int32s) -> None:
+    """Prefetch what `gather` reads for ``row``: `KernelTables.received` outgrows the cache."""
+    mask = np.uint64(tables.received.shape[0] - 1)
+    for sender in range(row.shape[0] - 1):
+        prefetch(tables.internal[natural(row[sender])], np.uint64(0))
+        inboxes = tables.inbox[natural(row[sender])]
+        for node in range(row.shape[0] - 1):
+            if node != sender:
+                slot = first_slot(pair_key(row[node], inboxes[node]), mask)
+                prefetch(tables.received[slot], np.uint64(0))
 
 
 @inlined
@@ -68,7 +84,7 @@ def gather(
     count, entries, transitions, before = 0, 0, 0, missed
     reached = buffers.reached[0]
     for node in range(nodes):
-        component = row[node]
+        component = natural(row[node])
         for sender in range(-1, nodes):
             # Messages of a node to itself are in `internal`. So each of n nodes has at most n
             # lists: n * n is the room in `buffers.enabled`, and what `expand` keeps in
@@ -80,7 +96,7 @@ def gather(
                 size, bits = tables.internal[component, 1], tables.internal[component, 2]
                 kind, key = MISS_INTERNAL, 0
             else:
-                inbox = wide(tables.inbox[row[sender], node])
+                inbox = wide(tables.inbox[natural(row[sender]), node])
                 if inbox == 0:
                     continue
                 slot = find_received(tables.received, component, inbox)
@@ -91,9 +107,10 @@ def gather(
                 misses[missed, 0], misses[missed, 1], misses[missed, 2] = kind, component, key
                 missed += 1
                 continue
+            prefetch(tables.entries[natural(first)], np.uint64(0))
             enabled[count, 0], enabled[count, 1] = first, first + (size >> 32)
             enabled[count, 2], enabled[count, 3] = node, sender
-            count += 1
+            count = natural(count + (size >> 32 != 0))  # many lists have no entries
             entries += size >> 32
             transitions += size & 0xFFFFFFFF
             reached |= bits
@@ -157,7 +174,7 @@ def successor(
     nodes = row.shape[0] - 1
     for position in range(nodes + 1):
         after[position] = row[position]
-    target = wide(tables.entries[entry, 0])
+    target = natural(tables.entries[entry, 0])
     fact, rank = tables.entries[entry, 1], wide(tables.entries[entry, 2])
     flags = tables.entries[entry, 3]
     if sender >= 0 and not keeps_delivered:
@@ -182,10 +199,10 @@ def successor(
             return OVER_LIMIT, 0, 0, 0
         rank = min(rank, wide(tables.memory_rank[memory]))
     view = wide(tables.views[target])
-    if view != tables.views[row[node]]:
+    if view != tables.views[natural(row[node])]:
         for other in range(nodes):
             if other != node:
-                other_view = wide(tables.views[row[other]])
+                other_view = wide(tables.views[natural(row[other])])
                 pair_rank = find(tables.pair_keys, tables.pair_values, view, other_view)
                 if pair_rank == UNKNOWN:
                     return UNKNOWN, MISS_PAIR, view, other_view
@@ -212,14 +229,16 @@ def emit(
     """
     stabilizer = 1
     if renamings > 1:
-        stabilizer, kind, key = canonical(tables, after, least)
+        stabilizer, kind, key = canonical(tables, buffers.labelling, after, least)
         if stabilizer == 0:
             return kind, key
         for position in range(after.shape[0]):
             after[position] = least[position]
     hashed = hash_row(after)
-    owner = wide(hashed % np.uint64(buffers.counts.shape[0]))
-    place = buffers.counts[owner]
+    owners = np.uint64(buffers.counts.shape[0])
+    # A mask gives the same as a division for a power of two, and is faster.
+    owner = natural(hashed % owners if owners & (owners - ONE) else hashed & (owners - ONE))
+    place = natural(buffers.counts[owner])
     for position in range(after.shape[0]):
         buffers.rows[owner, place, position] = after[position]
     buffers.parents[owner, place] = np.uint32(parent)
@@ -277,7 +296,7 @@ def emit_successors(
     enabled, after, least = buffers.enabled, buffers.scratch[0], buffers.scratch[1]
     stabilizer = 1
     if renamings > 1:
-        stabilizer, kind, key = canonical(tables, row, least)
+        stabilizer, kind, key = canonical(tables, buffers.labelling, row, least)
         if stabilizer == 0:
             return UNKNOWN, kind, key, 0
     lowest, over_limit = wide(NO_VIOLATION), ZERO
@@ -291,8 +310,8 @@ def emit_successors(
                 return UNKNOWN, kind, key, ZERO
             return lowest, renamings // stabilizer, wide(1), ZERO
     for at in range(count):
-        node, sender = wide(enabled[at, 2]), wide(enabled[at, 3])
-        for entry in range(enabled[at, 0], enabled[at, 1]):
+        node, sender = natural(enabled[at, 2]), wide(enabled[at, 3])
+        for entry in range(natural(enabled[at, 0]), natural(enabled[at, 1])):
             rank, kind, high, low = successor(
                 tables, keeps_delivered, prunes, row, entry, node, sender, after
             )
@@ -324,7 +343,7 @@ def expand(
     renamings: int,
     eager: bool,
 ) -> tuple[int, int, int, int]:
-    """Write the successors of ``rows[batch]`` to ``buffers``, as long as there is room.
+    """Write the successors of ``rows``, whose places are ``batch``, as long as there is room.
 
     Returns the number of rows of the batch that were processed, of those among them that are
     deferred, of misses, and of transitions from the others.
@@ -334,7 +353,9 @@ def expand(
     counts_before = buffers.counts_before
     deferred, missed, transitions = ZERO, ZERO, ZERO
     for taken in range(batch.shape[0]):
-        row = rows[batch[taken]]
+        row = rows[taken]
+        if taken + 2 < batch.shape[0]:
+            prefetch_lists(tables, rows[taken + 2])
         if missed + buffers.enabled.shape[0] > most_misses:
             return taken, deferred, missed, transitions
         count, entries, row_transitions, missed = gather(tables, buffers, row, missed)
@@ -350,17 +371,19 @@ def expand(
         if fullest + entries > room:
             return taken, deferred, missed, transitions
         parent = batch[taken] * owners + worker
+        unlabelled = buffers.labelling.missed[0]
         lowest, orbit, is_eager, over_limit = emit_successors(
             tables, buffers, row, count, parent, keeps_delivered, prunes, renamings, eager
         )
-        if lowest == UNKNOWN:
-            for owner in range(owners):
-                buffers.counts[owner] = counts_before[owner]
-            # The other three results are then the miss.
+        if lowest == UNKNOWN:  # the other three results are then the miss
             misses = buffers.misses
             misses[missed, 0], misses[missed, 1], misses[missed, 2] = orbit, is_eager, over_limit
+            missed += 1
+        if lowest == UNKNOWN or buffers.labelling.missed[0] != unlabelled:
+            for owner in range(owners):
+                buffers.counts[owner] = counts_before[owner]
             buffers.deferred[deferred] = batch[taken]
-            deferred, missed = deferred + 1, missed + 1
+            deferred += 1
             continue
         transitions += (1 if is_eager else row_transitions - over_limit) * orbit
         buffers.reached[0] = buffers.reached[1]

@@ -24,6 +24,8 @@ import numpy as np
 
 from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s, UInt64s
 
+NO_PARENT = (1 << 32) - 1
+"""Stands for the parent of the initial state."""
 NO_VIOLATION = cast(int, np.int64(1 << 20))
 """The rank of no violation, which is higher than that of every property."""
 OVER_LIMIT = cast(int, np.int64(-2))
@@ -54,14 +56,53 @@ Such an entry always stands for one transition, which does not count if the limi
 milestones that it reaches are in `KernelTables.entry_reached`.
 """
 
-_KINDS = [cast(int, np.int64(kind)) for kind in range(9)]
+_KINDS = [cast(int, np.int64(kind)) for kind in range(11)]
 MISS_INTERNAL, MISS_RECEIVED, MISS_MEMORY, MISS_PAIR = _KINDS[:4]
 MISS_REMAINING, MISS_DISCONNECTED, MISS_IMAGES, MISS_MEMORY_IMAGES = _KINDS[4:8]
-MISS_PRUNED = _KINDS[8]
+MISS_PRUNED, MISS_COLOURS, MISS_WORD = _KINDS[8:11]
 """The kinds of misses in `KernelTables`. A miss is a row of three numbers: its kind and a key."""
-GROUP = 256
-"""The number of rows whose slots in the hash index are loaded together, so that the waits for
-memory overlap."""
+
+
+class GroupTables(NamedTuple):
+    """The symmetry group: see `model_check.kernel.engine.symmetry`."""
+
+    origins: Int64s
+    """By renaming and node: the node that gets this node's name."""
+    words: Int32s
+    """By renaming: its generators in the order in which they are applied, and then zeros."""
+    blocks: Int64s
+    """By k, from 0 to the number of nodes: the size of a *block*, which is all renamings with the
+    same first k `origins`. In a large group, the renamings of a block are consecutive."""
+    swaps: Int64s
+    """By two nodes: the renaming that only swaps them; `UNKNOWN` if the group lacks it."""
+
+
+class LabellingTables(NamedTuple):
+    """All that `model_check.kernel.engine.labelling` reads."""
+
+    group: GroupTables
+    images: Int32s
+    """By component and generator: the renamed component."""
+    memory_images: Int32s
+    """By memory and generator: the renamed memory."""
+    colours: Int64s
+    """By component and node: a number that stays the same if both are renamed."""
+    memory_colours: Int64s
+    """By memory and node: likewise."""
+
+
+class LabellingBuffers(NamedTuple):
+    """All that `model_check.kernel.engine.labelling` writes."""
+
+    misses: Int64s
+    missed: Int64s
+    """One number: that of the misses, including those for which there was no room."""
+    colours: Int64s
+    """Scratch, by node: its colour in the whole row."""
+    twins: Int64s
+    """Scratch, by node: its last twin before it; `UNKNOWN` for none."""
+    blocks: Int64s
+    """Scratch, by k: the first renaming of each block that is left after k nodes are chosen."""
 
 
 class KernelTables(NamedTuple):
@@ -115,16 +156,13 @@ class KernelTables(NamedTuple):
     """The views of two nodes."""
     pair_values: Int32s
     """The rank of the violation by the two together."""
-    images: Int32s
-    """By component and renaming: the renamed component."""
+    symmetry: LabellingTables
+    is_labelled: bool
+    """Whether the group is large. Then there are colours; otherwise, there are `least_images`."""
     least_images: Int32s
     """By component: its least image under the renamings that make its node node 1; then the range
     of `least_renamings` that yield this image."""
     least_renamings: Int32s
-    memory_images: Int32s
-    """By memory and renaming: the renamed memory."""
-    origins: Int64s
-    """By renaming and node: the node that gets this node's name."""
 
 
 class Buffers(NamedTuple):
@@ -152,14 +190,14 @@ class Buffers(NamedTuple):
     """Scratch: two rows."""
     counts_before: Int64s
     """Scratch: `counts` before the current row."""
-    prefetched: UInt64s
-    """Scratch: `GROUP` words."""
+    labelling: LabellingBuffers
 
 
 # --- tables from which these are derived -------------------------------------------------------
 
 BASE_MISS_DELIVERY, BASE_MISS_ENVIRONMENT, BASE_MISS_SENT, BASE_MISS_RESTARTED = _KINDS[:4]
 BASE_MISS_OUTBOX, BASE_MISS_LOCAL_IMAGES, BASE_MISS_OUTBOX_IMAGES, BASE_MISS_PRUNED = _KINDS[4:8]
+BASE_MISS_OUTBOX_COLOURS, BASE_MISS_WORD = _KINDS[8:10]
 """The kinds of misses in `BaseTables`."""
 
 COMPONENTS, ENTRIES, REMAINING, LEAST_RENAMINGS, RECEIVED, PRUNED = 0, 1, 2, 3, 4, 5
@@ -211,10 +249,14 @@ class BaseTables(NamedTuple):
     pruned_values: Int32s
     """The outbox without the messages that are dead there."""
     local_images: Int32s
-    """By local state and renaming."""
+    """By local state and generator."""
     outbox_images: Int32s
-    """By outbox and renaming."""
-    origins: Int64s
+    """By outbox and generator."""
+    local_colours: Int64s
+    """By local state and node: see `LabellingTables.colours`. Entered with `local_images`."""
+    outbox_colours: Int64s
+    """By outbox and node: likewise. The more messages, the greater."""
+    group: GroupTables
 
 
 class DerivedTables(NamedTuple):
@@ -238,6 +280,7 @@ class DerivedTables(NamedTuple):
     entry_reached: Int64s
     received: Int64s
     images: Int32s
+    colours: Int64s
     least_images: Int32s
     least_renamings: Int32s
     pruned_keys: UInt64s

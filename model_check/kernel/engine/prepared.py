@@ -9,6 +9,7 @@ for the current ones exists, there is nothing to do.
 from __future__ import annotations
 
 import hashlib
+import os
 import subprocess
 import sys
 from functools import cache
@@ -44,6 +45,8 @@ def prepare(deadline: Deadline) -> None:
     with deadline.phase(COMPILING):
         child = subprocess.Popen(  # noqa: S603 - the interpreter that runs this
             [sys.executable, "-c", _CHILD, *sys.path],
+            # Loops are over one row. To prepare vector instructions takes longer than they save.
+            env=os.environ | {"NUMBA_LOOP_VECTORIZE": "0"},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,

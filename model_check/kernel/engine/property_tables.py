@@ -22,6 +22,7 @@ class PropertyTables(Generic[S, E, O, M, Q, H]):
     def __init__(self, values: Values[S, E, O, M, Q, H]) -> None:
         self._values = values
         self._monitor = values.system.monitor
+        self._symmetric_pairs: set[tuple[Number, Number]] = set()
 
     def memory_after(self, memory: Number, step_fact: Number) -> Number:
         """``memory`` with one of `Values.step_facts` added."""
@@ -34,12 +35,10 @@ class PropertyTables(Generic[S, E, O, M, Q, H]):
         """Refuse facts for which it matters whether one renames before or after remembering."""
         values = self._values
         after = [values.memory_images[self._remember(memory, fact)] for fact in alternatives]
-        images = zip(
-            values.memory_images[memory].tolist(),
-            values.alternative_images[values.alternatives.number(alternatives)].tolist(),
-            strict=True,
-        )
-        for renaming, (image, facts) in enumerate(images):
+        images = values.memory_images[memory]
+        fact_images = values.alternative_images[values.alternatives.number(alternatives)]
+        for renaming in values.group.representatives(images, fact_images, *after):
+            image, facts = int(images[renaming]), int(fact_images[renaming])
             memories = sorted(self._remember(image, fact) for fact in values.alternatives[facts])
             if memories != sorted(int(row[renaming]) for row in after):
                 described = " or ".join(str(values.facts[fact]) for fact in alternatives)
@@ -48,18 +47,17 @@ class PropertyTables(Generic[S, E, O, M, Q, H]):
     def pair_rank(self, view: Number, other: Number) -> int:
         """The rank of the violation by two nodes with these views."""
         rank = self._check_pair(view, other)
-        if self._values.is_symmetric:
-            images = zip(
-                self._values.view_images[view].tolist(),
-                self._values.view_images[other].tolist(),
-                strict=True,
-            )
+        if self._values.is_symmetric and (view, other) not in self._symmetric_pairs:
+            ones, others = self._values.view_images[view], self._values.view_images[other]
+            chosen = self._values.group.representatives(ones, others)
+            images = list(zip(ones[chosen].tolist(), others[chosen].tolist(), strict=True))
             if {self._check_pair(*pair) for pair in images} != {rank}:
                 views = self._values.views
                 raise AsymmetryError(
                     f"a renaming changes how the properties compare {views[view]} and "
                     f"{views[other]}"
                 )
+            self._symmetric_pairs.update(images)
         return rank
 
     def _remember(self, memory: Number, fact: Number) -> Number:

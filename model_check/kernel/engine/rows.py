@@ -7,8 +7,14 @@ from __future__ import annotations
 
 import numpy as np
 
-from model_check.kernel.engine.compiled import UNKNOWN, Bits, Int32s, inlined, mix, wide
-from model_check.kernel.engine.layout import MISS_IMAGES, MISS_MEMORY_IMAGES, KernelTables
+from model_check.kernel.engine.compiled import UNKNOWN, Bits, Int32s, inlined, mix, natural, wide
+from model_check.kernel.engine.labelling import label
+from model_check.kernel.engine.layout import (
+    MISS_IMAGES,
+    MISS_MEMORY_IMAGES,
+    KernelTables,
+    LabellingBuffers,
+)
 
 
 @inlined
@@ -31,40 +37,40 @@ def is_same(row: Int32s, other: Int32s) -> bool:
 
 
 @inlined
-def canonical(tables: KernelTables, row: Int32s, least: Int32s) -> tuple[int, int, int]:
-    """Write the canonical representative of the orbit of ``row`` to ``least``: its least image.
+def least_image(tables: KernelTables, row: Int32s, least: Int32s) -> tuple[int, int, int]:
+    """Write the least image of ``row`` under a small group to ``least``.
 
     Returns the number of renamings that yield it, which is the size of its stabilizer; or 0 and a
     miss: its kind and its key. The least image begins with the least component that any node can
     have when it is renamed to node 1. So only the renamings that yield that component need to be
     compared (`KernelTables.least_images`).
     """
-    nodes = row.shape[0] - 1
+    nodes, symmetry = row.shape[0] - 1, tables.symmetry
     smallest = 0x7FFFFFFF
     for node in range(nodes):
-        component = row[node]
+        component = natural(row[node])
         if tables.least_images[component, 0] == UNKNOWN:
             return 0, MISS_IMAGES, wide(component)
         smallest = min(smallest, wide(tables.least_images[component, 0]))
-    if tables.memory_images[row[nodes], 0] == UNKNOWN:
+    if symmetry.memory_images[row[nodes], 0] == UNKNOWN:
         return 0, MISS_MEMORY_IMAGES, wide(row[nodes])
     count = 0
     for node in range(nodes):
-        component = row[node]
+        component = natural(row[node])
         if tables.least_images[component, 0] != smallest:
             continue
         first = tables.least_images[component, 1]
         for at in range(first, first + tables.least_images[component, 2]):
-            renaming = tables.least_renamings[at]
+            renaming = natural(tables.least_renamings[natural(at)])
             # How this image compares with the least so far: -1 for less, 0 for equal as yet.
             order = -1 if count == 0 else 0
             position = 0
             while position <= nodes:
                 if position < nodes:
-                    origin = tables.origins[renaming, position]
-                    value = tables.images[row[origin], renaming]
+                    origin = symmetry.group.origins[renaming, position]
+                    value = symmetry.images[natural(row[natural(origin)]), renaming]
                 else:
-                    value = tables.memory_images[row[nodes], renaming]
+                    value = symmetry.memory_images[row[nodes], renaming]
                 if order == 0:
                     if value > least[position]:
                         order = 1
@@ -79,3 +85,16 @@ def canonical(tables: KernelTables, row: Int32s, least: Int32s) -> tuple[int, in
             elif order == 0:
                 count += 1
     return count, 0, 0
+
+
+@inlined
+def canonical(
+    tables: KernelTables, work: LabellingBuffers, row: Int32s, least: Int32s
+) -> tuple[int, int, int]:
+    """Write the canonical representative of the orbit of ``row`` to ``least``.
+
+    Returns the same as `least_image`. With a large group, misses are recorded in ``work`` instead.
+    """
+    if tables.is_labelled:
+        return label(tables.symmetry, work, row, least), 0, 0
+    return least_image(tables, row, least)

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Generic
 
 from model_check.kernel.actions import Action
+from model_check.kernel.engine.layout import NO_PARENT
 from model_check.kernel.engine.storage import StatePartition
 from model_check.kernel.engine.tables import Tables
 from model_check.kernel.explore import require_first
@@ -18,9 +19,6 @@ from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import State, System
 from spec.property_forms import E, H, O, S
-
-NO_PARENT = (1 << 32) - 1
-"""Stands for the parent of the initial state."""
 
 
 class Runs(Generic[S, E, O, M, Q, H]):
@@ -77,7 +75,7 @@ class Runs(Generic[S, E, O, M, Q, H]):
 
     def _row(self, number: int) -> tuple[int, ...]:
         place, owner = divmod(number, len(self._partitions))
-        return tuple(self._partitions[owner].rows[place].tolist())
+        return tuple(self._partitions[owner].row(place).tolist())
 
     def _row_of(self, state: State[S, Q, H]) -> tuple[int, ...]:
         return tuple(self._tables.canonical(self._tables.row(state))[0].tolist())

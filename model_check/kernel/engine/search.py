@@ -18,11 +18,12 @@ import numpy as np
 
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.engine.beam import chosen
+from model_check.kernel.engine.buffers import take_misses, worker_buffers
 from model_check.kernel.engine.compiled import Int64s
 from model_check.kernel.engine.kernels import expand
-from model_check.kernel.engine.layout import GROUP, NO_VIOLATION, Buffers, KernelTables
+from model_check.kernel.engine.layout import NO_PARENT, NO_VIOLATION, KernelTables
 from model_check.kernel.engine.rows import hash_row
-from model_check.kernel.engine.runs import NO_PARENT, Runs
+from model_check.kernel.engine.runs import Runs
 from model_check.kernel.engine.storage import StatePartition, cores, memory_available, memory_used
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.engine.tables import Tables
@@ -44,13 +45,11 @@ T = TypeVar("T")
 
 BATCH = 1 << 14
 """The number of rows that a worker expands before the successors are stored."""
-RENAMINGS_OF_BATCH = 120
-"""With a larger symmetry group, batches are smaller, since each row takes longer and the deadline
+GENERATORS_OF_BATCH = 120
+"""With more generators than this, batches are smaller, since each row takes longer and the deadline
 is only checked between batches."""
 ROOM = 1 << 19
 """The number of rows in a worker's buffer for one owner."""
-MOST_MISSES = 1 << 20
-"""The number of misses that a worker can record in one phase."""
 SHARE_OF_MEMORY = 0.75
 """The share of the free memory that is used by default."""
 HIGHEST_NUMBER = NO_PARENT - 1
@@ -105,16 +104,16 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             system, group, prunes=options.forget, check_deadline=self._deadline.check
         )
         self._group = group
-        self._batch = BATCH * RENAMINGS_OF_BATCH // max(len(group), RENAMINGS_OF_BATCH)
+        self._batch = BATCH * GENERATORS_OF_BATCH // max(len(group.generators), GENERATORS_OF_BATCH)
         self._options = options
         workers = options.workers or cores()
         self._on_progress = on_progress
         self._memory = budget.max_memory or int(SHARE_OF_MEMORY * memory_available())
         width = system.node.count + 1
-        capacity = min(self._memory // (4 * width + 4), HIGHEST_NUMBER) // workers
-        self.partitions = [StatePartition(width, capacity) for _ in range(workers)]
+        size, most = self._memory // workers, HIGHEST_NUMBER // workers
+        self.partitions = [StatePartition(width, size, most) for _ in range(workers)]
         self.runs = Runs(system, self.tables, self.partitions)
-        self._buffers = [_buffers(width, workers) for _ in range(workers)]
+        self._buffers = [worker_buffers(group, workers, BATCH, ROOM) for _ in range(workers)]
         self._pool = ThreadPoolExecutor(workers)
         self._expanded = 0
         self._transitions = 0
@@ -215,7 +214,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         for owner, states in enumerate(level):
             random = np.random.default_rng((beam.seed, self.found.depth, owner))
             if len(states):
-                rows = self.partitions[owner].rows[first[owner] : end[owner]]
+                rows = self.partitions[owner].rows(states)
                 level[owner] = states[chosen(self.tables.views_of(rows), width, random)]
                 self._skipped += len(states) - len(level[owner])
         return level
@@ -232,7 +231,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
                 return expand(
                     tables,
                     self._buffers[worker],
-                    self.partitions[worker].rows,
+                    self.partitions[worker].rows(batch),
                     batch,
                     worker,
                     self._system.network.keeps_delivered,
@@ -242,14 +241,14 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
                 )
 
             results = self._in_parallel(work, enumerate(batches))
-            misses = []
+            misses: list[Int64s] = []
             for worker, (taken, deferred, missed, transitions) in enumerate(results):
                 buffers = self._buffers[worker]
                 if len(batches[worker]) and not taken and not missed and not buffers.counts.any():
                     raise ContractError(f"more than {ROOM} actions are possible in one state")
                 self._expanded += taken - deferred
                 self._transitions += transitions
-                misses.append(buffers.misses[:missed])
+                misses += buffers.misses[:missed], take_misses(buffers.labelling)
                 again = buffers.deferred[:deferred], batches[worker][taken:]
                 batches[worker] = np.concatenate(again)
             self._record_milestones()
@@ -269,14 +268,13 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         offered = sum(int(buffers.counts.sum()) for buffers in self._buffers)
         most = self._budget.max_states or HIGHEST_NUMBER
         if stored + offered <= most:
-            limits = [partition.capacity for partition in self.partitions]
+            limits = [most] * len(self.partitions)
             complete = self._in_parallel(self._store_partition, enumerate(limits))
         else:  # one after the other, so that exactly as many are stored as the budget allows
             complete = []
             for owner, partition in enumerate(self.partitions):
                 others = sum(other.stored for other in self.partitions) - partition.stored
-                limit = min(most - others, partition.capacity)
-                complete.append(self._store_partition(owner, limit))
+                complete.append(self._store_partition(owner, most - others))
         for buffers in self._buffers:
             buffers.counts[:] = 0
         if not all(complete):
@@ -287,7 +285,9 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
     def _store_partition(self, owner: int, limit: int) -> bool:
         partition, renamings = self.partitions[owner], len(self._group)
-        return all(partition.insert(found, owner, limit, renamings) for found in self._buffers)
+        return partition.widen(self.tables.widths) and all(
+            partition.insert(found, owner, limit, renamings) for found in self._buffers
+        )
 
     def _in_parallel(
         self, work: Callable[[int, A], T], arguments: Iterable[tuple[int, A]]
@@ -318,7 +318,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         for number, partition in enumerate(self.partitions):
             for place in range(self._checked[number], partition.stored):
                 self._deadline.check()
-                states = self.tables.states_of(partition.rows[place])
+                states = self.tables.states_of(partition.row(place))
                 violation = self._system.monitor.check_global(states)
                 if violation is not None:
                     rank = self._system.monitor.rank(violation)
@@ -336,7 +336,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             partition = self.partitions[owner]
             for place in places.tolist():
                 self._deadline.check()
-                state = self.tables.state_of(partition.rows[place])
+                state = self.tables.state_of(partition.row(place))
                 for _, _, violation, _ in self._system.successors(state):
                     if violation is not None:
                         number = place * len(self.partitions) + owner
@@ -367,22 +367,3 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         found.core_calls = self.tables.steps.calls
         found.state_bytes = sum(partition.bytes_used for partition in partitions)
         found.memory_bytes = memory_used()
-
-
-def _buffers(width: int, workers: int) -> Buffers:
-    """The buffers of one worker."""
-    return Buffers(
-        rows=np.empty((workers, ROOM, width), np.int32),
-        parents=np.empty((workers, ROOM), np.uint32),
-        hashes=np.empty((workers, ROOM), np.uint64),
-        stabilizers=np.empty((workers, ROOM), np.int32),
-        counts=np.zeros(workers, np.int64),
-        misses=np.empty((MOST_MISSES, 3), np.int64),
-        deferred=np.empty(BATCH, np.int64),
-        reached=np.zeros(2, np.int64),
-        violation=np.array([NO_VIOLATION, NO_PARENT], np.int64),
-        enabled=np.empty(((width - 1) ** 2, 4), np.int64),
-        scratch=np.empty((2, width), np.int32),
-        counts_before=np.empty(workers, np.int64),
-        prefetched=np.empty(GROUP, np.uint64),
-    )

@@ -6,11 +6,14 @@ that dead messages have no effect.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from graphlib import CycleError, TopologicalSorter
 from typing import Generic, NamedTuple, TypeAlias
 
+import numpy as np
+
 from model_check.kernel.contracts import REPEATED_CALLS, impure_step, sample
+from model_check.kernel.engine.compiled import Int32s
 from model_check.kernel.engine.layout import NO_VIOLATION
 from model_check.kernel.engine.values import Alternatives, Number, Values
 from model_check.kernel.explore import AsymmetryError, UnsoundReductionError
@@ -66,6 +69,8 @@ class Steps(Generic[S, E, O, M, Q, H]):
         """By local state: the effects of each event that the environment may cause."""
         self.dead = Memo(self._compute_dead)
         """By local state and message: whether the message is dead (`Node.is_dead_message`)."""
+        self._equally_dead: set[tuple[Number, Number]] = set()
+        """The keys of `dead` for whose whole orbit the node is known to claim the same."""
         self.calls = 0
         """The number of calls of the node's step function."""
 
@@ -141,68 +146,81 @@ class Steps(Generic[S, E, O, M, Q, H]):
     def _compute_delivered(self, key: tuple[Number, Number]) -> Effects:
         effects = self.delivered[key] = self._delivery_effects(*key)
         if self._values.is_symmetric:
-            by_renaming = []
             for image in self._images(key):
                 if image not in self.delivered:
                     self.delivered[image] = self._delivery_effects(*image)
-                by_renaming.append(self.delivered[image])
-            self._require_symmetric(key[0], self._values.messages[key[1]], by_renaming)
+            values, (local, message) = self._values, key
+            self._require_symmetric(
+                values.messages[message],
+                values.local_images[local],
+                values.message_images[message],
+                lambda *image: self.delivered[image],
+            )
         return effects
 
     def _compute_environment(self, local: Number) -> dict[E, Effects]:
+        values = self._values
         effects = self.environment[local] = self._environment_effects(local)
-        if self._values.is_symmetric:
-            images = self._values.local_images[local].tolist()
-            for image in images:
+        if values.is_symmetric:
+            images = values.local_images[local]
+            for image in dict.fromkeys(images.tolist()):
                 if image not in self.environment:
                     self.environment[image] = self._environment_effects(image)
-            renamed_events = {event: self._values.event_images(event) for event in effects}
-            for renaming, image in enumerate(images):
-                # As sets: if two events are renamed to the same one, then an event of the image is
-                # left over, to which none is renamed.
-                renamed = {events[renaming] for events in renamed_events.values()}
-                if renamed != self.environment[image].keys():
-                    _, state = self._values.locals[local]
+            events = {event: values.event_images[values.events.number(event)] for event in effects}
+            for renaming in values.group.representatives(images, *events.values()):
+                renamed = {values.events[each[renaming]] for each in events.values()}
+                if renamed != self.environment[int(images[renaming])].keys():
+                    _, state = values.locals[local]
                     raise AsymmetryError(f"the events enabled in {state} change under a renaming")
-            for event, events in renamed_events.items():
-                by_renaming = [
-                    self.environment[image][name]
-                    for image, name in zip(images, events, strict=True)
-                ]
-                self._require_symmetric(local, event, by_renaming)
+            for event, its_images in events.items():
+                self._require_symmetric(
+                    event,
+                    images,
+                    its_images,
+                    lambda image, number: self.environment[image][values.events[number]],
+                )
         return effects
 
     def _images(self, key: tuple[Number, Number]) -> list[tuple[Number, Number]]:
-        """The images of a local state and a message, by renaming."""
-        local, message = key
-        locals_ = self._values.local_images[local].tolist()
-        messages = self._values.message_images[message].tolist()
-        return list(zip(locals_, messages, strict=True))
+        """The distinct images of a local state and a message."""
+        locals_, messages = self._values.local_images[key[0]], self._values.message_images[key[1]]
+        chosen = self._values.group.representatives(locals_, messages)
+        return list(zip(locals_[chosen].tolist(), messages[chosen].tolist(), strict=True))
 
     def _require_symmetric(
-        self, local: Number, event: object, by_renaming: Sequence[Effects]
+        self,
+        event: object,
+        locals_: Int32s,
+        events: Int32s,
+        effects_of: Callable[[Number, Number], Effects],
     ) -> None:
-        """Refuse an event whose effects under a renaming are not the renamed effects."""
+        """Refuse an event whose effects under a renaming are not the renamed effects.
+
+        ``locals_`` and ``events`` are the images of a local state and of the event or message.
+        """
         values = self._values
-        original, *_ = groups = [self._by_kind(effects) for effects in by_renaming]
+        original = self._by_kind(effects_of(int(locals_[0]), int(events[0])))
+        afters = {kind.after: values.local_images[kind.after] for kind in original}
+        sents = {kind.sent: values.sent_images[kind.sent] for kind in original}
+        chosen, classes = values.group.classes(locals_, events, *afters.values(), *sents.values())
         images: dict[Effect, list[Number]] = {kind: [] for kind in original}
-        for number, renamed in enumerate(groups):
+        for number in chosen:
+            renamed = self._by_kind(effects_of(int(locals_[number]), int(events[number])))
             is_same = len(renamed) == len(original)
             for kind, facts in original.items():
-                after = int(values.local_images[kind.after][number])
-                sent = values.sent_image(kind.sent, number)
+                after, sent = int(afters[kind.after][number]), int(sents[kind.sent][number])
                 image = renamed.get(kind._replace(after=after, sent=sent), ())
                 is_same &= len(image) == len(facts)
                 images[kind].append(values.alternatives.number(image))
             if not is_same:
-                node, state = values.locals[local]
+                node, state = values.locals[locals_[0]]
                 raise AsymmetryError(
                     f"node {node} in {state} does something else on {event} if the nodes are "
                     f"renamed to {values.group[number].nodes}"
                 )
         for kind, numbers in images.items():
             if kind.fact != values.no_fact:
-                values.alternative_images.enter(numbers)
+                values.alternative_images.enter(np.array(numbers, np.int32)[classes])
 
     def _by_kind(self, effects: Effects) -> dict[Effect, Alternatives]:
         """The facts of all effects that differ in nothing else, by the effect with `SOME_FACT`."""
@@ -277,12 +295,13 @@ class Steps(Generic[S, E, O, M, Q, H]):
             raise UnsoundReductionError(
                 f"{self._description(*key)} is declared dead, but has an effect"
             )
-        if self._values.is_symmetric and any(
-            self._is_claimed_dead(*image) != is_dead for image in self._images(key)
-        ):
-            raise AsymmetryError(
-                f"{self._description(*key)} is declared dead under some renamings only"
-            )
+        if self._values.is_symmetric and key not in self._equally_dead:
+            images = self._images(key)
+            if any(self._is_claimed_dead(*image) != is_dead for image in images):
+                raise AsymmetryError(
+                    f"{self._description(*key)} is declared dead under some renamings only"
+                )
+            self._equally_dead.update(images)
         return is_dead
 
     def check_dead_messages(self) -> None:

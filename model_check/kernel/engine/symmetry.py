@@ -4,21 +4,35 @@ If a system behaves the same under every renaming in a group, a state represents
 its *orbit* (C. N. Ip and D. L. Dill, "Better Verification through Symmetry", 1996). The explorer
 stores the canonical representative of each orbit.
 
-Symmetry is verified, not assumed. Whenever a step is computed, it is also computed under every
-renaming, and the results must be each other's images. This takes no more calls of the node than an
+Symmetry is verified, not assumed. Whenever a step is computed, so is each of its distinct images,
+and the results must be each other's images. This takes no more calls of the node than an
 exploration without symmetry reduction.
+
+Tables hold the images under *generators* only, and each renaming is a *word* of generators. In a
+small group, every renaming is a generator, so that an image is one lookup (`rows.least_image`). In
+a large group, the generators are the transversals of a stabilizer chain (C. C. Sims, "Computational
+Methods in the Study of Permutation Groups", 1970). For seven nodes and two values, these are the
+identity and 22 transpositions, in the place of 10,080 renamings; `labelling` finds representatives.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
-from model_check.kernel.engine.compiled import Int32s
+from model_check.kernel.engine.compiled import UNKNOWN, Int32s, Int64s
+from model_check.kernel.engine.layout import GroupTables
 from model_check.kernel.explore import AsymmetryError
 from spec.property_forms import Renaming
+
+LARGEST_SMALL_GROUP = 240
+"""The renamings of five nodes and two values. Tables of all images grow with the square of this."""
+
+_NOT_CLOSED = "the renamings are not closed under composition"
+_TWO_IMAGES = "a value has two different images under the same renaming"
 
 
 class RenamingGroup:
@@ -36,29 +50,34 @@ class RenamingGroup:
         check_deadline: Callable[[], None] = lambda: None,
     ) -> None:
         """``check_deadline`` is called regularly, and may raise an exception to stop."""
-        identity = Renaming(tuple(range(1, nodes + 1)))
-        self.renamings = tuple(renamings) or (identity,)
-        if any(old != new for old, new in _names(self.renamings[0])):
-            raise AsymmetryError("the first renaming must be the identity")
-        for renaming in self.renamings:
-            if not _is_bijective(renaming, nodes):
-                raise AsymmetryError(f"{renaming} is not a bijection")
-        numbers = {renaming: number for number, renaming in enumerate(self.renamings)}
-        if len(numbers) < len(self.renamings):
-            raise AsymmetryError("no renaming may be given twice")
-
-        def compositions_with(first: Renaming) -> list[int]:
-            check_deadline()
-            return [numbers[first.then(then)] for then in self.renamings]
-
-        try:
-            self.compositions = np.array([compositions_with(first) for first in self.renamings])
-        except KeyError:
-            raise AsymmetryError("the renamings are not closed under composition") from None
-        self.origins: npt.NDArray[np.int64] = np.array(
-            [np.argsort(renaming.nodes) for renaming in self.renamings], np.int64
-        )
+        self.renamings = tuple(renamings) or (Renaming(tuple(range(1, nodes + 1))),)
+        self.is_large = len(self) > LARGEST_SMALL_GROUP
+        points = _permutations(self.renamings, nodes)
+        if self.is_large:  # see `GroupTables.blocks`
+            order = np.argsort(_keys(np.argsort(points)))
+            self.renamings, points = tuple(self[each] for each in order.tolist()), points[order]
+        levels = _transversals(points) if self.is_large else [list(range(len(self)))]
+        generators = sorted({each for level in levels for each in level})
+        self.generators = tuple(self[each] for each in generators)
+        """The first is the identity."""
+        self.levels = [[generators.index(each) for each in level] for level in levels]
+        """Each renaming is, in exactly one way, a generator of each level, applied in turn."""
+        numbers_of = _numbering(points, check_deadline)
+        self.appended = np.array([numbers_of(points[each][points]) for each in generators])
+        """By generator and renaming: the renaming, followed by the generator."""
+        self.prepended = np.array([numbers_of(points[:, points[each]]) for each in generators])
+        """By generator and renaming: the generator, followed by the renaming."""
+        self.products = np.zeros(1, np.int64)
+        """The renaming for each choice of generators. That of the first level varies fastest."""
+        for level in self.levels:
+            self.products = self.appended[level][:, self.products].ravel()
+        if len(self.products) != len(self):
+            raise AsymmetryError(_NOT_CLOSED)
+        self.origins: Int64s = np.argsort(points[:, :nodes])
         """By renaming and node, both from 0: the node that gets this node's name."""
+        fixes = np.logical_and.accumulate(self.origins == np.arange(nodes), axis=1)
+        blocks = np.array([len(self), *fixes.sum(axis=0)], np.int64)
+        self.tables = GroupTables(self.origins, self._words(), blocks, _swaps(points, nodes))
 
     def __len__(self) -> int:
         return len(self.renamings)
@@ -66,49 +85,186 @@ class RenamingGroup:
     def __getitem__(self, number: int) -> Renaming:
         return self.renamings[number]
 
+    def word(self, renaming: int) -> list[int]:
+        """The generators that a renaming consists of, in the order in which they are applied."""
+        return [each for each in self.tables.words[renaming].tolist() if each]
+
     def images(self, rename: Callable[[int, int], int]) -> Images:
-        """The images of numbered values. ``rename`` computes the image of a value by a renaming."""
+        """The images of numbered values. ``rename`` computes that of a value by a generator."""
         return Images(self, rename)
 
+    def representatives(self, *images: Int32s) -> list[int]:
+        """Given the images of some values: the first renaming for each image of all together."""
+        return self.classes(*images)[0]
 
-class Images(dict[int, Int32s]):
-    """By value: its image under each renaming. Computed once for each orbit."""
+    def classes(self, *images: Int32s) -> tuple[list[int], Int64s]:
+        """The `representatives`, and by renaming the position of the one with the same images."""
+        keys, bound = np.zeros(len(self), np.int64), 1
+        for each in images:
+            radix = int(each.max()) + 1
+            if bound * radix >= 1 << 63:
+                keys, bound = np.unique(keys, return_inverse=True)[1], len(self)
+            keys, bound = keys * radix + each, bound * radix
+        _, first, inverse = np.unique(keys, return_index=True, return_inverse=True)
+        order = first.argsort()
+        return first[order].tolist(), order.argsort()[inverse]
+
+    def _words(self) -> Int32s:
+        words = np.zeros((len(self), len(self.levels) + 1), np.int32)
+        choices = np.arange(len(self))
+        for column, level in enumerate(self.levels):
+            choices, choice = np.divmod(choices, len(level))
+            words[self.products, column] = np.array(level)[choice]
+        return np.take_along_axis(words, np.argsort(words == 0, kind="stable"), axis=1)
+
+
+class _Member(NamedTuple):
+    """A value in its orbit."""
+
+    orbit: Int32s
+    """By renaming: the image of the value by which the orbit was found."""
+    renaming: int
+    """A renaming that turns that value into this one."""
+    by_generator: list[int]
+    node_classes: Int64s
+    """By node: the least node into which a renaming can turn it, if it leaves that value as it is.
+    """
+
+
+class Images:
+    """The images of numbered values. They are computed and stored once for each orbit."""
 
     def __init__(self, group: RenamingGroup, rename: Callable[[int, int], int]) -> None:
-        super().__init__()
         self._group = group
         self._rename = rename
+        self._members: dict[int, _Member] = {}
 
-    def __missing__(self, value: int) -> Int32s:
-        images = [self._rename(value, renaming) for renaming in range(len(self._group))]
-        if images[0] != value:
-            raise AsymmetryError("the identity renaming changes a value")
-        self.enter(images)
-        return self[value]
+    def __getitem__(self, value: int) -> Int32s:
+        """The image of ``value`` under each renaming."""
+        member = self._member(value)
+        images = member.orbit
+        for generator in self._group.word(member.renaming):
+            images = images[self._group.prepended[generator]]
+        return images
 
-    def enter(self, images: list[int]) -> None:
+    def by_generator(self, value: int) -> list[int]:
+        """The image of ``value`` under each generator."""
+        return self._member(value).by_generator
+
+    def colours(self, value: int) -> Int64s:
+        """By node: a number for the part that the node has in ``value``.
+
+        Two pairs of a value and a node have the same colour exactly if a renaming turns one into
+        the other.
+        """
+        member = self._member(value)
+        classes: Int64s = member.node_classes[self._group.origins[member.renaming]]
+        return int(member.orbit[0]) * len(classes) + classes
+
+    def enter(self, images: Int32s) -> None:
         """Enter the images of one value, and with them those of all values in its orbit.
 
         Raises:
-            AsymmetryError: if they contradict images that were entered before.
+            AsymmetryError: if they contradict each other, or images that were entered before.
         """
+        if int(images[0]) in self._members:
+            if not np.array_equal(self[int(images[0])], images):
+                raise AsymmetryError(_TWO_IMAGES)
+            return
         # The images of an image follow by composition. So the group acts correctly on the numbers
         # even if the node would rename an image wrongly.
-        rows = np.array(images, np.int32)[self._group.compositions]
-        for image, row in zip(images, rows, strict=True):
-            if not np.array_equal(self.setdefault(image, row), row):
-                raise AsymmetryError("a value has two different images under the same renaming")
+        values, first, inverse = np.unique(images, return_index=True, return_inverse=True)
+        further = images[self._group.appended]
+        by_generator = further[:, first]
+        is_new = self._members.keys().isdisjoint(values.tolist())
+        if not is_new or not np.array_equal(by_generator.take(inverse, axis=1), further):
+            raise AsymmetryError(_TWO_IMAGES)
+        classes = self._group.origins[images == images[0]].min(axis=0)
+        members = zip(values.tolist(), first.tolist(), by_generator.T.tolist(), strict=True)
+        for value, renaming, row in members:
+            self._members[value] = _Member(images, renaming, row, classes)
+
+    def _member(self, value: int) -> _Member:
+        if value not in self._members:
+            found = np.array([value], np.int32)
+            for level in self._group.levels:
+                distinct, inverse = np.unique(found, return_inverse=True)
+                renamed = [[self._rename(each, by) for each in distinct.tolist()] for by in level]
+                if renamed[0] != distinct.tolist():
+                    raise AsymmetryError("the identity renaming changes a value")
+                found = np.array(renamed, np.int32)[:, inverse].ravel()
+            images = np.empty_like(found)
+            images[self._group.products] = found
+            self.enter(images)
+        return self._members[value]
 
 
-def _is_bijective(renaming: Renaming, nodes: int) -> bool:
-    """Whether ``renaming`` permutes the nodes, and the values that it renames."""
-    old, new = ({pair[side] for pair in renaming.values} for side in (0, 1))
-    return (
-        sorted(renaming.nodes) == list(range(1, nodes + 1))
-        and old == new
-        and len(old) == len(renaming.values)
-    )
+def mapped(function: Callable[[int], int], values: Int32s) -> Int32s:
+    """``function`` of each of ``values``. It is called once for equal ones."""
+    distinct, inverse = np.unique(values, return_inverse=True)
+    return np.array([function(each) for each in distinct.tolist()], np.int32)[inverse]
 
 
-def _names(renaming: Renaming) -> Iterable[tuple[object, object]]:
-    return [*enumerate(renaming.nodes, start=1), *renaming.values]
+def _permutations(renamings: Sequence[Renaming], nodes: int) -> Int64s:
+    """By renaming and point: the image. The *points* are the nodes from 0, and then the values."""
+    names = list(range(1, nodes + 1))
+    by_values = {renaming.values: renaming for renaming in renamings}
+    values = list(dict.fromkeys(old for pairs in by_values for old, _ in pairs))
+    tails = {
+        pairs: tuple(nodes + 1 + values.index(renaming.value(each)) for each in values)
+        for pairs, renaming in by_values.items()
+        if len(dict(pairs)) == len(pairs) and dict(pairs).keys() == {new for _, new in pairs}
+    }
+    for renaming in renamings:
+        if sorted(renaming.nodes) != names or renaming.values not in tails:
+            raise AsymmetryError(f"{renaming} is not a bijection")
+    rows = [renaming.nodes + tails[renaming.values] for renaming in renamings]
+    if list(rows[0]) != sorted(rows[0]):
+        raise AsymmetryError("the first renaming must be the identity")
+    if len(set(rows)) < len(rows):
+        raise AsymmetryError("no renaming may be given twice")
+    return np.array(rows, np.int64) - 1
+
+
+def _keys(points: Int64s) -> npt.NDArray[np.str_]:
+    """Each permutation as one string, so that numpy can sort and search them."""
+    return np.ascontiguousarray(points + 1, np.uint32).view(f"U{points.shape[1]}").ravel()
+
+
+def _numbering(points: Int64s, check_deadline: Callable[[], None]) -> Callable[[Int64s], Int64s]:
+    """The function that finds the numbers of permutations in ``points``."""
+    order = np.argsort(_keys(points))
+    known = _keys(points[order])
+
+    def numbers_of(wanted: Int64s) -> Int64s:
+        check_deadline()
+        numbers: Int64s = order[np.searchsorted(known, _keys(wanted)) % len(known)]
+        if not np.array_equal(points[numbers], wanted):
+            raise AsymmetryError(_NOT_CLOSED)
+        return numbers
+
+    return numbers_of
+
+
+def _transversals(points: Int64s) -> list[list[int]]:
+    """For each point, from the last: of the renamings that fix all points before it, one for each
+    image of the point. It is the one that moves the fewest points: if possible, a transposition."""
+    moved = (points != np.arange(points.shape[1])).sum(axis=1)
+    stabilizer = np.argsort(moved, kind="stable")
+    levels = []
+    for point in range(points.shape[1]):
+        _, first = np.unique(points[stabilizer, point], return_index=True)
+        if len(first) > 1:
+            levels.append(stabilizer[first].tolist())
+        stabilizer = stabilizer[points[stabilizer, point] == point]
+    return levels[::-1]
+
+
+def _swaps(points: Int64s, nodes: int) -> Int64s:
+    """See `GroupTables.swaps`."""
+    swaps = np.full((nodes, nodes), UNKNOWN, np.int64)
+    moved = points != np.arange(points.shape[1])
+    for renaming in np.flatnonzero((moved.sum(axis=1) == 2) & moved[:, :nodes].any(axis=1)):
+        one, other = np.flatnonzero(moved[renaming])
+        swaps[one, other] = swaps[other, one] = renaming
+    return swaps

@@ -13,13 +13,14 @@ from typing import Generic, cast
 import numpy as np
 
 from model_check.kernel.engine import layout
-from model_check.kernel.engine.arrays import Lookup, numbers
+from model_check.kernel.engine.arrays import GrowingArray, Lookup, numbers
 from model_check.kernel.engine.base_columns import BaseColumns
+from model_check.kernel.engine.buffers import labelling_buffers, take_misses
 from model_check.kernel.engine.compiled import Int32s, Int64s
 from model_check.kernel.engine.component_steps import component_of
 from model_check.kernel.engine.derived import derive
 from model_check.kernel.engine.growing import empty_tables, with_room
-from model_check.kernel.engine.layout import KernelTables
+from model_check.kernel.engine.layout import KernelTables, LabellingTables
 from model_check.kernel.engine.property_tables import PropertyTables
 from model_check.kernel.engine.rows import canonical
 from model_check.kernel.engine.steps import Steps
@@ -59,8 +60,10 @@ class Tables(Generic[S, E, O, M, Q, H]):
         self._prunes = prunes
         self._check_deadline = check_deadline
         self._memories_after, self._pair_ranks = Lookup(), Lookup()
-        self._memory_images = numbers(len(group))
-        self._derived = empty_tables(system.node.count, len(group))
+        self._memory_images = numbers(len(group.generators))
+        self._memory_colours = GrowingArray(system.node.count, np.int64)
+        self._labelling = labelling_buffers(group)
+        self._derived = empty_tables(system.node.count, group)
 
     def milestones(self, reached: int) -> list[str]:
         """The milestones in a set that is given as bits."""
@@ -90,10 +93,18 @@ class Tables(Generic[S, E, O, M, Q, H]):
             return row, 1
         least = np.empty_like(row)
         while True:
-            count, kind, key = canonical(self.kernel_tables(), row, least)
-            if count > 0:
+            count, kind, key = canonical(self.kernel_tables(), self._labelling, row, least)
+            misses = take_misses(self._labelling) if count else np.array([[kind, key, 0]], np.int64)
+            if not len(misses):
                 return least, count
-            self.fill(np.array([[kind, key, 0]], np.int64))
+            self.fill(misses)
+
+    @property
+    def widths(self) -> list[int]:
+        """By position in a row: the number of bits that suffice for all numbers so far."""
+        components = int(self._derived.counts[layout.COMPONENTS])
+        counts = [components] * self._node.count + [len(self._values.memories)]
+        return [count.bit_length() for count in counts]
 
     def views_of(self, rows: Int32s) -> Int32s:
         """The part of each row that properties see: the views of the nodes, and the memory."""
@@ -131,6 +142,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
     def kernel_tables(self) -> KernelTables:
         """All that is known so far, for the search to read."""
         self._memory_images.pad(len(self._values.memories))
+        self._memory_colours.pad(len(self._values.memories))
         memory_keys, memory_values = self._memories_after.arrays()
         pair_keys, pair_values = self._pair_ranks.arrays()
         derived = self._derived._asdict()
@@ -141,8 +153,14 @@ class Tables(Generic[S, E, O, M, Q, H]):
             memory_rank=self._values.memory_rank.array,
             pair_keys=pair_keys,
             pair_values=pair_values,
-            memory_images=self._memory_images.array,
-            origins=self._group.origins,
+            symmetry=LabellingTables(
+                self._group.tables,
+                self._derived.images,
+                self._memory_images.array,
+                self._derived.colours,
+                self._memory_colours.array,
+            ),
+            is_labelled=self._group.is_large,
         )
 
     def fill(self, misses: Int64s) -> None:
@@ -157,8 +175,8 @@ class Tables(Generic[S, E, O, M, Q, H]):
                 case layout.MISS_PAIR:
                     self._pair_ranks.enter(high, low, self._properties.pair_rank(high, low))
                 case layout.MISS_MEMORY_IMAGES:
-                    self._memory_images.pad(len(self._values.memories))
-                    self._memory_images.array[high] = self._values.memory_images[high]
+                    self._memory_images.put(high, self._values.memory_images.by_generator(high))
+                    self._memory_colours.put(high, self._values.memory_images.colours(high))
                 case _:
                     raise AssertionError(f"there is no miss of kind {kind}")
         self._derive(requests[~of_properties])

@@ -9,8 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable
 from typing import Generic, TypeAlias, cast
 
+import numpy as np
+
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.engine.arrays import numbers
+from model_check.kernel.engine.compiled import Int64s, mix
 from model_check.kernel.engine.layout import NO_VIOLATION, OVER_LIMIT
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import AsymmetryError
@@ -46,6 +49,7 @@ class Values(Generic[S, E, O, M, Q, H]):
         self.network = cast("Network[int, Hashable]", system.network)
         self.locals: Numbering[tuple[NodeNumber, S]] = Numbering()
         self.messages: Numbering[M] = Numbering()
+        self.events: Numbering[E] = Numbering()
         self.sent: Numbering[tuple[Addressed[int], ...]] = Numbering()
         self.facts: Numbering[Hashable] = Numbering()
         self.step_facts: Numbering[tuple[Number, Alternatives]] = Numbering()
@@ -69,7 +73,10 @@ class Values(Generic[S, E, O, M, Q, H]):
         """By view: a local state that has it."""
         self.local_images = group.images(self._rename_local)
         self.message_images = group.images(self._rename_message)
-        self.outbox_images = group.images(self._rename_outbox)
+        self.outbox_images = group.images(self.rename_outbox)
+        self.sent_images = group.images(self._rename_sent)
+        self.event_images = group.images(self._rename_event)
+        self._message_colours = Memo(self._colour_message)
         self.memory_images = group.images(self._rename_memory)
         self.alternative_images = group.images(_unknown_facts)
         self.view_images = group.images(self._rename_view)
@@ -164,17 +171,29 @@ class Values(Generic[S, E, O, M, Q, H]):
 
     # --- renaming ----------------------------------------------------------------------------
 
-    def sent_image(self, sent: Number, renaming: int) -> Number:
-        """The image of the messages that a step sends."""
-        node = self.group[renaming].node
+    def outbox_colours(self, outbox: Number) -> Int64s:
+        """See `BaseTables.outbox_colours`. They are the sums of those of the messages, so that the
+        orbit of the outbox need not be computed."""
+        messages = self.network.messages(self.outboxes[outbox])
+        none = np.zeros(self.system.node.count, np.int64)
+        return sum((self._message_colours[message] for message in messages), none)
+
+    def _colour_message(self, message: Number) -> Int64s:
+        """Hashed, so that different sums are rarely equal; and all about equally great."""
+        colours = self.message_images.colours(message).astype(np.uint64)
+        return np.array([(1 << 28) + (int(mix(each)) >> 44) for each in colours], np.int64)
+
+    def _rename_sent(self, sent: Number, generator: int) -> Number:
+        node = self.group.generators[generator].node
         return self._sent(
-            (node(receiver), int(self.message_images[message][renaming]))
+            (node(receiver), self.message_images.by_generator(message)[generator])
             for receiver, message in self.sent[sent]
         )
 
-    def event_images(self, event: E) -> tuple[E, ...]:
-        """The images of an event of the environment, by renaming."""
-        return tuple(self._renamed(event, names) for names in self.group.renamings)
+    def _rename_event(self, event: Number, generator: int) -> Number:
+        return self.events.number(
+            self._renamed(self.events[event], self.group.generators[generator])
+        )
 
     def _renamed(self, value: T, names: Renaming) -> T:
         """The image of a state, event or message.
@@ -191,35 +210,39 @@ class Values(Generic[S, E, O, M, Q, H]):
                 f"{value} cannot be renamed: {type(error).__name__}: {error}"
             ) from error
 
-    def _rename_local(self, local: Number, renaming: int) -> Number:
+    def _rename_local(self, local: Number, generator: int) -> Number:
         node, state = self.locals[local]
-        names = self.group[renaming]
+        names = self.group.generators[generator]
         return self.local(names.node(node), self._renamed(state, names))
 
-    def _rename_view(self, view: Number, renaming: int) -> Number:
+    def _rename_view(self, view: Number, generator: int) -> Number:
         """The image of a view: the view of the image of a local state that has it."""
-        return self.local_views[int(self.local_images[self._view_examples[view]][renaming])]
+        images = self.local_images.by_generator(self._view_examples[view])
+        return self.local_views[images[generator]]
 
-    def _rename_message(self, message: Number, renaming: int) -> Number:
-        return self.messages.number(self._renamed(self.messages[message], self.group[renaming]))
+    def _rename_message(self, message: Number, generator: int) -> Number:
+        return self.messages.number(
+            self._renamed(self.messages[message], self.group.generators[generator])
+        )
 
-    def _rename_outbox(self, outbox: Number, renaming: int) -> Number:
+    def rename_outbox(self, outbox: Number, generator: int) -> Number:
+        """The image of an outbox under a generator."""
         return self.outboxes.number(
             self.network.rename(
                 self.outboxes[outbox],
-                lambda message: int(self.message_images[message][renaming]),
-                self.group[renaming].node,
+                lambda message: self.message_images.by_generator(message)[generator],
+                self.group.generators[generator].node,
             )
         )
 
-    def _rename_memory(self, memory: Number, renaming: int) -> Number:
-        names = self.group[renaming]
+    def _rename_memory(self, memory: Number, generator: int) -> Number:
+        names = self.group.generators[generator]
         renamed = self.memory(self.system.monitor.rename(self.memories[memory], names))
         if self.memory_rank.array[renamed] != self.memory_rank.array[memory]:
             raise AsymmetryError("a renaming changes whether the memory of a property violates it")
         return renamed
 
 
-def _unknown_facts(alternatives: Number, renaming: int) -> Number:
+def _unknown_facts(alternatives: Number, generator: int) -> Number:
     # The images of facts are entered when a step is computed, before any is looked up.
-    raise AssertionError(f"the image of the facts {alternatives} under {renaming} is unknown")
+    raise AssertionError(f"the image of the facts {alternatives} under {generator} is unknown")

@@ -1,0 +1,63 @@
+"""Three instructions that numba has no functions for. LLVM provides them on every processor."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, cast
+
+import numpy.typing as npt
+from llvmlite import ir  # type: ignore[import-untyped]
+from numba.core import cgutils, types
+from numba.extending import intrinsic
+
+from model_check.kernel.engine.compiled import Bits, UInt8s
+
+_BYTE, _INT, _LONG = ir.IntType(8), ir.IntType(32), ir.IntType(64)
+_LANES = 16
+_intrinsic: Any = intrinsic
+_declare: Any = cgutils.get_or_insert_function
+
+
+def _address(context: Any, builder: Any, signature: Any, arguments: Any, pointee: Any) -> Any:
+    """The address of an item, where the first two arguments are a flat array and an index."""
+    array = context.make_array(signature.args[0])(context, builder, arguments[0])
+    return builder.bitcast(builder.gep(array.data, [arguments[1]]), pointee.as_pointer())
+
+
+def _prefetch(_typing: Any, array: Any, _at: Any) -> Any:
+    def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> None:
+        address = _address(context, builder, signature, arguments, _BYTE)
+        kind = ir.FunctionType(ir.VoidType(), [address.type, _INT, _INT, _INT])
+        # For reading, into all levels of the cache, as data.
+        options = _INT(0), _INT(3), _INT(1)
+        builder.call(_declare(builder.module, kind, "llvm.prefetch.p0"), [address, *options])
+
+    return types.void(array, types.uint64), generate
+
+
+def _equal_bytes(_typing: Any, array: Any, _at: Any, _byte: Any) -> Any:
+    def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
+        vector = ir.VectorType(_BYTE, _LANES)
+        found = builder.load(_address(context, builder, signature, arguments, vector), align=1)
+        wanted = vector(None)
+        for lane in range(_LANES):
+            wanted = builder.insert_element(wanted, builder.trunc(arguments[2], _BYTE), _INT(lane))
+        equal = builder.icmp_unsigned("==", found, wanted)
+        return builder.zext(builder.bitcast(equal, ir.IntType(_LANES)), _LONG)
+
+    return types.uint64(array, types.uint64, types.uint64), generate
+
+
+def _lowest_bit(_typing: Any, _bits: Any) -> Any:
+    def generate(_context: Any, builder: Any, _signature: Any, arguments: Any) -> Any:
+        return builder.cttz(arguments[0], ir.IntType(1)(0))
+
+    return types.uint64(types.uint64), generate
+
+
+prefetch = cast("Callable[[npt.NDArray[Any], Bits], None]", _intrinsic(_prefetch))
+"""Begin to load an item of a flat array into the cache, without waiting for it."""
+equal_bytes = cast("Callable[[UInt8s, Bits, Bits], Bits]", _intrinsic(_equal_bytes))
+"""For the 16 bytes from a position on: a bit for each that equals the given one."""
+lowest_bit = cast("Callable[[Bits], Bits]", _intrinsic(_lowest_bit))
+"""The position of the lowest bit that is set."""

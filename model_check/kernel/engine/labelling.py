@@ -1,0 +1,164 @@
+"""Canonical labelling: the representative of an orbit, without trying all renamings.
+
+The nodes of a row are put in an order that does not depend on their names, by *colours*: numbers
+for the part that a node has in each component. Only the renamings that yield this order are
+*candidates*, and the representative is the least image under a candidate. Renaming a row renames
+its colours, so all rows of an orbit have the same images under their candidates. Colours that are
+equal by accident make more candidates, and never a wrong result.
+
+Most nodes of equal colour are *twins*: swapping them leaves the row as it is. Of all orders of
+twins, one is tried. These are the vertex invariants and the pruning by automorphisms of B. D. McKay
+("Practical Graph Isomorphism", 1981).
+
+Images of components are derived only when they are needed, since most never are. That makes many
+misses. So the functions here record a miss and go on, to find more of them in one pass; the result
+counts only if `LabellingBuffers.missed` has not changed.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int32s, compiled, inlined, mix, wide
+from model_check.kernel.engine.layout import (
+    MISS_COLOURS,
+    MISS_MEMORY_IMAGES,
+    MISS_WORD,
+    LabellingBuffers,
+    LabellingTables,
+)
+
+
+@inlined
+def _miss(work: LabellingBuffers, kind: int, high: int, low: int) -> None:
+    """Record a miss. Without room, it replaces another, which will then be missed again."""
+    at = work.missed[0] % work.misses.shape[0]
+    work.misses[at, 0], work.misses[at, 1], work.misses[at, 2] = kind, high, low
+    work.missed[0] += 1
+
+
+@inlined
+def _image_at(
+    tables: LabellingTables, work: LabellingBuffers, row: Int32s, renaming: int, position: int
+) -> int:
+    """One number of the image of ``row``; `UNKNOWN` after a miss."""
+    words = tables.group.words
+    if position == row.shape[0] - 1:
+        images, kind, value = tables.memory_images, MISS_MEMORY_IMAGES, wide(row[position])
+    else:
+        images, kind = tables.images, MISS_WORD
+        value = wide(row[tables.group.origins[renaming, position]])
+    image, at = value, 0
+    while words[renaming, at] != 0:
+        before, image = image, wide(images[image, words[renaming, at]])
+        if image == UNKNOWN:
+            if kind == MISS_WORD:
+                _miss(work, kind, value, renaming)
+            else:
+                _miss(work, kind, before, ZERO)
+            break
+        at += 1
+    return image
+
+
+@inlined
+def _colour(tables: LabellingTables, work: LabellingBuffers, row: Int32s) -> None:
+    """Combine the colours that each node has in all components into ``work.colours``."""
+    nodes = row.shape[0] - 1
+    for node in range(nodes):
+        if tables.colours[row[node], 0] == UNKNOWN:
+            _miss(work, MISS_COLOURS, wide(row[node]), ZERO)
+    if tables.memory_colours[row[nodes], 0] == UNKNOWN:
+        _miss(work, MISS_MEMORY_IMAGES, wide(row[nodes]), ZERO)
+    for node in range(nodes):
+        total = np.uint64(tables.memory_colours[row[nodes], node])
+        for other in range(nodes):
+            total += mix(np.uint64(tables.colours[row[other], node]))
+        work.colours[node] = wide(total)
+
+
+@inlined
+def _find_twins(tables: LabellingTables, work: LabellingBuffers, row: Int32s) -> int:
+    """Fill ``work.twins``. Returns the number of renamings that only permute twins."""
+    orders = 1
+    for node in range(row.shape[0] - 1):
+        work.twins[node] = UNKNOWN
+        for other in range(node - 1, -1, -1):
+            swap = tables.group.swaps[node, other]
+            if swap == UNKNOWN or work.colours[node] != work.colours[other]:
+                continue
+            is_twin = True
+            for position in range(row.shape[0]):
+                is_twin &= _image_at(tables, work, row, swap, position) == row[position]
+            if is_twin:
+                work.twins[node] = other
+                break
+        twin, count = work.twins[node], 1
+        while twin != UNKNOWN:
+            twin, count = work.twins[twin], count + 1
+        orders *= count
+    return orders
+
+
+@inlined
+def _find_candidates(tables: LabellingTables, work: LabellingBuffers, row: Int32s) -> int:
+    """Choose the node for each position in turn, and follow all choices of the greatest colour.
+
+    Returns the number of blocks of candidates, which are in the last row of ``work.blocks``.
+
+    The first node is the one with most messages in flight, and the others are ordered by their
+    colours in its component. So of the largest orbits of components, few members are ever stored.
+    """
+    origins, sizes = tables.group.origins, tables.group.blocks
+    work.blocks[0, 0], count = 0, 1
+    for position in range(row.shape[0] - 1):
+        chosen = 0
+        for at in range(count):
+            block = work.blocks[position, at]
+            first, end, best = chosen, block + sizes[position], (wide(UNKNOWN), ZERO)
+            while block < end:
+                node = origins[block, position]
+                colour = tables.colours[row[origins[block, 0]], node], work.colours[node]
+                if colour > best:
+                    chosen, best = first, colour
+                if colour == best:
+                    is_next = work.twins[node] == UNKNOWN
+                    for earlier in range(0 if is_next else position):
+                        is_next |= origins[block, earlier] == work.twins[node]
+                    if is_next:
+                        work.blocks[position + 1, chosen] = block
+                        chosen += 1
+                block += sizes[position + 1]
+        count = chosen
+    return count
+
+
+@compiled
+def label(tables: LabellingTables, work: LabellingBuffers, row: Int32s, least: Int32s) -> int:
+    """Write the canonical representative of the orbit of ``row`` to ``least``.
+
+    Returns the size of its stabilizer; after a miss, any positive number.
+    """
+    nodes, missed = row.shape[0] - 1, work.missed[0]
+    _colour(tables, work, row)
+    if work.missed[0] != missed:
+        return 1
+    orders = _find_twins(tables, work, row)
+    if work.missed[0] != missed:
+        return 1
+    count = 0
+    for at in range(_find_candidates(tables, work, row)):
+        block = work.blocks[nodes, at]
+        for renaming in range(block, block + tables.group.blocks[nodes]):
+            # How this image compares with the least so far: negative for less, 0 for equal as yet.
+            order = -1 if count == 0 else 0
+            for position in range(nodes + 1):
+                value = _image_at(tables, work, row, renaming, position)
+                if order == 0:
+                    order = value - least[position]
+                if order > 0:
+                    break
+                least[position] = value
+            if order <= 0:
+                count = 1 if order < 0 else count + 1
+    return count * orders
