@@ -29,6 +29,7 @@ from model_check.studies.bench import (
     compare_with_tlc,
     measure,
 )
+from model_check.studies.bench_engine import ProfiledSearch, profile_engine
 from model_check.studies.tlc import TlcMissing, require_tlc
 
 LEAST_STORED = 10_000
@@ -66,6 +67,8 @@ def bench_command(
     times fewer states they have than the full space. On FIFO links, that is the symbolic engine,
     and "fewer" compares what it stores.
 
+    Last, one search is profiled: undisturbed, resumed from a checkpoint, and with --spill.
+
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
     if subcommand_follows(context):
@@ -76,11 +79,15 @@ def bench_command(
     prepare_explorer()
     with live_progress(STARTING) as on_progress:
         measurements = list(measure(size, on_progress))
+        profiles = list(profile_engine(size, on_progress))
     with live_progress("TLC") if against_tlc else nullcontext():
         comparisons = list(compare_with_tlc(size)) if against_tlc else []
-    report = BenchReport(size=size, measurements=measurements, against_tlc=comparisons)
+    report = BenchReport(
+        size=size, measurements=measurements, profiles=profiles, against_tlc=comparisons
+    )
     if write_json(report, json_path):
         show_table(_table(measurements))
+        show_table(_table_of_profiles(profiles))
         if comparisons:
             show_table(_table_of_tlc(comparisons))
     return 0
@@ -143,6 +150,20 @@ def _table(measurements: Sequence[Measurement]) -> Table:
             _bytes(each),
             _times(each.speedup),
             _times(each.reduction),
+        )
+    return table
+
+
+def _table_of_profiles(profiles: Sequence[ProfiledSearch]) -> Table:
+    figures = ("states", "transitions", "probes", "seconds", "expanding", "storing", "bytes")
+    table = Table("2 terms, in processor time", *figures, "times as long")
+    for each in profiles:
+        table.add_row(
+            each.way,
+            *(f"{figure:,}" for figure in (each.states, each.transitions, each.probes)),
+            *(f"{seconds:.1f}" for seconds in (each.seconds, each.expanding, each.storing)),
+            f"{each.bytes_per_state:.0f}",
+            f"{each.seconds / profiles[0].seconds:.2f}",
         )
     return table
 

@@ -7,6 +7,11 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.checkpoint_options import (
+    CHECKPOINT_OPTIONS,
+    checkpoint_options,
+    checkpoints_from,
+)
 from model_check.cli.command import LongCommand
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
@@ -70,7 +75,8 @@ _BY_HAND = (
     *options_of(Bounds),
     *options_of(Setup),
     *(name for name in options_of(Means) if name != "workers"),
-    *("search", "max_states", "max_memory", "graph_path"),
+    *("search", "max_states", "max_memory", "spill", "graph_path"),
+    *CHECKPOINT_OPTIONS,
 )
 
 
@@ -89,6 +95,7 @@ def _mutant(context: click.Context, _option: object, name: str | None) -> str | 
             "search": "bfs" if means.beam is None else "beam",
             "width": None if means.beam is None else means.beam.width,
             "seed": None if means.beam is None else means.beam.seed,
+            **(context.default_map or {}),  # those of --resume
         }
     return name
 
@@ -123,6 +130,7 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
 @options_from(Means)
 @beam_options
 @budget_options
+@checkpoint_options
 @ladder_options
 @show_option
 @json_option
@@ -162,10 +170,11 @@ def check_command(
     step. A counterexample is as short as possible, and is replayed on the core before it is
     shown. With --json it is written to a report, which raft-ref check replay takes.
 
-    Exit codes: 0 all properties hold within the bounds, 1 one is violated, 2 usage error,
-    4 inconclusive: stopped by a limit or by Ctrl-C.
+    Exit codes: 0 all properties hold within the bounds, 1 one is violated, 2 usage error or a
+    checkpoint that cannot be used, 4 inconclusive: stopped by a limit or by Ctrl-C.
     """
     setup, means, budget = setup_from(context), means_from(context), budget_from(context)
+    means = replace(means, checkpoints=checkpoints_from(context, means))
     refuse_to_share_stdout(show, json_path)
     require_writable(json_path, graph_path, schedule_path)
     has_own_bounds = setup.mutant in ALL_MUTANTS and not given(

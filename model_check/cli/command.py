@@ -18,6 +18,7 @@ _SECTIONS = {
     "Network": ("network", "max_in_flight", "loss"),
     "Search": ("schedules", "walks", *options_of(Means), "search", "width", "seed"),
     "Limits": ("max_seconds", "depth", "stop_at_first", "max_states", "max_memory"),
+    "Long searches": ("checkpoint", "every", "resume", "spill"),
 }
 """By title: the parameters in each section of a help text."""
 _SECTION_OF = {name: title for title, names in _SECTIONS.items() for name in names}

@@ -28,6 +28,7 @@ from typing import NoReturn
 import click
 
 from model_check.cli.command import Commands, ImportedCommands
+from model_check.kernel.checkpoints import CheckpointError
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.deadline import OutOfTime
 
@@ -113,6 +114,8 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         return EXIT_INCONCLUSIVE
     except ContractError as error:  # such as a modified core that reads the clock
         _complain(f"raft-ref: cannot be explored: {error}")
+    except CheckpointError as error:
+        _complain(f"raft-ref: {error}")
     except OSError as error:  # such as a full disk under standard output
         _silence_stdout()
         _complain(f"raft-ref: cannot go on: {error}")

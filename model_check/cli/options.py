@@ -278,6 +278,12 @@ def budget_options(command: _F) -> _F:
             help="Stop when this many GiB of memory are in use; by default, three quarters of what "
             "is free.",
         ),
+        click.option(
+            "--spill",
+            type=click.Path(exists=True, file_okay=False, writable=True, path_type=Path),
+            help="Keep the states in temporary files in this directory. Only their index needs "
+            "memory then.",
+        ),
     )
 
 
@@ -306,7 +312,9 @@ def budget_from(context: click.Context) -> Budget:
     params, memory = context.params, context.params["max_memory"]
     if memory is not None:
         _has_effect(context, "max_memory", ["engine compiled"])
+    _has_effect(context, "spill", ["engine compiled"])
     return Budget(
+        spill=params["spill"],
         max_states=params["max_states"],
         deadline=deadline_of(params["max_seconds"]),
         max_memory=None if memory is None else max(1, int(memory * 2**30)),

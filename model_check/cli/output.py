@@ -11,7 +11,7 @@ import click
 from rich.console import Console
 
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.explore import COMPILING, Budget, Figures
+from model_check.kernel.explore import COMPILING, RESUMING, Budget, Figures
 from model_check.present.json.report import Report, as_json
 
 Q = TypeVar("Q")
@@ -23,7 +23,7 @@ STARTING = "starting"
 
 def announce(phase: str) -> None:
     """Announce a phase that takes long without showing progress, even if stderr is no terminal."""
-    if phase == COMPILING:
+    if phase in (COMPILING, RESUMING):
         click.echo(phase, err=True)
 
 

@@ -56,7 +56,7 @@ The modules, in the order in which to read them:
 - `explore`: the reference explorer, which defines what the figures mean;
 - `interning`: the same system over numbers, which makes the reference explorer faster;
 - `counterexample`: replays and shortens runs;
-- `engine`: the compiled explorer;
+- `engine`: the compiled explorer, and `checkpoints`: the files from which it resumes;
 - `symbolic`: the explorer that keeps what is in flight in decision diagrams, for FIFO links;
 - `graphs`: fair cycles and backward search, for liveness;
 - `relaxation`: the local steps that nodes could take if messages and states never vanished;

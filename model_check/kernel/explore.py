@@ -18,6 +18,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Generic, Literal, TypeAlias, TypeVar
 
 from model_check.kernel.actions import Action
@@ -54,6 +55,9 @@ class Budget:
     max_memory: int | None = None
     """Bytes of memory that the process may use; if None, three quarters of what the machine has
     free. The reference explorer ignores this limit."""
+    spill: Path | None = None
+    """A directory in which the compiled explorer keeps its states, so that they may exceed the
+    memory: see `model_check.kernel.engine.storage`."""
     deadline: Deadline | None = None
     """Shared by everything that is done with this budget, such as several explorations."""
 
@@ -88,6 +92,17 @@ class Beam:
 
 
 @dataclass(slots=True, kw_only=True)
+class KernelCounters:
+    """The work of the compiled explorer's kernels in this process."""
+
+    probes: int = 0
+    """The successors that were looked up among the stored states."""
+    expanding: float = 0.0
+    storing: float = 0.0
+    """Both in processor seconds."""
+
+
+@dataclass(slots=True, kw_only=True)
 class Figures:
     """The figures of an exploration, so far or in the end."""
 
@@ -111,6 +126,7 @@ class Figures:
     """Bytes of memory for the stored states, including parents and hash index."""
     memory_bytes: int | None = None
     """Bytes of memory of the whole process."""
+    kernels: KernelCounters = field(default_factory=KernelCounters, compare=False)
     reached: dict[str, int] = field(default_factory=dict)
     """The milestones reached, each with the smallest number of actions that it takes."""
     is_reduced: bool = False
@@ -144,6 +160,8 @@ Recorder: TypeAlias = Callable[["State[S, Q, H]", "Action[E, M]", "State[S, Q, H
 
 COMPILING = "compiling the explorer (only once, about half a minute)"
 """The name of a phase that takes long and reports no progress."""
+RESUMING = "reading the checkpoint"
+"""Likewise."""
 PROGRESS_INTERVAL = 4096
 """Transitions between two reports of progress."""
 DEADLINE_INTERVAL = 64

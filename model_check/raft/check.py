@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from itertools import chain
 from typing import Literal, TypeAlias, cast, get_args
 
 from model_check.kernel.actions import Action
+from model_check.kernel.checkpoints import CheckpointError, Checkpoints
 from model_check.kernel.counterexample import Replay, replay, shorten
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import (
@@ -28,6 +29,7 @@ from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.disk import disk_system
+from model_check.raft.identity import code_identity
 from model_check.raft.monitored import monitored_system, rule_properties
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.option import check_least, option, options_of
@@ -142,6 +144,13 @@ class Setup:
             return MutantNode(self.bounds, mutant_named(self.mutant))
         return RaftNode(self.bounds, None if self.core is None else core_named(self.core))
 
+    def identity(self) -> dict[str, object]:
+        """All that must be the same to resume a check: see `Checkpoints.subject`."""
+        named = asdict(self)
+        named["ignored"] = sorted(self.ignored)
+        bounds = named.pop("bounds")
+        return {**bounds, **named, **code_identity(self.core or self.mutant)}
+
     def described_bounds(self) -> dict[str, int | bool | list[int] | list[str] | None]:
         """The bounds by name, with those of a fifo network."""
         values = ((name, getattr(self.bounds, name)) for name in options_of(Bounds))
@@ -241,6 +250,8 @@ class Means:
     )
     beam: Beam | None = None
     """Which states of each level the compiled engine follows; None for all of them."""
+    checkpoints: Checkpoints | None = None
+    """Where the compiled engine saves the search, or resumes it from."""
 
     @property
     def needs_single_states(self) -> bool:
@@ -269,6 +280,10 @@ def check(
         ValueError: if symmetry was requested, and the system is not symmetric.
     """
     budget, deadline = budget.begun()
+    if means.checkpoints is not None:
+        if means.engine != "compiled":
+            raise ValueError("checkpoints need the compiled engine")
+        means = replace(means, checkpoints=replace(means.checkpoints, subject=setup.identity()))
     found = explore_system(setup.system(), budget, means, on_progress)
     run = None if found.violation is None else replayed(setup.system(), found, deadline)
     return CheckResult(setup, means.engine_of(found), found, run)
@@ -320,6 +335,7 @@ def _explore_system(
         eager=means.eager,
         forget=means.forget,
         beam=means.beam,
+        checkpoints=means.checkpoints,
     )
     return explorer.explore(system, budget, options, on_progress=on_progress)
 
@@ -340,6 +356,11 @@ def _explore_reduced(
     network, eager = system.network, replace(means, eager=True)
     is_suited = network.has_independent_links and system.node.count <= MOST_SYMBOLIC_NODES
     if is_suited and not network.keeps_delivered and not means.needs_single_states:
+        if means.checkpoints is not None or budget.spill is not None:
+            raise CheckpointError(
+                "--reduce chooses --engine symbolic here, but keeping states in files needs "
+                "--engine compiled"
+            )
         return by(Means(engine="symbolic"), "--engine symbolic")
     if not network.is_monotonic:
         return by(means, "nothing: the symbolic engine does not go with the other options")
@@ -348,6 +369,8 @@ def _explore_reduced(
     try:
         return by(replace(eager, forget=True), "--eager --forget")
     except UnsoundReductionError as error:
+        if means.checkpoints is not None:  # a directory holds one search
+            raise
         return by(eager, f"--eager without --forget: {error}")
 
 

@@ -10,7 +10,8 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
-from model_check.studies import bench
+from model_check.raft.check import Setup
+from model_check.studies import bench, bench_engine
 from model_check.studies.bench import BenchConfiguration, MeasurementError, measure
 from spec import formats
 from tests.support.interrupts import interrupt
@@ -26,6 +27,8 @@ TINY = (
 def _tiny(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bench, "CONFIGURATIONS", TINY)
     monkeypatch.setattr(bench, "REFERENCE_STATES", 100)
+    monkeypatch.setattr(bench_engine, "PROFILED", Setup(bounds=Bounds(servers=2)))
+    monkeypatch.setattr(bench_engine, "STATES", {"small": 80})
 
 
 def test_every_configuration_is_explored_in_every_way() -> None:
@@ -92,6 +95,7 @@ def test_the_table(capsys: pytest.CaptureFixture[str]) -> None:
     out = capsys.readouterr().out
     assert "reference, in part" in out
     assert "│ complete" in out
+    assert "resumed halfway" in out
     assert "compiled, symmetry, eager, forget, 2 workers" in out
 
 

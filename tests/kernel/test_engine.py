@@ -241,7 +241,7 @@ def test_an_interrupt_before_the_first_state_leaves_a_report(
     def interrupt(_search: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(CompiledSearch, "_store_initial", interrupt)
+    monkeypatch.setattr(CompiledSearch, "_begin", interrupt)
     found = explore(SOME.system())
     assert (found.verdict, found.stopped_by, found.states) == ("inconclusive", "an interrupt", 0)
 

@@ -33,9 +33,16 @@ and the figures do not depend on the number of workers. Compiled functions relea
 interpreter lock.
 
 **Symmetry.** Of each orbit, only the canonical representative is stored: the least row, compared
-number by number. Which state that is depends on the order in which values were numbered, but it
-never changes once the row exists. The size of the orbit is the number of renamings divided by that
-of the stabilizer, so the figures are those of the full state space. See `symmetry`.
+number by number; with a large group, the least of those that `labelling` selects. Which state that
+is depends on the order in which values were numbered, but it never changes once the row exists. The
+size of the orbit is the number of renamings divided by that of the stabilizer, so the figures are
+those of the full state space. See `symmetry`.
+
+**Checkpoints.** Rows and tables only grow, so a checkpoint appends to files. See `resuming`.
+
+**Speed.** The kernels mostly wait for memory and for mispredicted branches. Prefetching helps, as
+do indexes that are known not to be negative. Compiling `kernels.expand` for exactly three nodes and
+without reductions was tried: it saved about a tenth of its time, and would double the compiling.
 
 **Nothing is approximate.** A row determines its state exactly, and rows are compared in full. A
 hash only says where to look. So there is no probability of missing a state, unlike with bitstate
@@ -43,8 +50,8 @@ hashing or hash compaction. Only a beam search skips states, and it says so.
 
 To read the code, begin with `layout`. Then follow the search from the outside in: `explorer`
 (options, symmetry group), `search` (levels, batches, phases), `kernels` and `rows` (one row and its
-successors), `insertion` and `storage` (the state store). The tables are built by `tables`,
-`derived`, `component_steps` and `base_columns`, from the numbers in `values`, `steps` and
-`property_tables`. `runs` reconstructs counterexamples. `compiled`, `prepared` and `compiling` deal
-with the compiler.
+successors), `storage`, `insertion` and `packing` (the state store). The tables are built by
+`tables`, `derived`, `derived_images`, `component_steps` and `base_columns`, from the numbers in
+`values`, `steps` and `property_tables`. `runs` reconstructs counterexamples. `compiled`,
+`intrinsics`, `prepared` and `compiling` deal with the compiler.
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Sequence
 from typing import Generic, TypeVar
 
@@ -21,6 +22,8 @@ class GrowingArray(Generic[Whole]):
         self._data: npt.NDArray[Whole] = np.full((64, *self._shape), UNKNOWN, dtype)
         self._length = 0
         self._pending: list[int | Sequence[int]] = []
+        self.checksum = 0
+        """Of all that was written, up to the last access to `array`."""
 
     def __len__(self) -> int:
         return self._length + len(self._pending)
@@ -33,6 +36,7 @@ class GrowingArray(Generic[Whole]):
         """Set a row, and `pad` the array up to it."""
         self.pad(at + 1)
         self.array[at] = row
+        self.checksum = zlib.crc32(self._data[at].tobytes(), self.checksum ^ at)
 
     def pad(self, length: int) -> None:
         """Extend the array to at least ``length`` with `UNKNOWN`."""
@@ -41,11 +45,12 @@ class GrowingArray(Generic[Whole]):
 
     @property
     def array(self) -> npt.NDArray[Whole]:
-        """The array, followed by unused rows. It may be written to, and is valid until it grows."""
+        """The array, followed by unused rows. It is valid until it grows."""
         if self._pending:
             end = len(self)
             self._make_room(end)
             self._data[self._length : end] = self._pending
+            self.checksum = zlib.crc32(self._data[self._length : end].tobytes(), self.checksum)
             self._length = end
             self._pending.clear()
         return self._data
@@ -64,6 +69,8 @@ class Lookup:
         self._keys, self._values = _empty(1024)
         self._length = 0
         self._pending: list[tuple[int, int, int]] = []
+        self.checksum = 0
+        """Of all entries up to the last call of `arrays`."""
 
     def enter(self, high: int, low: int, value: int) -> None:
         """Enter the value of the key ``(high, low)``, which must be new."""
@@ -79,6 +86,7 @@ class Lookup:
                 self._keys, self._values = _empty(4 * len(self._keys), self._length)
                 put_all(self._keys, self._values, old_keys, old_values)
             new = np.array(self._pending, np.uint64)
+            self.checksum = zlib.crc32(new.tobytes(), self.checksum)
             keys, values = new[:, 0] << np.uint64(32) | new[:, 1], new[:, 2].astype(np.int32)
             put_all(self._keys, self._values, keys, values)
             self._pending.clear()

@@ -216,8 +216,7 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
             for effect in effects:
                 self._environment_effects.append(self._effect_number(effect))
         count = len(self._environment_effects) - first
-        self._environment.pad(len(self._values.locals))
-        self._environment.array[local] = (first, count)
+        self._environment.put(local, (first, count))
         self._most_events = max(self._most_events, count)
 
     def _inbox(self, messages: tuple[int, ...]) -> Number:
@@ -256,12 +255,10 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         first = len(self._loss_outboxes)
         for _, rest in self._network.losses(contents):
             self._loss_outboxes.append(self._values.outboxes.number(rest))
-        for column in (self._outbox_inboxes, self._outbox_remaining, self._outbox_losses):
-            column.pad(len(self._values.outboxes))
-        self._outbox_inboxes.array[outbox] = [self._inbox(tuple(each)) for each in messages]
-        self._outbox_remaining.array[outbox] = starts
+        self._outbox_inboxes.put(outbox, [self._inbox(tuple(each)) for each in messages])
+        self._outbox_remaining.put(outbox, starts)
         losses = len(self._loss_outboxes) - first
-        self._outbox_losses.array[outbox] = (first, losses)
+        self._outbox_losses.put(outbox, (first, losses))
         self._most_losses = max(self._most_losses, losses)
 
     def _without_dead(self, key: tuple[Number, Number]) -> Number:

@@ -6,11 +6,15 @@ The figures have the same meaning and the same values, whatever the number of wo
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import asdict, replace
 from itertools import islice
 
+from model_check.kernel.checkpoints import CheckpointDirectory, opened
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.deadline import Deadline
-from model_check.kernel.engine.prepared import prepare
+from model_check.kernel.engine.prepared import prepare, source_stamp
+from model_check.kernel.engine.resuming import changed_system, saved_mark
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import (
@@ -47,6 +51,7 @@ def explore(
 
     Raises:
         AsymmetryError: if ``options`` request symmetry reduction, and it is not possible.
+        CheckpointError: if a checkpoint cannot be written or resumed.
         ContractError: if ``system`` breaks a contract, has more than `MOST_NODES` nodes, or has
         more
             than `search.ROOM` actions in one state.
@@ -59,20 +64,53 @@ def explore(
         raise ContractError(f"at most {MOST_NODES} nodes, not {system.node.count}")
     budget, deadline = budget.begun()
     try:
-        prepare(deadline)
-        try:
-            group = _group(system, options, deadline)
-            return CompiledSearch(system, group, options, budget, on_progress).run()
-        except AsymmetryError as error:
-            if options.symmetry:
-                raise
-            note = f"explored without symmetry: {error}"
-        trivial = RenamingGroup(system.node.count)
-        search = CompiledSearch(system, trivial, options, budget, on_progress)
-        search.found.notes.append(note)
-        return search.run()
-    except KeyboardInterrupt as interrupt:  # before the search began
+        with _opened(options) as directory:
+            prepare(deadline)
+            found = _explore(system, budget, options, on_progress, directory)
+            if found.verdict == "inconclusive" and (mark := saved_mark(directory)) is not None:
+                found.notes.append(f"the checkpoint has {sum(mark.stored):,} stored states")
+            return found
+    except KeyboardInterrupt as interrupt:  # before the search began, or while it was saved
         return Exploration(stopped_by=deadline.interrupted(interrupt))
+
+
+def _opened(options: EngineOptions) -> AbstractContextManager[CheckpointDirectory | None]:
+    """The directory of the checkpoints, if there are any."""
+    if options.checkpoints is None:
+        return nullcontext()
+    subject = asdict(replace(options, checkpoints=None))
+    del subject["workers"], subject["checkpoints"]
+    return opened(options.checkpoints, subject | {"the version of the explorer": source_stamp()})
+
+
+def _explore(
+    system: System[S, E, O, M, Q, H],
+    budget: Budget,
+    options: EngineOptions,
+    on_progress: Callable[[Figures], None],
+    directory: CheckpointDirectory | None,
+) -> Exploration[E, M]:
+    """Search with symmetry; if that turns out to be impossible, from the beginning without it."""
+    saved, search = saved_mark(directory), None
+    if saved is not None and saved.renamings == 1:
+        options = replace(options, symmetry=False)
+    try:
+        group = _group(system, options, budget.begun()[1])
+        search = CompiledSearch(system, group, options, budget, on_progress, directory)
+        return search.run()
+    except AsymmetryError as error:
+        if directory is not None and saved is not None and (search is None or not search.has_begun):
+            raise changed_system(directory.path) from error
+        if options.symmetry:
+            raise
+        note = f"explored without symmetry: {error}"
+    del search  # frees its states
+    if directory is not None:
+        directory.commit(None, {})
+    trivial = RenamingGroup(system.node.count)
+    search = CompiledSearch(system, trivial, options, budget, on_progress, directory)
+    search.found.notes.append(note)
+    return search.run()
 
 
 def _group(

@@ -10,24 +10,30 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import Generic, TypeVar
+from typing import Generic
 
 import numpy as np
 
+from model_check.kernel.checkpoints import CheckpointDirectory, Checkpoints
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.engine.beam import chosen
 from model_check.kernel.engine.buffers import take_misses, worker_buffers
-from model_check.kernel.engine.compiled import Int64s
+from model_check.kernel.engine.compiled import Int32s, Int64s
+from model_check.kernel.engine.global_properties import GlobalChecks
 from model_check.kernel.engine.kernels import expand
-from model_check.kernel.engine.layout import NO_PARENT, NO_VIOLATION, KernelTables
+from model_check.kernel.engine.layout import NO_PARENT, KernelTables
+from model_check.kernel.engine.position import SearchPosition
+from model_check.kernel.engine.resuming import Checkpointer, saved_mark
 from model_check.kernel.engine.rows import hash_row
 from model_check.kernel.engine.runs import Runs
-from model_check.kernel.engine.storage import StatePartition, cores, memory_available, memory_used
+from model_check.kernel.engine.storage import HIGHEST_NUMBER, StorageBudget, cores
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.engine.tables import Tables
+from model_check.kernel.engine.workers import in_parallel
 from model_check.kernel.explore import (
+    RESUMING,
     AsymmetryError,
     Beam,
     Budget,
@@ -35,13 +41,11 @@ from model_check.kernel.explore import (
     Figures,
     verdict,
 )
+from model_check.kernel.machine import memory_used
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import System
 from spec.property_forms import E, H, O, S
-
-A = TypeVar("A")
-T = TypeVar("T")
 
 BATCH = 1 << 14
 """The number of rows that a worker expands before the successors are stored."""
@@ -50,10 +54,6 @@ GENERATORS_OF_BATCH = 120
 is only checked between batches."""
 ROOM = 1 << 19
 """The number of rows in a worker's buffer for one owner."""
-SHARE_OF_MEMORY = 0.75
-"""The share of the free memory that is used by default."""
-HIGHEST_NUMBER = NO_PARENT - 1
-"""State numbers have 32 bits."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +75,8 @@ class EngineOptions:
     """Whether to drop messages that can no longer affect their receiver: see `kernels.prune`."""
     beam: Beam | None = None
     """The beam search to use; None for a complete search."""
+    checkpoints: Checkpoints | None = None
+    """Where to save the search, or to resume it from."""
 
     def __post_init__(self) -> None:
         if self.workers is not None and self.workers < 1:
@@ -95,6 +97,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         options: EngineOptions,
         budget: Budget,
         on_progress: Callable[[Figures], None],
+        directory: CheckpointDirectory | None = None,
     ) -> None:
         self.found: Exploration[E, M] = Exploration(violation=system.initial_violation())
         self._started = time.monotonic()
@@ -106,25 +109,24 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         self._group = group
         self._batch = BATCH * GENERATORS_OF_BATCH // max(len(group.generators), GENERATORS_OF_BATCH)
         self._options = options
-        workers = options.workers or cores()
         self._on_progress = on_progress
-        self._memory = budget.max_memory or int(SHARE_OF_MEMORY * memory_available())
-        width = system.node.count + 1
-        size, most = self._memory // workers, HIGHEST_NUMBER // workers
-        self.partitions = [StatePartition(width, size, most) for _ in range(workers)]
+        self._saved = saved_mark(directory)
+        # The order of a search depends on its partitions, so a resumed one keeps their number.
+        threads = options.workers or cores()
+        owners = threads if self._saved is None else len(self._saved.stored)
+        self.found.workers = min(threads, owners)
+        self._room = StorageBudget(budget)
+        self.partitions = self._room.partitions(system.node.count + 1, owners)
         self.runs = Runs(system, self.tables, self.partitions)
-        self._buffers = [worker_buffers(group, workers, BATCH, ROOM) for _ in range(workers)]
-        self._pool = ThreadPoolExecutor(workers)
-        self._expanded = 0
-        self._transitions = 0
-        self._skipped = 0
-        """The number of states that the beam search did not expand."""
-        self._violation = (NO_VIOLATION, NO_PARENT)
-        """The lowest rank of a violation, and the number of the state where the violating step
-        starts."""
-        self._checked = [0] * workers
-        """By partition: the number of states on which the global properties were checked."""
-        self._global_violations = 0
+        self._global = GlobalChecks(system, self.tables, self.partitions, self._deadline.check)
+        self._checkpointer = (
+            None if directory is None else Checkpointer(directory, self.tables, self.partitions)
+        )
+        self._buffers = [worker_buffers(group, owners, BATCH, ROOM) for _ in range(owners)]
+        self._pool = ThreadPoolExecutor(self.found.workers)
+        self._at = SearchPosition()
+        self.has_begun = False
+        """Whether the initial state is stored, or the checkpoint restored."""
         if system.monitor.has_global_properties:
             self.found.notes.append(
                 "a global property was evaluated on every single state, which is slow"
@@ -134,7 +136,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         """Search until the end, and return the result."""
         found = self.found
         try:
-            self._store_initial()
+            self._begin()
             self._search()
             if found.stopped_by is None:
                 self._check_assumptions()
@@ -142,11 +144,14 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             found.stopped_by = self._deadline.interrupted(interrupt)
         finally:
             self._pool.shutdown()
-        if self._skipped and found.stopped_by is None and self._violation[0] == NO_VIOLATION:
-            found.stopped_by = f"the width of the beam, which skipped {self._skipped:,} states"
-        if self._violation[0] < NO_VIOLATION:
+        if self._checkpointer is not None and found.stopped_by and not self._at.is_violated:
             with self._deadline.finishing():
-                found.violation, found.actions = self.runs.run_to_violation(*self._violation)
+                self._checkpointer.save()
+        if self._at.skipped and found.stopped_by is None and not self._at.is_violated:
+            found.stopped_by = f"the width of the beam, which skipped {self._at.skipped:,} states"
+        if self._at.is_violated:
+            with self._deadline.finishing():
+                found.violation, found.actions = self.runs.run_to_violation(*self._at.violation)
             found.depth = len(found.actions)
         self._update_figures()
         found.verdict = verdict(found)
@@ -169,54 +174,70 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             with self._deadline.phase("checking that dead messages stay dead"):
                 steps.check_dead_messages()
 
-    def _store_initial(self) -> None:
+    def _begin(self) -> None:
+        """Store the initial state, or restore the checkpoint."""
         row, stabilizer = self.tables.canonical(self.tables.row(self._system.initial()))
         if stabilizer < len(self._group):
             raise AsymmetryError("the nodes do not all start in the same state")
+        if self._checkpointer is None or self._saved is None:
+            self._store_initial(row)
+            self._fill(np.empty((0, 3), np.int64))  # see `Checkpointer.record`
+        else:
+            with self._deadline.phase(RESUMING):
+                self._checkpointer.restore(self._saved, self.found, self._deadline.check)
+            self._at = self._saved.position
+            self._started -= self._saved.seconds
+        self.has_begun = True
+
+    def _store_initial(self, row: Int32s) -> None:
         buffers, hashed = self._buffers[0], hash_row(row)
         owner = int(hashed) % len(self.partitions)
         buffers.rows[owner, 0] = row
         buffers.parents[owner, 0] = NO_PARENT
         buffers.hashes[owner, 0] = hashed
-        buffers.stabilizers[owner, 0] = stabilizer
+        buffers.stabilizers[owner, 0] = len(self._group)
         buffers.counts[owner] = 1
         self._store()
-        # `System.initial_violation` has checked this one.
-        self._checked = [partition.stored for partition in self.partitions]
+        self._at.first, self._at.end = [0] * len(self.partitions), self._stored()
+        self._at.checked = self._stored()  # by `System.initial_violation`
+
+    def _stored(self) -> list[int]:
+        return [partition.stored for partition in self.partitions]
 
     def _search(self) -> None:
         """Expand level after level; a level is all states at the same distance from the start."""
-        found = self.found
-        first = [0] * len(self.partitions)
-        while found.violation is None and self._violation[0] == NO_VIOLATION:
-            end = [partition.stored for partition in self.partitions]
-            level = self._chosen_states(first, end)
-            rests = level
-            while any(len(rest) for rest in rests):
-                self._expand([rest[: self._batch] for rest in rests])
+        found, at = self.found, self._at
+        # A level that was begun before a checkpoint is completed, even after a violation.
+        while found.violation is None and (at.done or not at.is_violated):
+            level = self._chosen_states()
+            while at.done < max(map(len, level)):
+                self._expand([_array(each[at.done : at.done + self._batch]) for each in level])
                 if found.stopped_by is not None:
                     return
-                rests = [rest[self._batch :] for rest in rests]
-            if self._system.monitor.has_global_properties and self._violation[0] < NO_VIOLATION:
-                self._check_level_again(level)
-            if end == [partition.stored for partition in self.partitions]:
+                at.done += self._batch
+                if self._checkpointer is not None:
+                    self._checkpointer.mark(at, found)
+            if self._system.monitor.has_global_properties and at.is_violated:
+                self._global.check_level_again(at, level)
+            if at.end == self._stored():
                 return
-            first = end
+            at.first, at.end, at.done = at.end, self._stored(), 0
             found.depth += 1
 
-    def _chosen_states(self, first: list[int], end: list[int]) -> list[Int64s]:
-        """The states of a level to expand, by partition."""
-        level = [np.arange(*bounds) for bounds in zip(first, end, strict=True)]
-        beam = self._options.beam
+    def _chosen_states(self) -> list[range | Int64s]:
+        """The states of the current level to expand, by partition."""
+        at, beam = self._at, self._options.beam
+        level: list[range | Int64s] = list(map(range, at.first, at.end))
         if beam is None:
             return level
         width = -(-beam.width // len(self.partitions))
-        for owner, states in enumerate(level):
+        for owner, states in enumerate(map(_array, level)):
             random = np.random.default_rng((beam.seed, self.found.depth, owner))
             if len(states):
                 rows = self.partitions[owner].rows(states)
                 level[owner] = states[chosen(self.tables.views_of(rows), width, random)]
-                self._skipped += len(states) - len(level[owner])
+                if not at.done:  # otherwise, they were counted before the checkpoint
+                    at.skipped += len(states) - len(level[owner])
         return level
 
     def _expand(self, batches: list[Int64s]) -> None:
@@ -240,14 +261,15 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
                     self._options.eager,
                 )
 
-            results = self._in_parallel(work, enumerate(batches))
+            results, seconds = in_parallel(self._pool, work, batches)
+            self.found.kernels.expanding += seconds
             misses: list[Int64s] = []
             for worker, (taken, deferred, missed, transitions) in enumerate(results):
                 buffers = self._buffers[worker]
                 if len(batches[worker]) and not taken and not missed and not buffers.counts.any():
                     raise ContractError(f"more than {ROOM} actions are possible in one state")
-                self._expanded += taken - deferred
-                self._transitions += transitions
+                self._at.expanded += taken - deferred
+                self._at.transitions += transitions
                 misses += buffers.misses[:missed], take_misses(buffers.labelling)
                 again = buffers.deferred[:deferred], batches[worker][taken:]
                 batches[worker] = np.concatenate(again)
@@ -255,51 +277,48 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             self._record_violations()
             self._store()
             if self._system.monitor.has_global_properties:
-                self._check_global()
-            self.tables.fill(np.concatenate(misses))
+                self._global.check_new_states(self._at)
+            self._fill(np.concatenate(misses))
             self._deadline.check()
-            self._check_memory()
+            self._check_room()
             self._update_figures()
             self._on_progress(self.found)
 
+    def _fill(self, misses: Int64s) -> None:
+        self.tables.fill(misses)
+        if self._checkpointer is not None:
+            self._checkpointer.record(misses)
+
     def _store(self) -> None:
         """Let each partition store its rows from the buffers, and empty these."""
-        stored = sum(partition.stored for partition in self.partitions)
         offered = sum(int(buffers.counts.sum()) for buffers in self._buffers)
-        most = self._budget.max_states or HIGHEST_NUMBER
-        if stored + offered <= most:
-            limits = [most] * len(self.partitions)
-            complete = self._in_parallel(self._store_partition, enumerate(limits))
-        else:  # one after the other, so that exactly as many are stored as the budget allows
-            complete = []
-            for owner, partition in enumerate(self.partitions):
-                others = sum(other.stored for other in self.partitions) - partition.stored
-                complete.append(self._store_partition(owner, most - others))
+        most, owners = self._budget.max_states or HIGHEST_NUMBER, range(len(self.partitions))
+        widths, renamings = self.tables.widths, len(self._group)
+
+        def store(_: int, in_turn: Iterable[int]) -> bool:
+            is_complete = True
+            for owner in in_turn:
+                partition = self.partitions[owner]
+                limit = most - sum(self._stored()) + partition.stored
+                is_complete &= partition.widen(widths) and all(
+                    partition.insert(found, owner, limit, renamings) for found in self._buffers
+                )
+            return is_complete
+
+        # Near the budget, one after the other, so that exactly as many are stored as it allows.
+        # Never on this thread, where an interrupt could leave rows half widened.
+        is_near = sum(self._stored()) + offered > most
+        tasks = [list(owners)] if is_near else [[owner] for owner in owners]
+        complete, seconds = in_parallel(self._pool, store, tasks)
+        self.found.kernels.probes += offered
+        self.found.kernels.storing += seconds
         for buffers in self._buffers:
             buffers.counts[:] = 0
         if not all(complete):
-            stored = sum(partition.stored for partition in self.partitions)
+            is_spent = sum(self._stored()) >= most
             self.found.stopped_by = (
-                f"the budget of {most} states" if stored == most else self._memory_budget()
+                f"the budget of {most} states" if is_spent else self._room.why_full(self.partitions)
             )
-
-    def _store_partition(self, owner: int, limit: int) -> bool:
-        partition, renamings = self.partitions[owner], len(self._group)
-        return partition.widen(self.tables.widths) and all(
-            partition.insert(found, owner, limit, renamings) for found in self._buffers
-        )
-
-    def _in_parallel(
-        self, work: Callable[[int, A], T], arguments: Iterable[tuple[int, A]]
-    ) -> list[T]:
-        """Call ``work`` for each worker, and wait for all of them, even after an interrupt."""
-        futures = [self._pool.submit(work, *each) for each in arguments]
-        try:
-            wait(futures)
-        except KeyboardInterrupt:
-            wait(futures)
-            raise
-        return [future.result() for future in futures]
 
     # --- results -----------------------------------------------------------------------------
 
@@ -310,60 +329,30 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
     def _record_violations(self) -> None:
         for buffers in self._buffers:
-            rank, number = buffers.violation.tolist()
-            self._violation = min(self._violation, (rank, number))
+            self._at.record_violation(*buffers.violation.tolist())
 
-    def _check_global(self) -> None:
-        """Check the global properties on all new states."""
-        for number, partition in enumerate(self.partitions):
-            for place in range(self._checked[number], partition.stored):
-                self._deadline.check()
-                states = self.tables.states_of(partition.row(place))
-                violation = self._system.monitor.check_global(states)
-                if violation is not None:
-                    rank = self._system.monitor.rank(violation)
-                    self._violation = min(self._violation, (rank, int(partition.parents[place])))
-                    self._global_violations += 1
-            self._checked[number] = partition.stored
-
-    def _check_level_again(self, level: list[Int64s]) -> None:
-        """Find the violation of the lowest rank among all steps from a level.
-
-        If a step violates a property of another form, its target is not stored, so `_check_global`
-        never sees it. But the target may also violate a global property of a lower rank.
-        """
-        for owner, places in enumerate(level):
-            partition = self.partitions[owner]
-            for place in places.tolist():
-                self._deadline.check()
-                state = self.tables.state_of(partition.row(place))
-                for _, _, violation, _ in self._system.successors(state):
-                    if violation is not None:
-                        number = place * len(self.partitions) + owner
-                        rank = self._system.monitor.rank(violation)
-                        self._violation = min(self._violation, (rank, number))
-
-    def _check_memory(self) -> None:
-        found = self.found
-        growth = sum(partition.bytes_to_grow for partition in self.partitions)
-        if found.stopped_by is None and memory_used() + growth > self._memory:
-            found.stopped_by = self._memory_budget()
-
-    def _memory_budget(self) -> str:
-        return f"the budget of {self._memory / 2**30:.3g} GiB of memory"
+    def _check_room(self) -> None:
+        self.found.stopped_by = self.found.stopped_by or self._room.exhausted(self.partitions)
 
     def _update_figures(self) -> None:
         found, partitions = self.found, self.partitions
         found.seconds = time.monotonic() - self._started
-        found.states = sum(partition.states for partition in partitions) - self._global_violations
-        found.orbits = sum(partition.stored for partition in partitions) - self._global_violations
-        found.transitions = self._transitions
-        found.frontier = found.orbits - self._expanded
+        found.states = (
+            sum(partition.states for partition in partitions) - self._at.global_violations
+        )
+        found.orbits = (
+            sum(partition.stored for partition in partitions) - self._at.global_violations
+        )
+        found.transitions = self._at.transitions
+        found.frontier = found.orbits - self._at.expanded
         found.renamings = len(self._group)
         found.is_reduced = self._options.eager or self._options.forget
         found.beam = self._options.beam
-        found.is_shortest = not found.is_reduced and not self._skipped
-        found.workers = len(partitions)
+        found.is_shortest = not found.is_reduced and not self._at.skipped
         found.core_calls = self.tables.steps.calls
         found.state_bytes = sum(partition.bytes_used for partition in partitions)
         found.memory_bytes = memory_used()
+
+
+def _array(places: range | Int64s) -> Int64s:
+    return np.arange(places.start, places.stop) if isinstance(places, range) else places

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import mmap
 import os
+import shutil
+import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
 import psutil
 
-from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s
+from model_check.kernel.engine.compiled import Int32s, Int64s, UInt8s, UInt32s
 from model_check.kernel.engine.insertion import (
     AHEAD,
     BUCKET_BYTES,
@@ -18,9 +21,15 @@ from model_check.kernel.engine.insertion import (
     insert,
     rebuild,
 )
-from model_check.kernel.engine.layout import Buffers
+from model_check.kernel.engine.layout import NO_PARENT, Buffers
 from model_check.kernel.engine.packing import PackedRows, pack, unpack
+from model_check.kernel.explore import Budget
+from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used
 
+SPARE_DISK = 1 << 28
+"""The bytes that are left free on a disk."""
+HIGHEST_NUMBER = NO_PARENT - 1
+"""State numbers have 32 bits."""
 LARGEST_LOAD = 0.88
 """The index grows when this share of its slots is used."""
 GROWTH = 1.75
@@ -37,13 +46,18 @@ class StatePartition:
     Address space for rows and parents is reserved once, as much as the memory budget allows. The
     operating system provides pages when they are first written to, so rows never have to be copied.
     The index is rebuilt when it is full.
+
+    With ``spill``, that address space maps files in this directory, and the operating system keeps
+    in memory what fits. Both are written from front to back, and a level is read in the same order.
+    A row is read out of order only if a successor has its tag in the index, which stays in memory.
     """
 
-    def __init__(self, width: int, size: int, most: int) -> None:
+    def __init__(self, width: int, size: int, most: int, spill: Path | None = None) -> None:
         """For at most ``most`` rows of ``width`` numbers, which take at most ``size`` bytes."""
-        words = np.empty(size // 8 + width + 1, np.uint64)
+        self.width = width
+        words = _reserve(8 * (size // 8 + width + 1), spill).view(np.uint64)
         self._rows = PackedRows(words, np.ones(width, np.uint64), np.uint64(width))
-        self.parents: UInt32s = np.empty(min(size // 4, most), np.uint32)
+        self.parents: UInt32s = _reserve(4 * min(size // 4 + 1, most), spill).view(np.uint32)
         self.stored = 0
         self.states = 0
         """The number of states that the stored rows represent: the sum of the sizes of their
@@ -63,7 +77,7 @@ class StatePartition:
 
     def rows(self, places: Int64s) -> Int32s:
         """The rows at these places."""
-        rows = np.empty((len(places), len(self._rows.widths)), np.int32)
+        rows = np.empty((len(places), self.width), np.int32)
         unpack(self._rows, places, rows)
         return rows
 
@@ -111,6 +125,15 @@ class StatePartition:
                 self.reindex()
         return True
 
+    def append(self, rows: Int32s, parents: UInt32s) -> bool:
+        """Store rows that are known to be new, if there is room. `reindex` must follow."""
+        end = self.stored + len(rows)
+        if end > self._capacity(self._rows):
+            return False
+        pack(self._rows, self.stored, rows)
+        self.parents[self.stored : end], self.stored = parents, end
+        return True
+
     def reindex(self) -> None:
         """Build the index anew, with room for more rows."""
         buckets = FEWEST_BUCKETS
@@ -118,11 +141,55 @@ class StatePartition:
             buckets = int(GROWTH * buckets)
         self._index = _empty_index(0)  # frees the old index before the new one is allocated
         self._index = _empty_index(buckets)
-        row = np.empty(len(self._rows.widths), np.int32)
+        row = np.empty(self.width, np.int32)
         rebuild(self._rows, self.stored, self._index, row, np.empty(AHEAD, np.uint64))
 
     def _capacity(self, rows: PackedRows) -> int:
         return min(len(self.parents), 64 * (len(rows.words) - 1) // int(rows.row_bits))
+
+
+class StorageBudget:
+    """The room that a search has for its states: memory, and with `Budget.spill` a disk."""
+
+    def __init__(self, budget: Budget) -> None:
+        self._memory = memory_limit(budget.max_memory)
+        self._spill = budget.spill
+        self._of_memory = describe_memory_limit(self._memory)
+        self._of_rows = f"the free space in {self._spill}" if self._spill else self._of_memory
+
+    def partitions(self, width: int, count: int) -> list[StatePartition]:
+        """Empty partitions that share the room."""
+        size = self._memory if self._spill is None else shutil.disk_usage(self._spill).free
+        most = HIGHEST_NUMBER // count
+        share = min(size // count, 4 * width * most)
+        return [StatePartition(width, share, most, self._spill) for _ in range(count)]
+
+    def why_full(self, partitions: Sequence[StatePartition]) -> str:
+        """Why a partition has no room for a row, as in "stopped by ..."."""
+        if any(each.stored == HIGHEST_NUMBER // len(partitions) for each in partitions):
+            return "the limit of 2**32 stored states"
+        return self._of_rows
+
+    def exhausted(self, partitions: Sequence[StatePartition]) -> str | None:
+        """What the next batch might exceed, as in "stopped by ..."; None if there is room."""
+        used = memory_used()
+        if self._spill is not None:
+            # A write to a mapped file on a full disk kills the process. Rows may also widen.
+            spare = SPARE_DISK + sum(partition.bytes_used for partition in partitions) // 8
+            if shutil.disk_usage(self._spill).free < spare:
+                return self._of_rows
+            used -= getattr(psutil.Process().memory_info(), "shared", 0)  # pages of files, on Linux
+        growth = sum(partition.bytes_to_grow for partition in partitions)
+        return self._of_memory if used + growth > self._memory else None
+
+
+def _reserve(size: int, spill: Path | None) -> UInt8s:
+    """Address space. A file behind it has no name, so it disappears however the process ends."""
+    if spill is None:
+        return np.empty(size, np.uint8)
+    with tempfile.TemporaryFile(dir=spill) as file:
+        file.truncate(size)
+        return np.frombuffer(mmap.mmap(file.fileno(), size), np.uint8)
 
 
 def _room_in(buckets: int) -> int:
@@ -135,34 +202,6 @@ def _empty_index(buckets: int) -> HashIndex:
     space = np.zeros((buckets + 1) * line, np.uint8)
     tags = space[-space.ctypes.data % line :][: buckets * line]
     return HashIndex(tags, tags.view(np.uint32))
-
-
-def memory_used() -> int:
-    """Bytes of memory that this process uses."""
-    used: int = psutil.Process().memory_info().rss
-    return used
-
-
-def memory_available() -> int:
-    """Bytes of memory that this process could use: what it uses already, and what is free.
-
-    The limit of a container bounds what counts as free.
-    """
-    free = int(psutil.virtual_memory().available)
-    limits = [_number_in(path) for path in _LIMITS if path.exists()]
-    return min([free, *(limit for limit in limits if limit is not None)]) + memory_used()
-
-
-_LIMITS = (
-    Path("/sys/fs/cgroup/memory.max"),
-    Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"),
-)
-"""The files in which Linux states the memory limit of a container."""
-
-
-def _number_in(path: Path) -> int | None:
-    text = path.read_text("ascii").strip()
-    return int(text) if text.isdigit() else None
 
 
 def cores() -> int:

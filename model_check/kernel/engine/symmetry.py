@@ -17,6 +17,7 @@ identity and 22 transpositions, in the place of 10,080 renamings; `labelling` fi
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
@@ -56,6 +57,7 @@ class RenamingGroup:
         if self.is_large:  # see `GroupTables.blocks`
             order = np.argsort(_keys(np.argsort(points)))
             self.renamings, points = tuple(self[each] for each in order.tolist()), points[order]
+        self.checksum = zlib.crc32(points.tobytes())
         levels = _transversals(points) if self.is_large else [list(range(len(self)))]
         generators = sorted({each for level in levels for each in level})
         self.generators = tuple(self[each] for each in generators)

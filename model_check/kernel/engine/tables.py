@@ -7,6 +7,7 @@ What single steps do comes from `model_check.kernel.engine.base_columns`, what c
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Callable, Hashable, Iterator
 from typing import Generic, cast
 
@@ -163,6 +164,19 @@ class Tables(Generic[S, E, O, M, Q, H]):
             is_labelled=self._group.is_large,
         )
 
+    def checksum(self) -> int:
+        """A checksum of all that the system has answered. The derived tables follow from that."""
+        self._base.tables()  # both enter what is pending
+        self.kernel_tables()
+        columns = [
+            column.checksum
+            for owner in (self, self._base, self._values)
+            for column in vars(owner).values()
+            if isinstance(column, GrowingArray | Lookup)
+        ]
+        others = self.milestones(-1), self._network.keeps_delivered, self._group.checksum
+        return zlib.crc32(repr((columns, others)).encode())
+
     def fill(self, misses: Int64s) -> None:
         """Fill in the entries that the search missed."""
         requests = _distinct(misses)
@@ -215,10 +229,16 @@ _OF_PROPERTIES = (layout.MISS_MEMORY, layout.MISS_PAIR, layout.MISS_MEMORY_IMAGE
 
 
 def _distinct(misses: Int64s) -> Int64s:
-    """The distinct misses in ascending order, which does not depend on the workers' timing.
+    """The distinct misses in ascending order, which does not depend on the workers' timing."""
+    return unpacked_misses(packed_misses(misses))
 
-    No number in them needs more than 29 bits.
-    """
-    packed = np.unique(misses[:, 0] << 58 | misses[:, 1] << 29 | misses[:, 2])
+
+def packed_misses(misses: Int64s) -> Int64s:
+    """One number for each distinct miss. No number in a miss needs more than 29 bits."""
+    return np.unique(misses[:, 0] << 58 | misses[:, 1] << 29 | misses[:, 2])
+
+
+def unpacked_misses(packed: Int64s) -> Int64s:
+    """The inverse of `packed_misses`."""
     mask = (1 << 29) - 1
     return np.stack((packed >> 58, packed >> 29 & mask, packed & mask), axis=1)

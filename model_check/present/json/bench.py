@@ -10,6 +10,7 @@ from msgspec import Meta, field
 
 from model_check.present.json.report import Report
 from model_check.studies.bench import Comparison, Measurement, Size
+from model_check.studies.bench_engine import ProfiledSearch
 
 
 class MeasuredReport(Report, frozen=True, kw_only=True):
@@ -26,5 +27,7 @@ class BenchReport(MeasuredReport, frozen=True, kw_only=True):
     size: Size
     measurements: Annotated[Sequence[Measurement], Meta(min_length=1)]
     """In the order in which they were made: the reference engine first on each configuration."""
+    profiles: Sequence[ProfiledSearch]
+    """One search of the compiled engine: undisturbed, resumed, and with its states in files."""
     against_tlc: Sequence[Comparison]
     """Empty unless requested."""

@@ -1,0 +1,52 @@
+"""Global properties, which no table can answer: they are evaluated in Python, state by state."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from typing import Generic
+
+from model_check.kernel.engine.position import SearchPosition
+from model_check.kernel.engine.storage import StatePartition
+from model_check.kernel.engine.tables import Tables
+from model_check.kernel.network import Q
+from model_check.kernel.node import M
+from model_check.kernel.system import System
+from spec.property_forms import E, H, O, S
+
+
+@dataclass(frozen=True)
+class GlobalChecks(Generic[S, E, O, M, Q, H]):
+    """Checks the global properties of ``system`` on stored states."""
+
+    system: System[S, E, O, M, Q, H]
+    tables: Tables[S, E, O, M, Q, H]
+    partitions: Sequence[StatePartition]
+    check_deadline: Callable[[], None]
+
+    def check_new_states(self, at: SearchPosition) -> None:
+        """Check all states that were stored since the last call."""
+        monitor = self.system.monitor
+        for owner, partition in enumerate(self.partitions):
+            for place in range(at.checked[owner], partition.stored):
+                self.check_deadline()
+                violation = monitor.check_global(self.tables.states_of(partition.row(place)))
+                if violation is not None:
+                    at.record_violation(monitor.rank(violation), int(partition.parents[place]))
+                    at.global_violations += 1
+            at.checked[owner] = partition.stored
+
+    def check_level_again(self, at: SearchPosition, level: Sequence[Iterable[int]]) -> None:
+        """Find the violation of the lowest rank among all steps from a level.
+
+        If a step violates a property of another form, its target is not stored, so
+        `check_new_states` never sees it. But it may also violate a global property of a lower rank.
+        """
+        for owner, places in enumerate(level):
+            for place in map(int, places):
+                self.check_deadline()
+                state = self.tables.state_of(self.partitions[owner].row(place))
+                for _, _, violation, _ in self.system.successors(state):
+                    if violation is not None:
+                        number = place * len(self.partitions) + owner
+                        at.record_violation(self.system.monitor.rank(violation), number)

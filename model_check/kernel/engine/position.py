@@ -1,0 +1,37 @@
+"""Where a search stands: all that it knows besides its tables and its rows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from model_check.kernel.engine.layout import NO_PARENT, NO_VIOLATION
+
+
+@dataclass(slots=True, kw_only=True)
+class SearchPosition:
+    """The counters of a search. Lists of numbers are by partition."""
+
+    first: list[int] = field(default_factory=list)
+    end: list[int] = field(default_factory=list)
+    """The current level is the places from `first` up to here."""
+    done: int = 0
+    """The number of chosen states of the level that each partition has expanded, if it has them."""
+    expanded: int = 0
+    transitions: int = 0
+    skipped: int = 0
+    """The number of states that the beam search did not expand."""
+    violation: tuple[int, int] = (int(NO_VIOLATION), NO_PARENT)
+    """The lowest rank of a violation, and the number of the state where the violating step
+    starts."""
+    checked: list[int] = field(default_factory=list)
+    """The number of states on which the global properties were checked."""
+    global_violations: int = 0
+
+    @property
+    def is_violated(self) -> bool:
+        """Whether a violating step was found."""
+        return self.violation[0] < NO_VIOLATION
+
+    def record_violation(self, rank: int, number: int) -> None:
+        """Record a step of this rank from the state with this number."""
+        self.violation = min(self.violation, (rank, number))

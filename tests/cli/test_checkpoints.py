@@ -1,0 +1,108 @@
+"""``raft-ref check --checkpoint`` and ``--resume``."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.kernel.checkpoints import MANIFEST, read_manifest
+from model_check.raft import identity
+
+SAVE = ["check", "--checkpoint", "saved", "--max-states", "5"]
+
+
+@pytest.fixture(autouse=True)
+def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def report_of(*arguments: str) -> dict[str, object]:
+    assert run(["check", *arguments, "--json", "report.json"]) != 2
+    report = json.loads(Path("report.json").read_text())
+    return {
+        name: value
+        for name, value in report.items()
+        if not any(word in name for word in ("second", "memory", "notes", "workers"))
+    }
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ["--servers", "2", "--rules", "--reduce", "--script", "timeout 1, request 1"],
+        ["--servers", "2", "--network", "fifo", "--max-in-flight", "1", "--only-timeout", "2"],
+        ["--servers", "2", "--search", "beam", "--width", "1", "--seed", "3", "--no-symmetry"],
+        ["--servers", "2", "--mutant", "truncate-without-conflict"],
+    ],
+)
+def test_the_directory_is_enough_to_resume(arguments: list[str]) -> None:
+    assert run([*SAVE, *arguments]) == 4
+    expected = report_of(*arguments)
+    assert report_of("--resume", "saved") == expected
+    assert report_of("--resume", "saved", *arguments) == expected
+
+
+@pytest.mark.parametrize(
+    ("arguments", "complaint"),
+    [
+        ("--resume saved --max-term 2", "max_term was 1, and is now 2"),
+        ("--resume saved --eager", "eager was false, and is now true"),
+        ("--resume nowhere", "there is no checkpoint in nowhere"),
+        ("--resume saved --checkpoint other", "leave out --checkpoint"),
+        ("--checkpoint saved", "saved already has a checkpoint"),
+        ("--checkpoint saved/journal.bin/below", "cannot use"),
+        ("--checkpoint other --engine reference", "needs --engine compiled"),
+        ("--checkpoint other --network fifo --reduce", "needs --engine compiled"),
+        ("--spill saved --network fifo --reduce", "needs --engine compiled"),
+        ("--every 1m", "--every needs --checkpoint"),
+        ("--spill nowhere", "does not exist"),
+    ],
+)
+def test_a_refusal_says_why(
+    arguments: str, complaint: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run([*SAVE, "--servers", "2"]) == 4
+    assert run(["check", *arguments.split()]) == 2
+    assert complaint in capsys.readouterr().err
+
+
+def test_a_changed_core_and_version_are_named(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    core = Path("saved_core.py")
+    core.write_text("from raft_ref import step\n")
+    assert run([*SAVE, "--core", f"{core}:step"]) == 4
+    core.write_text("from raft_ref.node import step\n")
+    monkeypatch.setattr(identity, "version", lambda package: "99")
+    assert run(["check", "--resume", "saved"]) == 2
+    complaint = capsys.readouterr().err
+    assert "the digest of saved_core.py was" in complaint
+    assert "the version of raft-ref was" in complaint
+
+
+def expanded() -> int:
+    position = Path("saved", MANIFEST).exists() and read_manifest(Path("saved")).position
+    return position["position"]["expanded"] if position else 0
+
+
+@pytest.mark.slow
+def test_a_process_is_killed_again_and_again() -> None:
+    bounds = ["--max-term", "2", "--eager", "--rules", "--max-states", "40000"]
+    arguments = [*bounds, "--checkpoint", "saved", "--every", "0.001"]
+    program = [sys.executable, "-c", "from model_check.cli.main import main; main()", "check"]
+    for goal in (10, 300, 3000, 10_000):
+        environment = os.environ | {"PYTHONHASHSEED": str(goal)}
+        with subprocess.Popen([*program, *arguments], env=environment) as child:  # noqa: S603
+            while child.poll() is None and expanded() < goal:
+                time.sleep(0.01)
+            child.kill()
+        assert expanded() >= goal
+        arguments = ["--resume", "saved", *bounds[-2:]]
+    assert report_of(*arguments) == report_of(*bounds)
