@@ -145,7 +145,7 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
     def _fill_images(self, kind: int, high: int, low: int) -> None:
         match kind:
             case layout.BASE_MISS_LOCAL_IMAGES:
-                self._enter_orbit(high)
+                self._enter_images(high)
             case layout.BASE_MISS_OUTBOX_IMAGES:
                 self._outbox_images.put(high, self._values.outbox_images.by_generator(high))
             case layout.BASE_MISS_OUTBOX_COLOURS:
@@ -155,17 +155,20 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
             case _:
                 raise AssertionError(f"there is no base miss of kind {kind}")
 
-    def _enter_orbit(self, local: Number) -> None:
-        """Enter the images and colours of all local states in the orbit of one."""
+    def _enter_images(self, local: Number) -> None:
+        """Enter the images of a local state. With a large group, enter the images and colours of
+        its whole orbit, through which words lead."""
         if self._local_images.array[local, 0] != UNKNOWN:
             return
         values = self._values
         images = values.local_images[local]
         values.view_images.enter(mapped(values.local_views.__getitem__, images))
+        if not values.group.is_large:
+            self._local_images.put(local, values.local_images.by_generator(local))
+            return
         for image in np.unique(images).tolist():
             self._local_images.put(image, values.local_images.by_generator(image))
-            if values.group.is_large:
-                self._local_colours.put(image, values.local_images.colours(image))
+            self._local_colours.put(image, values.local_images.colours(image))
 
     def _follow_word(self, outbox: Number, renaming: int) -> None:
         """Enter and analyse the images of an outbox under the generators of a renaming, in turn."""
