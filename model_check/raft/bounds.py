@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from dataclasses import dataclass
 from functools import partial
-from typing import Literal, TypeAlias, get_args
+from typing import Any, Literal, TypeAlias, get_args
 
 from model_check.raft.option import check_least, option, options_of
 from raft_ref import (
@@ -277,6 +277,19 @@ class Bounds:
     def commands(self) -> tuple[Command, ...]:
         """The commands that clients send: ``v1``, ``v2``, ..."""
         return tuple(f"v{number}" for number in range(1, self.values + 1))
+
+
+def following(script: str, **others: object) -> Bounds:
+    """The bounds that ``script`` needs, with one command; ``others`` are further bounds."""
+    needed: dict[str, Any] = {
+        "max_term": script.count("timeout"),
+        "max_log": script.count("request"),
+        "values": 1,
+        "heartbeats": "heartbeat" in script,
+        "restarts": "restart" in script,
+        **others,
+    }
+    return Bounds(script=tuple(script.split(", ")), **needed)
 
 
 OF_THE_CORE = tuple(name for name, each in options_of(Bounds).items() if each.is_of_core)

@@ -10,9 +10,9 @@ from typing import Literal, TypeAlias
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.raft.check import CheckResult, Means, Setup, check
 from model_check.raft.monitored import core_steps
-from model_check.raft.mutants.mutant import Mutant
+from model_check.raft.mutants.mutant import PRIMARY, Mutant
 from spec.monitor.run import RuleViolation, rule_violations
-from spec.properties import FIGURE_3, PROPERTY_NAMES
+from spec.properties import PROPERTY_NAMES
 
 MutantVerdict: TypeAlias = Literal["killed", "survived", "equivalent", "control", "inconclusive"]
 """`killed`: it violates a property. `survived`: it violates none within the bounds. `equivalent`
@@ -20,7 +20,7 @@ and `control`: as expected, it violates none of Figure 3. `inconclusive`: a limi
 """
 
 WORKERS_OF_BEAM = 2
-AUXILIARY = tuple(name for name in PROPERTY_NAMES if name not in FIGURE_3)
+AUXILIARY = tuple(name for name in PROPERTY_NAMES if name not in PRIMARY)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ def run_mutant(
 ) -> MutantRun:
     """Explore ``mutant`` within its bounds, and find which property it violates.
 
-    A bug is checked against the five properties of Figure 3, or against all properties if it is
+    A bug is checked against Figure 3 and LinearizableReads, or against all properties if it is
     expected to violate only auxiliary ones. So are controls and equivalent mutants: each auxiliary
     property that they violate is noted and left out, until the others hold.
 

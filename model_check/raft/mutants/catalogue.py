@@ -9,18 +9,21 @@ from model_check.raft.mutants import (
     apply,
     commit,
     commit_by_vote,
+    compaction,
     controls,
     disk,
     election,
     extensions,
+    leases,
     liveness,
+    pairs,
     persistence,
+    reads,
     replication,
+    snapshots,
 )
 from model_check.raft.mutants.mutant import Mutant
 from spec.rules.rule import CoreFunction, Rule
-
-_MODULES = election, replication, commit, apply, persistence, disk, extensions, controls
 
 MUTANTS: Mapping[str, Mutant] = MappingProxyType(
     {
@@ -35,6 +38,11 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
             extensions,
             controls,
             commit_by_vote,
+            compaction,
+            snapshots,
+            reads,
+            leases,
+            pairs,
         )
         for value in vars(module).values()
         if isinstance(value, Mutant)

@@ -21,7 +21,7 @@ from typing import Any, Literal, ParamSpec, Required, TypeAlias, TypedDict, Type
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
 from raft_ref import Event, Message, NodeState, PersistentState, Send, Transition
-from spec.properties import FIGURE_3, PROPERTY_NAMES
+from spec.properties import FIGURE_3, LinearizableReads, properties_of
 from spec.rules.rule import CoreFunction
 
 P = ParamSpec("P")
@@ -34,6 +34,9 @@ after it."""
 
 MutantKind: TypeAlias = Literal["bug", "equivalent", "control"]
 """`bug`: it breaks Raft. `equivalent`: it is still Raft. `control`: it is not, but remains safe."""
+
+PRIMARY = (*FIGURE_3, LinearizableReads().name)
+"""The properties that Raft promises to its users. The others are auxiliary."""
 
 NO_REPORT = "no report known: the rule, left out"
 
@@ -95,13 +98,14 @@ class Mutant:
 
     @cached_property
     def is_auxiliary(self) -> bool:
-        """Whether it violates no property of Figure 3."""
-        return not any(name in FIGURE_3 for name in self.expected)
+        """Whether it violates none of the `PRIMARY` properties."""
+        return not any(name in PRIMARY for name in self.expected)
 
     @property
     def violable(self) -> tuple[str, ...]:
-        """The properties to check it against: only Figure 3 if it violates one of these."""
-        return PROPERTY_NAMES if self.is_auxiliary else FIGURE_3
+        """The properties to check it against: only the primary ones if it violates one of these."""
+        names = (each.name for each in properties_of(self.bounds.features))
+        return tuple(name for name in names if self.is_auxiliary or name in PRIMARY)
 
     @contextmanager
     def in_force(self) -> Iterator[None]:
