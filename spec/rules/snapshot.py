@@ -17,6 +17,7 @@ from raft_ref.members import Members
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Leader
 from spec.describe import base_text, entry_at, servers_text, term_text
+from spec.observation.disk import last_common_index
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
 from spec.rules.rule import Mismatch, rule
@@ -134,14 +135,14 @@ def snapshot_ahead(step: ObservedStep) -> Mismatch | None:
     implemented_by=snapshots.install,
 )
 def snapshot_keeps(step: ObservedStep) -> Mismatch | None:
-    """If a log contains the last entry of a new snapshot, all later entries stay; otherwise none
-    does."""
+    """If a log contains the last entry of a new snapshot, all later entries stay, and the disk
+    keeps the others until it has the snapshot; otherwise no entry stays."""
     before, after = step.before.state.log, step.after.state.log
     if not step.advances_base:
         return None
     if not step.replaces_log:
         index = next(differences(before, after), None)
-        return None if index is None else other_entry(before, after, index)
+        return _lost_on_disk(step) if index is None else other_entry(before, after, index)
     if after.last_index == after.snapshot_index:
         return None
     first = after.snapshot_index + 1
@@ -167,6 +168,15 @@ def with_current_snapshots(step: ObservedStep) -> ObservedStep:
                 return output
 
     return replace(step, outputs=tuple(map(current, step.outputs)))
+
+
+def _lost_on_disk(step: ObservedStep) -> Mismatch | None:
+    """A write that deletes entries of the log, and stores no snapshot that covers them."""
+    for earlier, stored in step.stored:
+        if stored.log.last_index < last_common_index(earlier.log, step.before.state.log):
+            where = f"entry {stored.log.last_index + 1} on disk"
+            return Mismatch(where, "kept, or covered by a stored snapshot", "deleted")
+    return None
 
 
 def _members_text(members: Members) -> str:
