@@ -239,6 +239,12 @@ class Bounds:
         return frozenset(features_of(self.config(1)))
 
     @property
+    def needed_features(self) -> frozenset[str]:
+        """The features that an implementation needs for these runs. The others are ways to send
+        entries, which it need not declare."""
+        return self.features - {"conflict_hints", "pipelining"}
+
+    @property
     def checker(self) -> RuleChecker:
         """Checks the rules that bind a core with these features."""
         return RuleChecker(features=self.features)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
@@ -73,14 +73,15 @@ def run_mutant(
     names = [name for name in needed if name != without]
     tripped: list[str] = []
     first: CheckResult | None = None
+    means = means_of(mutant)
     while True:
         setup = Setup(bounds=mutant.bounds, properties=tuple(names), mutant=mutant.id)
-        result = check(setup, budget, means_of(mutant), on_progress)
+        result = check(setup, budget, means, on_progress)
         violation = result.exploration.violation
         if without is not None or violation is None or violation.property not in AUXILIARY:
             break
         # Explore again without it: the mutant may also violate a property of Figure 3.
-        first = first or result
+        first, means = first or result, replace(means, eager=True)
         tripped.append(violation.property)
         names.remove(violation.property)
     decided = first if first is not None and result.exploration.verdict == "holds" else result

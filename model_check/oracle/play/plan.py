@@ -19,7 +19,6 @@ from model_check.oracle.play.partitions import partitioned_runs
 from model_check.oracle.play.reads import read_runs
 from model_check.oracle.play.snapshots import snapshot_runs
 from model_check.oracle.play.walks import BATCH, random_walks
-from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
@@ -106,7 +105,7 @@ def _exposing(plan: Plan, servers: int) -> dict[str, tuple[RaftAction, ...]]:
         name: run
         for name, run in recorded_runs().items()
         if MUTANTS[name].bounds.servers == servers
-        and with_features(Bounds(), MUTANTS[name].bounds.features).features <= plan.features
+        and MUTANTS[name].bounds.needed_features <= plan.features
     }
 
 

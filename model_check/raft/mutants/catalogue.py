@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 
 from model_check.raft.mutants import (
@@ -54,6 +54,13 @@ ALL_MUTANTS: Mapping[str, Mutant] = MappingProxyType(
     {**MUTANTS, **{each.id: each for each in vars(liveness).values() if isinstance(each, Mutant)}}
 )
 """Those, and the mutants of features that serve only liveness."""
+
+
+def known_bugs(features: Iterable[str]) -> tuple[str, ...]:
+    """The ids of the bugs that a Raft with these features can have."""
+    on = frozenset(features)
+    bugs = (each for each in MUTANTS.values() if each.kind == "bug")
+    return tuple(each.id for each in bugs if each.bounds.needed_features <= on)
 
 
 def breaking(rule: Rule) -> list[str]:

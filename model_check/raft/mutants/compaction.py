@@ -15,6 +15,7 @@ from raft_ref import (
     Entry,
     Event,
     Index,
+    Leader,
     Log,
     NodeState,
     Term,
@@ -59,7 +60,7 @@ def uncommitted_entries_compacted(state: NodeState, index: Index) -> bool:
     snapshots.handle_compact,
     rule=BASE,
     breaks="SNAPSHOT-SOURCE",
-    bounds=_script("timeout 1, request 1, heartbeat 1, timeout 2, compact 2", servers=2),
+    bounds=_script("timeout 1, request 1, heartbeat 1, timeout 2, compact 2"),
     expected="LeaderCompleteness",
 )
 def snapshot_stored_with_current_term(
@@ -108,9 +109,9 @@ def compacted_log_votes_as_empty(log: Log, last_log_index: Index, last_log_term:
 @mutant(
     replication.merge,
     rule=BASE,
-    breaks="FOLLOWER-SPLICE",
+    breaks="FOLLOWER-SPLICE-SOURCE",
     seen_in=("willemt/raft#118 (SandTable WRaft#1)", "RedisLabs/raft#148"),
-    bounds=_script("timeout 1, request 1, request 1, heartbeat 1, compact 2", servers=2, values=2),
+    bounds=_script("timeout 1, request 1, heartbeat 1, compact 2, request 1", values=2),
     expected="LogMatching",
 )
 def compacted_entries_appended_again(
@@ -144,15 +145,36 @@ def compacted_prev_taken_for_conflict(
 
 
 @mutant(
+    node.step,
+    rule="The last included index is the last entry that was applied (§7)",
+    breaks="SNAPSHOT-APPLIED",
+    seen_in="async-raft#117",
+    bounds=_script("timeout 1, request 1, heartbeat 1"),
+    expected="StateMachineOrder",
+)
+def compacted_before_applied(config: Config, state: NodeState, event: Event) -> Transition:
+    """A follower advances lastApplied, and compacts up to there, before it applies the entries.
+
+    By then they are gone, and its state machine lacks them for good.
+    """
+    taken = _STEP(config, state, event)
+    if not config.snapshots or isinstance(taken.state.role, Leader):
+        return taken
+    compacted = _HANDLE_COMPACT(config, taken.state, Compact(taken.state.last_applied))
+    outputs = (each for each in taken.outputs if not isinstance(each, Apply))
+    return Transition(compacted.state, tuple(outputs))
+
+
+@mutant(
     commit.apply_committed,
     rule="All servers: if commitIndex > lastApplied, apply log[lastApplied] (§5.3)",
     breaks="APPLY-ORDER",
     seen_in="willemt/raft 9de8af4 (there also without a snapshot)",
-    bounds=_script("timeout 1, request 1, compact 1, request 1", servers=2, values=2),
+    bounds=_script("timeout 1, request 1, compact 1, request 1", values=2),
     expected="StateMachineSafety",
 )
 def apply_index_off_by_one(state: NodeState) -> Transition:
-    """A server with a snapshot hands entries to its state machine with an index that is one too low.
+    """A server with a snapshot hands entries to its state machine with an index one too low.
 
     The state machine gets two different entries for the last index of the snapshot.
     """

@@ -37,7 +37,8 @@ _MAY_GRANT_VOTE = election.may_grant_vote
     rule=STORED,
     breaks="ACK-DURABLE",
     bounds=following(
-        "timeout 1, write 1, write 3, request 1, write 1, write 3, compact 1, write 1, request 1, write 1, restart 2, timeout 3, write 3, write 2",
+        "timeout 1, write 1, write 3, request 1, write 1, write 3, compact 1, write 1, "
+        "request 1, write 1, restart 2, timeout 3, write 3, write 2",
         snapshots=True,
         disk="async",
         max_writes=2,
@@ -60,9 +61,10 @@ def replies_bypass_snapshot_write(
 @mutant(
     disk.submit,
     rule="A server discards entries once it has completed writing a snapshot (§7)",
-    breaks="RESTART-LOG",
+    breaks="SNAPSHOT-KEEPS",
     bounds=following(
-        "timeout 1, write 1, write 3, request 1, write 1, write 3, compact 1, write 1, restart 1, timeout 2, timeout 2, write 2, write 2, write 1",
+        "timeout 1, write 1, write 3, request 1, write 1, write 3, compact 1, write 1, "
+        "restart 1, timeout 2, timeout 2, write 2, write 2, write 1",
         snapshots=True,
         disk="async",
         max_writes=2,
@@ -90,8 +92,7 @@ def log_deleted_before_snapshot_stored(
     rule=OWN_TERM,
     breaks="READ-OWN-TERM",
     bounds=following(
-        "timeout 1, request 1, request 1, timeout 2, read 2, compactions",
-        servers=2,
+        "timeout 1, request 1, request 1, compact 2, timeout 2, read 2",
         snapshots=True,
         reads="index",
     ),

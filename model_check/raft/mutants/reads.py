@@ -33,9 +33,9 @@ _IS_READY = reads.is_ready
 _RECORD_ANSWER = reads.record_answer
 
 _script = partial(following, reads="index")
-NEW_LEADER = _script("timeout 1, request 1, timeout 2, read 2", servers=2)
+NEW_LEADER = _script("timeout 1, request 1, timeout 2, read 2")
 DEPOSED = _script("timeout 1, request 1, timeout 2, request 2, read 1")
-TWO_ENTRIES = _script("timeout 1, request 1, request 1, read 1", servers=2)
+TWO_ENTRIES = _script("timeout 1, request 1, request 1, read 1")
 ELECTED_AGAIN = _script(
     "timeout 1, read 1, restart 1, timeout 1, request 1, timeout 2, request 2, read 1"
 )
@@ -50,7 +50,7 @@ unconfirmed = partial(wrong_read, rule=ROUND, breaks="READ-CONFIRMED", bounds=DE
     reads.handle_read_request,
     rule="Clients send all of their requests to the leader (§8)",
     breaks="READ-LEADER",
-    bounds=_script("timeout 1, request 1, read 2", servers=2, redirects=True),
+    bounds=_script("timeout 1, request 1, read 2", redirects=True),
 )
 def follower_answers_read(config: Config, state: NodeState, request: ReadRequest) -> Transition:
     """A follower that knows a leader answers a read from its own state machine.
@@ -90,7 +90,7 @@ def _at_once(state: NodeState) -> bool:
     bounds=NEW_LEADER,
 )
 def new_leader_reads_inherited_entries(state: NodeState) -> Index:
-    """A new leader takes the entries of earlier terms in its log for final, and shows them to reads.
+    """A new leader takes its entries of earlier terms for final, and shows them to reads.
 
     Until it commits an entry of its term, another leader may replace them.
     """
@@ -174,7 +174,7 @@ def any_reply_confirms_read(
     return _RECORD_ANSWER(config, state, reply)
 
 
-@unconfirmed(reads.echoed_round, breaks="READ-ROUND", bounds=ELECTED_AGAIN)
+@unconfirmed(reads.echoed_round, breaks="READ-ROUND", bounds=ELECTED_AGAIN, eager=True)
 def stale_round_echoed(state: NodeState, request: AppendEntries) -> Round:
     """A follower repeats the round of a request of an earlier term in its rejection.
 

@@ -11,7 +11,6 @@ from model_check.raft.mutants.mutant import control, mutant, with_messages
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
-    Apply,
     Config,
     Index,
     InstallSnapshot,
@@ -62,8 +61,8 @@ def _zero_confirms_all(state: NodeState, leader_commit: Index, confirmed: Index)
 def snapshot_boundary_off_by_one(
     config: Config, state: NodeState, leader: Leader, peer: NodeId
 ) -> LeaderRequest:
-    """If nextIndex is the last index of its snapshot, a leader sends a heartbeat with prevLogIndex 0,
-    which the follower takes to match its whole log.
+    """If nextIndex is the last index of its snapshot, a leader sends a heartbeat with
+    prevLogIndex 0, which the follower takes to match its whole log.
 
     The follower commits its own conflicting entry. Each of the two mistakes needs the other.
     """
@@ -93,8 +92,8 @@ def _accepts_term_zero(message: Message) -> None:
     rule=SENDING,
     breaks="APPEND-PREV",
     seen_in="etcd 76f1249, 392721c",
-    bounds=_script("timeout 1, request 1, timeout 2, request 2, compact 2, heartbeat 2"),
-    expected="CommitStability",
+    bounds=_script("timeout 1, request 1, restart 1, timeout 1, request 1, compact 1, request 1"),
+    expected="StateMachineSafety",
 )
 def missing_entry_has_term_zero(
     config: Config, state: NodeState, leader: Leader, peer: NodeId
@@ -102,13 +101,13 @@ def missing_entry_has_term_zero(
     """The term of an entry that a log does not hold is taken to be 0.
 
     The leader has compacted the entry at prevLogIndex, and the follower has never had it. The two
-    terms match, and the follower commits beyond the end of its log.
+    terms match, and the follower stores and commits the leader's next entry at the wrong index.
     """
     prev_log_index = leader.next_index[peer] - 1
     if not 0 < prev_log_index < state.log.snapshot_index:
         return _MESSAGE_FOR(config, state, leader, peer)
     request = replication.append_entries_for(config, state, leader, peer)
-    return replace(request, prev_log_index=prev_log_index, prev_log_term=0, entries=())
+    return replace(request, prev_log_index=prev_log_index, prev_log_term=0)
 
 
 @mutant(
@@ -192,33 +191,15 @@ def snapshot_keeps_conflicting_suffix(state: NodeState, request: InstallSnapshot
     expected="LeaderCompleteness",
 )
 def older_snapshot_installed(state: NodeState, request: InstallSnapshot) -> Transition:
-    """A follower installs a snapshot that is older than its own.
+    """A follower replaces its log by a snapshot that is older than its own.
 
     Its log does not contain that snapshot's last entry, so Figure 13, read literally, asks for
     this. The follower loses committed entries.
     """
     if request.last_included_index < state.log.snapshot_index:
-        return snapshots.restore(state, request)
+        older = Log((), request.last_included_index, request.last_included_term)
+        return Transition(state.with_log(older))
     return _INSTALL(state, request)
-
-
-@mutant(
-    snapshots.install,
-    rule=RETAINING,
-    breaks="SNAPSHOT-APPLIED",
-    seen_in="async-raft#117 (there on AppendEntries)",
-    bounds=_script("timeout 1, request 1, compact 1, heartbeat 1"),
-    expected="StateMachineOrder",
-)
-def compacted_before_applied(state: NodeState, request: InstallSnapshot) -> Transition:
-    """A follower whose log matches a snapshot advances lastApplied and compacts, but neither applies
-    the entries nor loads the snapshot.
-
-    Its state machine lacks these entries for good.
-    """
-    installed = _INSTALL(state, request)
-    outputs = (each for each in installed.outputs if not isinstance(each, Apply))
-    return replace(installed, outputs=tuple(outputs))
 
 
 @mutant(
@@ -235,7 +216,7 @@ def snapshot_acknowledges_old_log(
 ) -> Transition:
     """A follower answers a snapshot with the last index of its log before it, if that is higher.
 
-    A snapshot confirms nothing beyond its last entry. The leader counts entries that were discarded.
+    A snapshot confirms nothing beyond its last entry. The leader counts discarded entries.
     """
     last = max(state.log.last_index, request.last_included_index)
     return with_messages(
