@@ -81,7 +81,8 @@ def self_test_command(
     """
     require_writable(json_path)
     result = self_test(adapter_from(context, servers))
-    visible = visibility(result.init.provided) if result.init and not result.failure else None
+    init = result.init
+    visible = visibility(init.provided, init.features) if init and not result.failure else None
     if write_json(self_test_report(result, visible), json_path):
         click.echo(describe_self_test(result, visible))
     return EXIT_CODES[result.verdict]

@@ -66,6 +66,7 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.option import options_of
 from model_check.raft.system import AnyDiskAction
 from model_check.studies.ladder.core import CoreSubject
+from model_check.studies.ladder.rungs import RUNG_FEATURES
 from spec.monitor.profiles import PAPER, Profile
 
 EXIT_CODES: dict[Verdict, int] = {"holds": 0, "violated": 1, "inconclusive": 4}
@@ -132,6 +133,14 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
 @budget_options
 @checkpoint_options
 @ladder_options
+@click.option(
+    "--feature",
+    "features",
+    type=click.Choice(sorted(RUNG_FEATURES)),
+    multiple=True,
+    help="Your --core or --mutant has this feature, so the ladder runs its rungs, too; may be "
+    "repeated.",
+)
 @show_option
 @json_option
 @click.option(
@@ -182,8 +191,9 @@ def check_command(
     )
     if is_ladder(context, _BY_HAND) and not has_own_bounds:
         workers = means.workers if given(context, ["workers"]) else None
+        features = frozenset(context.params["features"])
         return _check_ladder(
-            context, CoreSubject(setup.core, setup.mutant, workers, profile or PAPER)
+            context, CoreSubject(setup.core, setup.mutant, workers, profile or PAPER, features)
         )
     if lacking := set(context.params["properties"]) - set(setup.applicable_properties):
         raise click.UsageError(

@@ -20,11 +20,11 @@ from model_check.raft.check import Setup
 from model_check.studies.ladder.climb import Climb, F, Subject, climb
 from model_check.studies.ladder.detection import KNOWN_BUGS, MatrixCell, detection, ladder
 from model_check.studies.ladder.measure import measure_cell, measure_matrix
-from model_check.studies.ladder.rungs import DEPTHS, RUNGS, Rung, SubjectKind
+from model_check.studies.ladder.rungs import DEPTHS, RUNG_FEATURES, RUNGS, Rung, SubjectKind
 
 _C = TypeVar("_C", bound=Callable[..., Any])
 
-LADDER_OPTIONS = ("depth", "stop_at_first", "junit_path")
+LADDER_OPTIONS = ("depth", "stop_at_first", "junit_path", "features")
 
 
 def ladder_options(command: _C) -> _C:
@@ -81,7 +81,7 @@ def run_ladder(context: click.Context, subject: Subject[F], deadline: Deadline) 
         subject.fallbacks = ()
     return climb(
         subject,
-        ladder(subject.kind, deadline.seconds or 0),
+        ladder(subject.kind, deadline.seconds or 0, subject.features),
         deadline,
         stop_at_first=context.params["stop_at_first"],
         on_rung=lambda so_far: click.echo(describe_last_rung(so_far), err=True),
@@ -110,13 +110,14 @@ def rungs_command(*, kind: SubjectKind) -> int:
     """List the rungs of the ladder, with their bounds and the known bugs found up to each."""
     table = Table("rung", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
     so_far: dict[str, tuple[str, ...]] = {}
-    for rung in ladder(kind, DEPTHS["deep"]):
+    for rung in ladder(kind, DEPTHS["deep"], RUNG_FEATURES):
         so_far[rung.name] = ()
         within = describe_bounds(Setup(bounds=rung.bounds), of_our_core=kind == "core")
         if rung.plan is not None:
             runs = " and ".join(rung.plan.kinds) or "random schedules"
             within = f"{rung.bounds.servers} servers, playing {runs}"
-        found = "not measured" if rung.stage == "deep" else str(len(detection(kind, so_far).found))
+        power = detection(kind, so_far, features=RUNG_FEATURES)
+        found = "not measured" if rung.stage == "deep" else str(len(power.found))
         table.add_row(rung.name, rung.looks_for, within, found)
     show_table(table)
     return 0

@@ -7,7 +7,7 @@ commands count as one.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from model_check.kernel.deadline import Deadline
@@ -99,7 +99,8 @@ class _Core:
     """The core within bounds, and the names of its local steps."""
 
     def __init__(self, bounds: Bounds) -> None:
-        self.node = RaftNode(bounds)
+        # With an assumption about clocks, a timeout would depend on the other servers.
+        self.node = RaftNode(replace(bounds, clocks="arbitrary"))
         self.system = raft_system(self.node, Replayable(), ())
         self.names = step_names(self.node)
 

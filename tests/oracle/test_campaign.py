@@ -36,6 +36,7 @@ from model_check.raft.cover import cover
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.system import RaftAction, RaftNode, raft_system
 from raft_ref import (
     AppendEntries,
@@ -59,7 +60,7 @@ TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
 
-RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs())
+RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() & known_bugs(()))
 """The number of runs of mutants that have three servers."""
 
 
@@ -166,7 +167,9 @@ def test_a_recorded_run_exposes_its_mutant(name: str) -> None:
     assert exposing.violation is not None
     assert exposing.violation.property in mutant.expected
     assert len(exposing.moments) == len(recorded_runs()[name])
-    breach = next(rule_violations(exposing.initial, core_steps(exposing.moments)))
+    breach = next(
+        rule_violations(exposing.initial, core_steps(exposing.moments), mutant.bounds.checker)
+    )
     assert breach.rule.id == mutant.breaks
 
 

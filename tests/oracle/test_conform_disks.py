@@ -41,7 +41,9 @@ def test_a_correct_use_of_the_disk_conforms(options: dict[str, str]) -> None:
 def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     chosen = setup(COMMAND, mutant=bug)
     with closing(Player(chosen.adapter, chosen.space, chosen.profile)) as player:
-        runs = named_runs(Plan(kinds=("partitions", "mutants"), walks=150), 3)
+        features = MUTANTS[bug].bounds.features
+        plan = Plan(kinds=("snapshots",) if features else ("partitions", "mutants"), walks=150)
+        runs = named_runs(plan.for_features(features), 3)
         breach = next(filter(None, (player.play(each).breach for _, each in runs)))
     assert breach.rule.id == MUTANTS[bug].breaks
 

@@ -15,11 +15,12 @@ import pytest
 from model_check.cli.main import run
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import known_bugs
 from tests.support.paths import SUPPORT, TESTS
 
 TOY = f"{sys.executable} {TESTS / 'peers/toy/adapter.py'}"
 
-RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs())
+RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() & known_bugs(()))
 """The number of runs of mutants that have three servers."""
 
 

@@ -70,7 +70,7 @@ def found_in(command: tuple[str, ...]) -> tuple[Coverage, tuple[Shortfall, ...]]
     coverage = Coverage()
     with playing(command) as player:
         for name, actions in recorded_runs().items():
-            if MUTANTS[name].bounds.servers == 3:
+            if MUTANTS[name].bounds.servers == 3 and not MUTANTS[name].bounds.needed_features:
                 played = player.play(actions)
                 assert played.finding is None
                 coverage.add(played.coverage)
@@ -246,7 +246,7 @@ def test_no_mutant_violates_a_property_that_holds_vacuously(bounds: Bounds) -> N
     """The warning "nothing could have broken ..." is true of every mutant of the catalogue."""
     vacuous = tuple(check(Setup(bounds=bounds), means=IN_PYTHON).vacuous)
     assert vacuous
-    for mutant in MUTANTS:
+    for mutant in (name for name, each in MUTANTS.items() if not each.bounds.needed_features):
         result = check(Setup(bounds=bounds, properties=vacuous, mutant=mutant), means=IN_PYTHON)
         assert result.exploration.violation is None, mutant
 

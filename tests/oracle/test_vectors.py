@@ -22,7 +22,7 @@ from jsonschema import Draft202012Validator
 from model_check.cli.main import run
 from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.vectors import format as vectors
-from model_check.oracle.vectors.bugs import BUGS, remembers
+from model_check.oracle.vectors.bugs import BUGS, bugs_within, remembers
 from model_check.oracle.vectors.check import wrong_cases
 from model_check.oracle.vectors.reading import NoSuite, Written, read_suite, read_traces
 from model_check.oracle.vectors.suite import Suite, make_suite
@@ -94,12 +94,14 @@ def test_cases_keep_their_ids_in_another_suite(suite: Suite) -> None:
 
 
 def test_every_rule_is_exercised_and_every_bug_shows(suite: Suite) -> None:
-    at_once = {name for name, bug in BUGS.items() if not remembers(bug)}
+    at_once = {name for name, bug in bugs_within(SMALL).items() if not remembers(bug)}
     assert {name for name, count in suite.steps.counts.flags.items() if count} == at_once
     assert all(suite.traces.counts.flags.values())
-    assert set(suite.traces.counts.flags) == BUGS.keys()
+    assert set(suite.traces.counts.flags) == bugs_within(SMALL).keys()
     for file in suite.files.values():
-        assert list(file.counts.rules) == [rule.id for rule in RULES if rule.group != "disk"]
+        assert list(file.counts.rules) == [
+            rule.id for rule in RULES if rule.group not in ("disk", "snapshot")
+        ]
         assert all(file.counts.rules.values())
 
 
@@ -170,7 +172,9 @@ def test_every_message_names_the_output_that_sent_it(suite: Suite) -> None:
 
 @given(st.data())
 def test_the_types_match_the_codec(data: st.DataObject) -> None:
-    config = data.draw(configs(min_servers=2).filter(lambda each: min(each.servers) > 0))
+    config = data.draw(
+        configs(min_servers=2, extensions=True).filter(lambda each: min(each.servers) > 0)
+    )
     state, event = data.draw(situations(config))
     transition = step(config, state, event)
     pre = vectors.part_of(encode(state), NodeStatePart)
@@ -507,7 +511,7 @@ def test_a_suite_with_the_extensions_for_elections_exercises_their_rules(tmp_pat
     assert run(["vectors", "check", str(tmp_path)]) == 0
     steps = json.loads((tmp_path / "step.json").read_text())
     Draft202012Validator(formats.schema("vectors")).validate(steps)
-    assert all(steps["counts"]["rules"][rule.id] for rule in FEATURE_RULES)
+    assert all(steps["counts"]["rules"][rule.id] for rule in FEATURE_RULES if rule.serves_liveness)
     assert {case["event"]["type"] for case in steps["cases"]} == {
         kind.__name__ for kind in members_of(Event)
-    }
+    } - {"Compact", "ReadRequest", "LeaseExpired"}

@@ -31,8 +31,8 @@ from model_check.studies.ladder.climb import (
 )
 from model_check.studies.ladder.core import CoreSubject
 from model_check.studies.ladder.detection import KNOWN_BUGS, MatrixCell, detection, ladder, matrix
-from model_check.studies.ladder.measure import measure_cell, measure_matrix
-from model_check.studies.ladder.rungs import DEPTHS, RUNGS, Rung, SubjectKind
+from model_check.studies.ladder.measure import is_worth_trying, measure_cell, measure_matrix
+from model_check.studies.ladder.rungs import DEPTHS, RUNG_FEATURES, RUNGS, Rung, SubjectKind
 from model_check.studies.mutant_adapter import COMMAND
 from spec import formats
 from spec.monitor.profiles import Profile
@@ -142,7 +142,7 @@ def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]
     monkeypatch.chdir(tmp_path)
     prepare(Deadline())
     return lambda *names: monkeypatch.setattr(
-        "model_check.cli.ladder.ladder", lambda kind, _: [rung_named(kind, each) for each in names]
+        "model_check.cli.ladder.ladder", lambda kind, *_: [rung_named(kind, each) for each in names]
     )
 
 
@@ -183,6 +183,15 @@ def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None
     assert run(["check", "replay", "report.json"]) == 1
     assert run([*arguments, "--stop-at-first"]) == 1
     assert len(written("check_report")[0]["findings"]) == 1
+
+
+@pytest.mark.parametrize("declared", [(), ("snapshots",), ("lease_reads", "transfer")])
+def test_a_core_gets_the_rungs_and_bugs_of_its_features_alone(declared: tuple[str, ...]) -> None:
+    subject = CoreSubject(core="raft_ref:step", features=frozenset(declared))
+    rungs = ladder("core", 1, subject.features)
+    assert {name for each in rungs for name in each.bounds.needed_features} == {*declared}
+    bugs = Climb(subject=subject, planned=rungs).detection.missed
+    assert {name for bug in bugs for name in MUTANTS[bug].bounds.needed_features} == {*declared}
 
 
 def test_a_harmless_departure_is_a_note(
@@ -299,7 +308,9 @@ def test_rungs_are_ordered_by_new_bugs_per_second() -> None:
         return MatrixCell(rung.name, bug, names, 0, seconds[rung.name])
 
     cells = [
-        *measure_matrix([Rung(each, "", "plain", Bounds()) for each in finds], "abcd", measure)
+        *measure_matrix(
+            [Rung(each, "", "plain", Bounds()) for each in finds], "abcd", measure, lambda *_: True
+        )
     ]
     assert [each.rung for each in cells if not each.mutant] == ["cheap", "other", "broad", "same"]
     assert [each.mutant for each in cells if each.rung == "broad"] == [None, "d"]
@@ -312,7 +323,7 @@ def test_every_rung_and_bug_is_measured(kind: SubjectKind) -> None:
     again = measure_matrix(RUNGS[kind], KNOWN_BUGS, lambda rung, bug: stored[rung.name, bug])
     assert tuple(again) == matrix(kind)
     assert not any(each.found_by for each in matrix(kind) if each.mutant is None)
-    assert {*ladder(kind, DEPTHS["deep"])} == {*RUNGS[kind]}
+    assert {*ladder(kind, DEPTHS["deep"], RUNG_FEATURES)} == {*RUNGS[kind]}
 
 
 def test_a_bug_does_not_count_if_its_rule_was_not_checked() -> None:
@@ -333,7 +344,9 @@ def test_a_sample_of_the_measurements_is_still_true(kind: SubjectKind) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("control", CONTROLS)
 def test_a_harmless_change_is_not_accused(control: str) -> None:
-    result = climb(CoreSubject(mutant=control, workers=1), ladder("core", 1), Deadline(300))
+    subject = CoreSubject(mutant=control, workers=1)
+    rungs = (each for each in ladder("core", 1, subject.features) if is_worth_trying(each, control))
+    result = climb(subject, tuple(rungs), Deadline(300))
     assert ([each.names for each in result.faults], result.outcome) == ([], "passed")
 
 

@@ -22,11 +22,10 @@ from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import known_bugs
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.properties import ALL_PROPERTIES
 from spec.rules import RULES_BY_ID
-
-_BUGS = tuple(each.id for each in MUTANTS.values() if each.kind == "bug")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -41,18 +40,20 @@ class Visibility:
     """For each field or event that it lacks: the bugs that this lack alone would hide."""
 
 
-def visibility(provided: Collection[str]) -> Visibility:
-    """The visibility through an adapter that provides these fields and events."""
+def visibility(provided: Collection[str], features: Collection[str] = ()) -> Visibility:
+    """The visibility through an adapter that provides these fields and events, of the bugs that a
+    Raft with these features can have."""
+    bugs = known_bugs(features)
     lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
     return Visibility(
-        known=len(_BUGS),
-        invisible=_invisible(lacking | (EVENT_TYPES.keys() - provided)),
-        costs={name: _invisible(frozenset({name})) for name in sorted(lacking)},
+        known=len(bugs),
+        invisible=_invisible(bugs, lacking | (EVENT_TYPES.keys() - provided)),
+        costs={name: _invisible(bugs, frozenset({name})) for name in sorted(lacking)},
     )
 
 
-def _invisible(lacking: frozenset[str]) -> tuple[str, ...]:
-    return tuple(bug for bug in _BUGS if not _is_visible(bug, lacking))
+def _invisible(bugs: Collection[str], lacking: frozenset[str]) -> tuple[str, ...]:
+    return tuple(bug for bug in bugs if not _is_visible(bug, lacking))
 
 
 def _is_visible(bug: str, lacking: frozenset[str]) -> bool:

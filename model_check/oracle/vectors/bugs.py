@@ -11,10 +11,11 @@ from model_check.oracle.vectors.taken_steps import TakenStep
 from model_check.raft.bounds import Bounds
 from model_check.raft.cover import CoreStep
 from model_check.raft.mutants import MUTANTS, Mutant
+from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.system import RaftNode, RaftOutcome
 from raft_ref import NodeId, NodeState, Transition
-from spec.monitor.checker import STRICT
+from spec.monitor.checker import RuleChecker
 from spec.observation.observed_step import observe
 from spec.rules.rule import Mismatch, Rule
 
@@ -23,6 +24,11 @@ BUGS: Mapping[str, Mutant] = {
     for name, mutant in MUTANTS.items()
     if mutant.kind == "bug" and not mutant.is_of_disk
 }
+
+
+def bugs_within(bounds: Bounds) -> dict[str, Mutant]:
+    """Those of `BUGS` that need no other features than those of ``bounds``."""
+    return {name: BUGS[name] for name in known_bugs(bounds.features) if name in BUGS}
 
 
 def remembers(bug: Mutant) -> bool:
@@ -47,7 +53,8 @@ class BugAnswers:
 
     def __init__(self, cluster: Bounds) -> None:
         self._core = RaftNode(cluster)
-        nodes = {name: MutantNode(cluster, bug) for name, bug in BUGS.items()}
+        self._checker = cluster.checker
+        nodes = {name: MutantNode(cluster, bug) for name, bug in bugs_within(cluster).items()}
         self._nodes = {name: node for name, node in nodes.items() if not remembers(node.mutant)}
         self._remembering = {
             name: _Remembering(node) for name, node in nodes.items() if remembers(node.mutant)
@@ -71,7 +78,7 @@ class BugAnswers:
             if answer.failure is None:
                 bugs.setdefault(_visible(answer), []).append(name)
         for visible, names in bugs.items():
-            breaks = tuple(broken_rules(taken, visible))
+            breaks = tuple(broken_rules(taken, visible, self._checker))
             if breaks:
                 yield WrongAnswer(visible, tuple(names), breaks)
 
@@ -102,10 +109,10 @@ class _Remembering:
         return False
 
 
-def broken_rules(taken: TakenStep, answer: Transition) -> Iterator[Rule]:
+def broken_rules(taken: TakenStep, answer: Transition, checker: RuleChecker) -> Iterator[Rule]:
     """The rules that ``answer`` breaks, given what happened to the server before."""
     step = observe(taken.before, taken.event, answer.state, answer.outputs)
-    return (rule for rule, verdict in STRICT.verdicts(step) if isinstance(verdict, Mismatch))
+    return (rule for rule, verdict in checker.verdicts(step) if isinstance(verdict, Mismatch))
 
 
 def _answer(node: RaftNode, step: CoreStep) -> RaftOutcome:

@@ -40,7 +40,8 @@ def cluster_of(bounds: Bounds) -> Bounds:
 
 def rules_within(bounds: Bounds) -> tuple[Rule, ...]:
     """The rules that cases of such a cluster can exercise: vectors have no disks."""
-    return tuple(rule for rule in bounds.checker.rules if rule.group != "disk")
+    absent = {"disk"} if bounds.snapshots else {"disk", "snapshot"}
+    return tuple(rule for rule in bounds.checker.rules if rule.group not in absent)
 
 
 class CaseMaker:

@@ -25,7 +25,7 @@ from model_check.oracle.vectors.values import (
     Server,
     VectorPart,
 )
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, ReadKind
 from raft_ref import Transition
 from raft_ref.codec import JSON, decode_transition
 from raft_ref.features import FEATURES
@@ -64,6 +64,9 @@ class BoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True):
     sticky: bool = False
     check_quorum: bool = False
     transfer: bool = False
+    snapshots: bool = False
+    reads: ReadKind = "none"
+    max_rounds: Positive = 1
 
     def as_bounds(self) -> Bounds:
         """The bounds for an explorer."""

@@ -15,7 +15,7 @@ import msgspec
 
 from model_check.kernel.explore import Figures, ignore
 from model_check.kernel.interning import Memo
-from model_check.oracle.vectors.bugs import BUGS
+from model_check.oracle.vectors.bugs import BUGS, bugs_within
 from model_check.oracle.vectors.cases import CaseMaker, cluster_of, rules_within
 from model_check.oracle.vectors.format import (
     FORMAT_VERSION,
@@ -77,8 +77,8 @@ def make_suite(bounds: Bounds, on_progress: Callable[[Figures], None] = ignore) 
     for run in cover(bounds, on_progress).runs:
         cases.add(makers[cluster_of(bounds)], run)
     covering = len(cases.steps), len(cases.traces)
-    for name, run in recorded_runs().items():
-        cases.add(makers[cluster_of(BUGS[name].bounds)], run)
+    for name, bug in bugs_within(bounds).items():
+        cases.add(makers[cluster_of(bug.bounds)], recorded_runs()[name])
     of_steps = _envelope(bounds, cases.steps, covering[0])
     of_traces = _envelope(bounds, cases.traces, covering[1])
     return Suite(
@@ -133,9 +133,9 @@ def _envelope(bounds: Bounds, cases: Sequence[Case], covering: int) -> Envelope:
             cases=len(cases),
             covering=covering,
             rules={rule.id: rules[rule.id] for rule in rules_within(bounds)},
-            flags={name: flags[name] for name in BUGS},
+            flags={name: flags[name] for name in bugs_within(bounds)},
         ),
-        flags={name: _flag(name) for name in BUGS},
+        flags={name: _flag(name) for name in bugs_within(bounds)},
         rules={
             rule.id: VectorRulePart(statement=rule.statement, citation=rule.citation)
             for rule in rules_within(bounds)

@@ -10,7 +10,7 @@ from model_check.raft.cover import CoreStep
 from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import Event, Message, NodeId, Receive, Send, Transition
 from raft_ref.members import Members
-from spec.observation.evidence import MonitorState
+from spec.observation.evidence import NO_EVIDENCE, MonitorState
 from spec.observation.observed_step import observe
 
 
@@ -38,8 +38,9 @@ def steps_taken(node: RaftNode, run: Iterable[RaftAction]) -> Iterator[TakenStep
     There are such steps in the runs of bugs, since the core does not send what a bug would send.
     """
     servers = frozenset(range(1, node.count + 1))
+    evidence = NO_EVIDENCE.recording(node.bounds.checker.evidence)
     states = {
-        number: MonitorState(number, Members.all_voting(servers), node.initial(number))
+        number: MonitorState(number, Members.all_voting(servers), node.initial(number), evidence)
         for number in servers
     }
     sent: dict[Message, tuple[int, int]] = {}

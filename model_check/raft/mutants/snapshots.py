@@ -90,7 +90,7 @@ def _accepts_term_zero(message: Message) -> None:
         (wellformed.check_contents, _accepts_term_zero),
     ),
     rule=SENDING,
-    breaks="APPEND-PREV",
+    breaks="APPEND-TRUTHFUL",
     seen_in="etcd 76f1249, 392721c",
     bounds=_script("timeout 1, request 1, restart 1, timeout 1, request 1, compact 1, request 1"),
     expected="StateMachineSafety",

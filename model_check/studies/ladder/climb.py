@@ -63,6 +63,7 @@ class Subject(ABC, Generic[F]):
 
     kind: SubjectKind
     profile: Profile = PAPER
+    features: frozenset[str] = frozenset()
     fallbacks: Sequence[Profile] = FALLBACKS
     tolerated: RungFault[F] | None = None
     """The fault because of which `profile` is one of the fallbacks."""
@@ -138,7 +139,7 @@ class Climb(Generic[F]):
     def detection(self) -> Detection:
         """The known bugs that the completed rungs find."""
         rungs = {each.rung.name: each.unjudged.keys() for each in self.completed}
-        return detection(self.subject.kind, rungs, self.subject.invisible())
+        return detection(self.subject.kind, rungs, self.subject.invisible(), self.subject.features)
 
     @property
     def doubt(self) -> str | None:

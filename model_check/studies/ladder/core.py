@@ -10,7 +10,7 @@ from model_check.raft.check import CheckResult, Means, Setup, check
 from model_check.raft.monitored import core_steps
 from model_check.raft.own_core import mutant_named
 from model_check.studies.ladder.climb import RungFault, RungResult, Subject
-from model_check.studies.ladder.rungs import Rung
+from model_check.studies.ladder.rungs import RUNG_FEATURES, Rung
 from raft_ref import disk
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.run import rule_violations
@@ -28,7 +28,15 @@ class CoreSubject(Subject[CheckResult]):
     mutant: str | None = None
     workers: int | None = None
     profile: Profile = PAPER
+    features: frozenset[str] = frozenset()
+    """Those that the user declares. The unchanged core has all, a mutant those of its bounds."""
     kind = "core"
+
+    def __post_init__(self) -> None:
+        if self.mutant is not None:
+            self.features |= mutant_named(self.mutant).bounds.needed_features
+        elif self.core is None:
+            self.features = RUNG_FEATURES
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline

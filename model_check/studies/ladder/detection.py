@@ -14,10 +14,11 @@ from importlib.resources import files
 import msgspec
 
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.ladder.rungs import DEPTHS, RUNGS, Rung, SubjectKind
+from model_check.raft.mutants.catalogue import known_bugs
+from model_check.studies.ladder.rungs import DEPTHS, RUNG_FEATURES, RUNGS, Rung, SubjectKind
 from spec.rules import RULES_BY_ID
 
-KNOWN_BUGS = tuple(each.id for each in MUTANTS.values() if each.kind == "bug")
+KNOWN_BUGS = known_bugs(RUNG_FEATURES)
 
 
 class MatrixCell(msgspec.Struct, frozen=True):
@@ -40,12 +41,15 @@ def matrix(kind: SubjectKind) -> tuple[MatrixCell, ...]:
     return tuple(msgspec.json.Decoder(MatrixCell).decode_lines(lines))
 
 
-def ladder(kind: SubjectKind, seconds: float) -> tuple[Rung, ...]:
-    """The rungs for a budget of ``seconds``, in the measured order."""
+def ladder(
+    kind: SubjectKind, seconds: float, features: frozenset[str] = frozenset()
+) -> tuple[Rung, ...]:
+    """The rungs for a budget of ``seconds`` and a Raft with ``features``, in the measured order."""
     by_name = {each.name: each for each in RUNGS[kind]}
     measured = (by_name[cell.rung] for cell in matrix(kind) if cell.mutant is None)
     is_deep = seconds > DEPTHS["standard"]
-    return (*measured, *(each for each in RUNGS[kind] if is_deep and each.stage == "deep"))
+    deep = (each for each in RUNGS[kind] if is_deep and each.stage == "deep")
+    return tuple(each for each in (*measured, *deep) if each.is_for(features))
 
 
 @dataclass(frozen=True)
@@ -57,7 +61,8 @@ class Detection:
     """Those that it is not known to find."""
 
     def __str__(self) -> str:
-        found = f"of the {len(KNOWN_BUGS)} known bugs, a run like this finds {len(self.found)}"
+        known = len(self.found) + len(self.missed)
+        found = f"of the {known} known bugs, a run like this finds {len(self.found)}"
         if len(self.missed) <= 3:
             return found + (f"; not {', '.join(self.missed)}" if self.missed else "")
         groups = Counter(map(_group, self.missed)).most_common()
@@ -69,16 +74,19 @@ def _group(bug: str) -> str:
 
 
 def detection(
-    kind: SubjectKind, rungs: Mapping[str, Collection[str]], invisible: Collection[str] = ()
+    kind: SubjectKind,
+    rungs: Mapping[str, Collection[str]],
+    invisible: Collection[str] = (),
+    features: frozenset[str] = frozenset(),
 ) -> Detection:
     """The detection power of ``rungs``, each given with the properties and rules that it could not
-    check. The ``invisible`` bugs do not count."""
+    check. The ``invisible`` bugs count as missed; those of other ``features`` do not count."""
     found = {
         cell.mutant
         for cell in matrix(kind)
         if cell.rung in rungs and any(name not in rungs[cell.rung] for name in cell.found_by)
     }.difference(invisible)
     return Detection(
-        found=tuple(bug for bug in KNOWN_BUGS if bug in found),
-        missed=tuple(bug for bug in KNOWN_BUGS if bug not in found),
+        found=tuple(bug for bug in known_bugs(features) if bug in found),
+        missed=tuple(bug for bug in known_bugs(features) if bug not in found),
     )

@@ -47,7 +47,7 @@ class ForeignSubject(Subject[Finding]):
     kind = "adapter"
 
     def __post_init__(self) -> None:
-        self.profile = self.given.profile
+        self.profile, self.features = self.given.profile, self.given.features
 
     @property
     def setup(self) -> ForeignSetup:
@@ -60,7 +60,7 @@ class ForeignSubject(Subject[Finding]):
 
     @cached_property
     def _unobservable(self) -> tuple[str, ...]:
-        return visibility(self.init.provided).invisible
+        return visibility(self.init.provided, self.features).invisible
 
     def obeys(self, finding: Finding, profile: Profile) -> bool:
         """Not if the adapter hides something that a condition of ``profile`` reads."""
@@ -82,7 +82,7 @@ class ForeignSubject(Subject[Finding]):
             except AdapterFailed:
                 reason = f"skipped: the adapter does not start with {adapter.servers} servers"
                 return RungResult(rung=rung, incomplete=reason)
-        space = replace(self.setup.space, bounds=self._adapted(rung.bounds), ignored=ignored)
+        space = replace(self.setup.space, bounds=self._adapted(rung), ignored=ignored)
         setup = replace(
             self.setup, adapter=adapter, space=space, escalates=False, confirmed_walks=2
         ).declaring(self.init.features)
@@ -120,8 +120,14 @@ class ForeignSubject(Subject[Finding]):
             result = replace(result, doubt=doubt, incomplete=doubt)
         return replace(result, size=found.states, reached=found.reached)
 
-    def _adapted(self, bounds: Bounds) -> Bounds:
-        """``bounds``, counted from the term and the log with which the servers start."""
+    def _adapted(self, rung: Rung) -> Bounds:
+        """The rung's bounds, counted from the term and the log with which the servers start."""
+        bounds = rung.bounds
+        # Compactions and reads multiply the states, and have explorations of their own.
+        if rung.plan is None and not bounds.snapshots and "snapshots" in self.features:
+            bounds = replace(bounds, max_compactions=0)
+        if rung.plan is None and bounds.reads == "none" and "read" in self.init.provided:
+            bounds = replace(bounds, max_reads=0)
         initial = Table(self.init, {}).initial[0]
         # A script would get stuck at a request if the entries of new leaders had filled the log.
         no_ops = bounds.max_term if bounds.script and any(map(_has_no_op, self.tested.steps)) else 0

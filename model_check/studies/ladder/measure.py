@@ -18,6 +18,7 @@ from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.raft.mutants import MUTANTS
 from model_check.studies.ladder.climb import Subject
 from model_check.studies.ladder.core import CoreSubject
 from model_check.studies.ladder.detection import MatrixCell
@@ -37,7 +38,7 @@ def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCel
     Raises:
         KeyboardInterrupt: on an interrupt.
     """
-    with _subject(kind, mutant) as subject:
+    with _subject(kind, rung, mutant) as subject:
         started, deadline = _processor_time(), Deadline(LIMIT)
         faults = subject.run(rung, frozenset(), deadline).faults
         seconds = round(_processor_time() - started, 2)
@@ -53,37 +54,55 @@ def _processor_time() -> float:
 
 
 @contextmanager
-def _subject(kind: SubjectKind, mutant: str | None) -> Iterator[Subject[Any]]:
+def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subject[Any]]:
     if kind == "core":
         yield CoreSubject(mutant=mutant, workers=1)
         return
-    options = () if mutant is None else (("mutant", mutant),)
+    features = (
+        (name, str(getattr(rung.bounds, name))) for name in ("snapshots", "reads", "transfer")
+    )
+    options = tuple(features) if mutant is None else (("mutant", mutant),)
     adapter = Adapter(command=COMMAND, servers=3, options=options, step_timeout=STEP_TIMEOUT)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     with foreign_subject(setup, 1, Deadline()) as subject:
         yield subject
 
 
+def is_worth_trying(rung: Rung, bug: str) -> bool:
+    """Whether ``rung`` uses the features that ``bug`` needs. Played runs use all declared ones."""
+    return (
+        rung.plan is not None or rung.bounds.needed_features == MUTANTS[bug].bounds.needed_features
+    )
+
+
 def measure_matrix(
-    rungs: Sequence[Rung], bugs: Sequence[str], measure: MeasureCell
+    rungs: Sequence[Rung],
+    bugs: Sequence[str],
+    measure: MeasureCell,
+    is_tried: Callable[[Rung, str], bool] = is_worth_trying,
 ) -> Iterator[MatrixCell]:
     """The cells of all rungs but the deep ones, rung by rung in the best order."""
     cells: dict[tuple[Rung, str | None], MatrixCell] = {}
 
+    def open_to(rung: Rung) -> list[str]:
+        """The remaining bugs that ``rung`` finds, or may find."""
+        tried = (bug for bug in bugs if is_tried(rung, bug))
+        return [bug for bug in tried if (rung, bug) not in cells or cells[rung, bug].found_by]
+
     def at_best(rung: Rung) -> tuple[float, float]:
-        possible = sum((rung, bug) not in cells or bool(cells[rung, bug].found_by) for bug in bugs)
         seconds = max(cells[rung, None].seconds, 0.01)
-        return possible / seconds, -seconds
+        return len(open_to(rung)) / seconds, -seconds
 
     for stage in get_args(Stage):
         left = [each for each in rungs if each.stage == stage != "deep"]
         cells |= {(rung, None): measure(rung, None) for rung in left}
         while left:
             best = max(left, key=at_best)
-            untried = next((bug for bug in bugs if (best, bug) not in cells), None)
+            untried = next((bug for bug in open_to(best) if (best, bug) not in cells), None)
             if untried is not None:
                 cells[best, untried] = measure(best, untried)
                 continue
             left.remove(best)
-            bugs = [bug for bug in bugs if not cells[best, bug].found_by]
+            found = open_to(best)
+            bugs = [bug for bug in bugs if bug not in found]
             yield from (cell for (rung, _), cell in cells.items() if rung is best)

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Literal, TypeAlias
 
 from model_check.oracle.play.plan import Plan
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, following
 
 SubjectKind: TypeAlias = Literal["core", "adapter"]
 Stage: TypeAlias = Literal["play", "plain", "compiled", "deep"]
@@ -35,20 +35,13 @@ class Rung:
     """The runs to play, with the servers of ``bounds``; None to explore within these bounds. A plan
     without kinds stands for the random schedules of `model_check.oracle.schedules.episodes`."""
 
+    def is_for(self, features: frozenset[str]) -> bool:
+        """Whether a Raft with these features has all that the rung uses."""
+        return self.bounds.needed_features <= features
+
 
 _within = partial(Bounds, values=1)
-
-
-def _scripted(script: str, servers: int = 3) -> Bounds:
-    lines = tuple(script.split(", "))
-    return _within(
-        servers=servers,
-        max_term=script.count("timeout"),
-        max_log=2,
-        heartbeats="heartbeat" in script,
-        script=lines,
-    )
-
+_scripted = partial(following, max_log=2)
 
 _EXPLORATIONS = (
     Rung(
@@ -129,7 +122,115 @@ _EXPLORATIONS = (
     ),
 )
 
+_OF_FEATURES = (
+    Rung(
+        "compaction",
+        "code that forgets that a log may be compacted",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, request 1, restart 1, timeout 2, heartbeats, compactions",
+            servers=2,
+            snapshots=True,
+        ),
+    ),
+    Rung(
+        "snapshots",
+        "snapshots that arrive late or twice",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, compact 1, request 1, heartbeat 1, compact 2",
+            snapshots=True,
+            max_entries=2,
+        ),
+    ),
+    Rung(
+        "snapshot-conflicts",
+        "a snapshot that conflicts with a log",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, request 1, timeout 2, request 2, compact 2, request 2",
+            snapshots=True,
+        ),
+    ),
+    Rung(
+        "snapshot-terms",
+        "a snapshot of an earlier term",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, compact 1, restart 1, timeout 1, request 1, compact 1",
+            snapshots=True,
+        ),
+    ),
+    Rung(
+        "reads",
+        "reads at new and deposed leaders",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, request 1, timeout 2, reads",
+            servers=2,
+            reads="index",
+            max_rounds=2,
+            redirects=True,
+        ),
+    ),
+    Rung(
+        "leases",
+        "leases that last too long",
+        "compiled",
+        _within(servers=2, max_term=2, max_election_timeouts=2, reads="lease"),
+    ),
+    Rung(
+        "lease-votes",
+        "votes within a lease",
+        "compiled",
+        _scripted(
+            "timeout 3, timeout 1, heartbeat 1, restart 3, timeout 2", max_term=2, reads="lease"
+        ),
+    ),
+    Rung(
+        "snapshots-reads",
+        "reads from a compacted log",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, request 1, timeout 2, reads, compactions",
+            servers=2,
+            snapshots=True,
+            reads="index",
+        ),
+    ),
+    Rung(
+        "snapshots-transfer",
+        "a transfer among compacted logs",
+        "compiled",
+        _scripted("timeout 1, request 1, compactions", max_term=2, snapshots=True, transfer=True),
+    ),
+    Rung(
+        "leases-transfer",
+        "a lease that outlasts a transfer",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, heartbeats, reads",
+            servers=2,
+            max_term=2,
+            reads="lease",
+            transfer=True,
+        ),
+    ),
+)
+
 _OF_THE_CORE = (
+    Rung(
+        "snapshots-disks",
+        "a snapshot among outstanding writes",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, request 1, compactions, writes",
+            servers=2,
+            snapshots=True,
+            disk="async",
+            max_writes=2,
+        ),
+    ),
     Rung(
         "batches",
         "several entries in one message",
@@ -212,10 +313,11 @@ _PLAYS = (
 )
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
-    "core": (*_EXPLORATIONS, *_OF_THE_CORE),
+    "core": (*_EXPLORATIONS, *_OF_FEATURES, *_OF_THE_CORE),
     # Another implementation may have far more states than the core.
     "adapter": (
         *_PLAYS,
+        *_OF_FEATURES,
         *(
             replace(each, stage="compiled") if each.stage == "plain" else each
             for each in _EXPLORATIONS
@@ -223,3 +325,6 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
     ),
 }
 """In no particular order; see `model_check.studies.ladder.detection.ladder`."""
+
+RUNG_FEATURES = frozenset(name for each in _OF_FEATURES for name in each.bounds.needed_features)
+"""The features that have rungs of their own."""
