@@ -23,9 +23,15 @@ MOST_SERVERS, MOST_MOVES, MOST_BRANCHES = 9, 1000, 12
 """Limits, so that no address keeps the program busy."""
 
 UNBOUNDED = Bounds(
-    max_term=10**9, max_log=10**9, values=99, max_writes=10**9, restarts=True, redirects=True
+    max_term=10**9,
+    max_log=10**9,
+    values=99,
+    max_writes=10**9,
+    max_rounds=10**9,
+    restarts=True,
+    redirects=True,
 )
-_OF_BOUNDS = ("servers", "max_term", "max_log", *OF_THE_CORE)
+_OF_BOUNDS = ("servers", "max_term", "max_log", *OF_THE_CORE, "clocks")
 _OF_NETWORK = ("network", "max_in_flight", "loss")
 OPTIONS = {name: options_of(Bounds)[name] for name in _OF_BOUNDS} | {
     name: options_of(Setup)[name] for name in _OF_NETWORK
@@ -55,7 +61,7 @@ class ClusterAddress:
             raise AddressError(f"there is no mutant {self.mutant!r}")
         if self.without and self.without not in RULES_BY_ID:
             raise AddressError(f"there is no rule {self.without!r}")
-        if self.without and RULES_BY_ID[self.without].features:
+        if self.without and RULES_BY_ID[self.without].serves_liveness:
             raise AddressError(f"safety does not need {self.without}: open a mutant that breaks it")
         if sum(map(bool, (self.mutant or self.options, self.without, self.of))) > 1:
             raise AddressError("'without' and 'of' each name a whole cluster: give nothing else")
@@ -80,7 +86,7 @@ def cluster_of(setup: Setup) -> ClusterAddress:
     """The servers and the network of a check, without its limits on terms and logs."""
 
     def written(of: Setup) -> Iterator[tuple[str, str]]:
-        for name in ("servers", *OF_THE_CORE, *_OF_NETWORK):
+        for name in ("servers", *OF_THE_CORE, "clocks", *_OF_NETWORK):
             value = getattr(of if name in _OF_NETWORK else of.bounds, name)
             yield name, "on" if value is True else str(value or "off")
 

@@ -125,7 +125,7 @@ class ExplorerPages:
             return SCENARIOS[name].address()
         if name in ALL_MUTANTS:
             return self.address_of(ClusterAddress(mutant=name), kept_actions(name))
-        if name in RULES_BY_ID and RULES_BY_ID[name].features:  # no finite run shows its purpose
+        if name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness:  # no finite run shows why
             mutant = next(each.id for each in ALL_MUTANTS.values() if each.breaks == name)
             return RunAddress(cluster=ClusterAddress(mutant=mutant))
         if name in RULES_BY_ID:

@@ -6,12 +6,22 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, assert_never
 
-from model_check.explorer.moves import EVENTS, Move
-from model_check.explorer.reasons import RefusalReason, reason_against, reason_for
+from model_check.explorer.moves import EVENTS, NUMBERED, Move, move_of
+from model_check.explorer.reasons import (
+    RefusalReason,
+    reason_against,
+    reason_for,
+    reason_of_snapshot_or_read,
+)
 from model_check.explorer.run import LivePosition, SentRecord, SubjectOutcome, outcomes_of
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignMessage, understood
-from model_check.oracle.describe import AnyMessage, describe_entries, server_name
+from model_check.oracle.describe import (
+    AnyMessage,
+    describe_log,
+    describe_output,
+    server_name,
+)
 from model_check.present.html.diagram import brief
 from model_check.raft.most_general import Forged
 from raft_ref import (
@@ -28,12 +38,14 @@ from raft_ref import (
     NotLeader,
     PreVote,
     PreVoteReply,
+    ReadLost,
+    ReadReady,
     Receive,
     RequestVote,
     RequestVoteReply,
+    Restore,
     Role,
     TimeoutNow,
-    TransferRequest,
     role_name,
 )
 from raft_ref.events import ExtensionEvent
@@ -47,7 +59,12 @@ LABELS = {
     "contact-lost": "Contact with the leader ends",
     "quorum-check": "Quorum check",
     "transfer-timeout": "Transfer timeout",
+    "transfer": "Transfer to S{}",
+    "compact": "Snapshot up to entry {}",
+    "read": "Client read {}",
+    "lease-expired": "Lease of round {} expires",
 }
+_TOO_EARLY = "By the assumption about clocks, the lease of a round that it received expires first."
 _NO_STEP = {
     "recording": "This was not recorded.",
     "rules": "The rules allow no step here, within the scope.",
@@ -68,7 +85,7 @@ class Choice:
 
 
 def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
-    """The timeouts, crashes, completed writes, client requests and transfers of ``server``."""
+    """The events at ``server`` other than the arrival of a message."""
     state = position.servers[server - 1]
     possible = list(position.system.node.events(server, state))
     offered = [(LABELS[word], Move(word, server), event) for word, event in EVENTS.items()]
@@ -76,9 +93,9 @@ def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
         move = Move("request", server, command)
         offered.append((f"Client request {command}", move, ClientRequest(command)))
     for each in possible:
-        if isinstance(each, TransferRequest):
-            move = Move("transfer", server, str(each.target))
-            offered.append((f"Transfer to {server_name(each.target)}", move, each))
+        move = move_of(server, each)
+        if move.word in NUMBERED:
+            offered.append((LABELS[move.word].format(move.command), move, each))
     for label, move, event in offered:
         if event in possible:
             yield _choice(position, server, event, label, move)
@@ -141,6 +158,9 @@ def _choice(position: LivePosition, server: NodeId, event: Any, label: str, move
     if not outcomes:
         why = _NO_STEP.get(position.subject.kind, "The server waits for its disk.")
         return Choice(label, reason=RefusalReason(why))
+    is_limited = position.subject.setup.bounds.assumptions and move.word in EVENTS
+    if is_limited and position.system.take(position.state, Occur(server, event)) is None:
+        return Choice(label, reason=RefusalReason(_TOO_EARLY))
     # A most general server sends all that it may in every step.
     with_messages = position.subject.kind != "rules"
     steps = tuple(
@@ -156,7 +176,9 @@ def _reason(
     """Another implementation does not show what it has counted: only its refusals have reasons."""
     subject, majority = position.subject, len(position.servers) // 2 + 1
     if subject.is_ours and outcome.failure is None:
-        return reason_for(state, event, outcome.state, outcome.messages, majority)
+        config = subject.setup.bounds.config(1)
+        reason = reason_of_snapshot_or_read(config, state, event, outcome.state, outcome.outputs)
+        return reason or reason_for(state, event, outcome.state, outcome.messages, majority)
     request = understood(event.message) if isinstance(event, Arrival) else None
     is_visible = subject.checker.unobserved.isdisjoint({"current_term", "voted_for", "log"})
     if not is_visible or not isinstance(request, RequestVote | AppendEntries):
@@ -177,6 +199,8 @@ def _effects(
             found.append(f"applies entry {output.index}")
         elif isinstance(output, NotLeader):
             found.append(f"names as leader: {server_name(output.leader)}")
+        elif isinstance(output, Restore | ReadReady | ReadLost):
+            found.append(describe_output(output))
     found += _described(outcome.messages) if with_messages else ()
     is_same = outcome.state == before and not outcome.messages
     return "; ".join(found) or ("no effect" if is_same else "keeps its role, term and log")
@@ -190,7 +214,7 @@ def _changes(server: NodeId, before: NodeState, after: NodeState) -> Iterator[st
     if after.voted_for not in (before.voted_for, server, None):
         yield f"votes for {server_name(after.voted_for)}"
     if before.log != after.log:
-        yield f"log {describe_entries(after.log.entries)}"
+        yield f"log {describe_log(after.log)}"
     if before.commit_index != after.commit_index:
         yield f"commit index {after.commit_index}"
     if isinstance(before.role, Leader) and isinstance(after.role, Leader):
@@ -212,6 +236,12 @@ def _changes_by_features(before: Role, after: Role) -> Iterator[str]:
             yield "notes the answer" if after.active else "stays leader, and counts answers anew"
         if before.transferee != after.transferee:
             yield "refuses clients" if after.transferee else "abandons the transfer"
+        if before.reads.round != after.reads.round:
+            yield f"begins round {after.reads.round}"
+        if before.reads.confirmed < after.reads.confirmed:
+            yield f"round {after.reads.confirmed} is confirmed"
+        if before.reads.expired != after.reads.expired:
+            yield f"no longer relies on round {after.reads.expired}"
 
 
 def _described(messages: tuple[AnyMessage, ...]) -> Iterator[str]:

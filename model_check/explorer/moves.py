@@ -8,15 +8,19 @@ sent. Where a server may take one of several steps, ``~2`` after the move names 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from dataclasses import astuple
 from typing import NamedTuple, TypeAlias
 
 from raft_ref import (
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
+    LeaseExpired,
     QuorumCheck,
+    ReadRequest,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -32,6 +36,13 @@ EVENTS: dict[str, ServerEvent] = {
     "quorum-check": QuorumCheck(),
     "transfer-timeout": TransferTimeout(),
 }
+NUMBERED: dict[str, Callable[[int], ServerEvent]] = {
+    "transfer": TransferRequest,
+    "compact": Compact,
+    "read": ReadRequest,
+    "lease-expired": LeaseExpired,
+}
+"""The events that have a number: a target, an index, a read, a round."""
 FATES = ("deliver", "duplicate", "lose")
 """A message that is duplicated arrives, and a copy of it stays in flight."""
 
@@ -44,18 +55,18 @@ class Move(NamedTuple):
     """An action of a run."""
 
     word: str
-    """One of `EVENTS` or `FATES`, ``request`` or ``transfer``."""
+    """One of `EVENTS`, `NUMBERED` or `FATES`, or ``request``."""
     number: int
     """The server, or for a fate the message."""
     command: str = ""
-    """For a transfer, the number of its target."""
+    """For one of `NUMBERED`, its number."""
     choice: int = 0
 
     @property
     def event(self) -> ServerEvent:
         """The event of a move that is no fate."""
-        if self.word == "transfer":
-            return TransferRequest(int(self.command))
+        if self.word in NUMBERED:
+            return NUMBERED[self.word](int(self.command))
         return EVENTS.get(self.word, ClientRequest(self.command))
 
     def __str__(self) -> str:
@@ -66,6 +77,17 @@ class Move(NamedTuple):
 Moves: TypeAlias = tuple[Move, ...]
 
 _MOVE = re.compile(r"([a-z-]+)-(\d{1,9})(?:-(\w{1,40}))?(?:~(\d{1,9}))?", re.ASCII)
+
+
+def move_of(server: int, event: ServerEvent, choice: int = 0) -> Move:
+    """The move that names an event at a server."""
+    if isinstance(event, ClientRequest):
+        return Move("request", server, event.command, choice)
+    for word, kind in NUMBERED.items():
+        if type(event) is kind:
+            return Move(word, server, str(*astuple(event)), choice)
+    word = next((word for word in EVENTS if EVENTS[word] == event), "request")
+    return Move(word, server, choice=choice)
 
 
 def write_moves(moves: Iterable[Move]) -> str:
@@ -85,7 +107,7 @@ def parse_moves(text: str) -> Moves:
 def _words_before(argument: str) -> tuple[str, ...]:
     if not argument:
         return (*EVENTS, *FATES)
-    return ("request", "transfer") if argument.isdecimal() else ("request",)
+    return ("request", *NUMBERED) if argument.isdecimal() else ("request",)
 
 
 def _move(text: str) -> Move:

@@ -23,7 +23,7 @@ from model_check.present.html.states import StateView, state_view
 from model_check.raft.check import unexercised
 from raft_ref import NodeId
 from spec.observation.evidence import NO_EVIDENCE, VARIABLES
-from spec.properties import PROPERTIES
+from spec.properties import properties_of
 
 MESSAGES, LISTED, DRAWN = 3, 10, 24
 """So that a page stays quick and readable, however long its run: the messages that a server shows
@@ -56,14 +56,20 @@ class CheckStatus(NamedTuple):
 def statuses(positions: Sequence[LivePosition]) -> Iterator[CheckStatus]:
     """Each property and each rule at the last of ``positions``."""
     here, checker = positions[-1], positions[-1].subject.checker
-    rules = checker.rules
+    properties = properties_of(checker.features)
     alarms = {alarm.name: alarm for each in reversed(positions) for alarm in each.alarms}
-    unknown = {each.name for each in PROPERTIES if each not in here.subject.properties}
+    has_snapshots = "snapshots" in checker.features
+    rules = [
+        each
+        for each in checker.rules
+        if each.group != "snapshot" or has_snapshots or each.id in alarms
+    ]
+    unknown = {each.name for each in properties if each not in here.subject.properties}
     unknown |= {rule.id for rule in rules if rule.observes & checker.unobserved}
     unknown |= {each.rule.id for each in checker.profile.departures} | set(here.monitor.undecided)
-    needs = {each.name: each.exercised_by for each in PROPERTIES}
+    needs = {each.name: each.exercised_by for each in properties}
     untested = unexercised(needs | {rule.id: (rule.exercised_by,) for rule in rules}, here.reached)
-    statements = {each.name: each.statement for each in PROPERTIES}
+    statements = {each.name: each.statement for each in properties}
     for name, statement in (statements | {rule.id: rule.statement for rule in rules}).items():
         if name in alarms:
             yield CheckStatus(name, statement, "violated", alarms[name])

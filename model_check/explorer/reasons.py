@@ -14,16 +14,22 @@ from raft_ref import (
     AppendEntriesReply,
     Candidate,
     ClientRequest,
+    Compact,
+    Config,
     ElectionTimeout,
     Follower,
     HeartbeatTimeout,
+    InstallSnapshot,
     Leader,
     Message,
     NodeState,
+    Output,
     PreCandidate,
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadLost,
+    ReadRequest,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -34,7 +40,10 @@ from raft_ref import (
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.election import is_up_to_date
 from raft_ref.extensions.contact import has_leader
+from raft_ref.extensions.leases import protects_lease
+from raft_ref.extensions.reads import has_committed_in_term
 from raft_ref.replication import is_consistent
+from raft_ref.types import Reads
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Rule
 
@@ -106,6 +115,52 @@ def _reason_of_feature(
             return _reason(f"It is handing over to S{target}.", "TRANSFER-TARGET")
         case _:
             return None
+
+
+def reason_of_snapshot_or_read(
+    config: Config,
+    before: NodeState,
+    event: ServerEvent,
+    after: NodeState,
+    outputs: tuple[Output, ...],
+) -> RefusalReason | None:
+    """As `reason_for`, where the reason lies in snapshots, reads or leases."""
+    keeps_log = before.log == after.log
+    match event, after.role:
+        case Compact(index), _ if keeps_log and index > before.commit_index:
+            return _reason(f"It does not know entry {index} to be committed.", "SNAPSHOT-COMMITTED")
+        case Receive(InstallSnapshot(term=term)), _ if keeps_log and term < before.current_term:
+            return _reason(_older(term, before), "SNAPSHOT-SOURCE")
+        case Receive(InstallSnapshot(last_included_index=index)), _ if (
+            keeps_log and index <= before.commit_index
+        ):
+            return _reason(f"It has already committed entry {index}.", "SNAPSHOT-AHEAD")
+        case Receive(message), _ if after == before and protects_lease(config, before, message):
+            return _reason(
+                "A leader's lease may depend on it, so it stays in its term.", "LEASE-KEPT"
+            )
+        case ReadRequest(read), _ if ReadLost(read) in outputs:
+            return _reason("Only a leader answers reads.", "READ-LEADER")
+        case ReadRequest(), Leader(reads=reads):
+            return _why_read_waits(config, after, reads)
+        case Receive(AppendEntriesReply(round=number)), Leader(reads=reads) if number:
+            return _why_read_waits(config, after, reads)
+        case _:
+            return None
+
+
+def _why_read_waits(config: Config, state: NodeState, reads: Reads) -> RefusalReason | None:
+    if not reads.waiting:
+        return None
+    read = reads.waiting[-1]
+    if not has_committed_in_term(state):
+        return _reason(f"Read {read.id} waits for a commit in this term.", "READ-OWN-TERM")
+    waits = f"Read {read.id} waits until a majority has answered round {read.round}."
+    if reads.has_transferred:
+        return _reason(f"It has given up leases for a transfer. {waits}", "LEASE-TRANSFER")
+    if config.lease_reads:
+        return _reason(f"It has no lease. {waits}", "LEASE-GRANT")
+    return _reason(waits, "READ-CONFIRMED")
 
 
 def _led(state: NodeState) -> str:

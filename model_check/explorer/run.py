@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Any, NamedTuple, TypeAlias
 
-from model_check.explorer.moves import EVENTS, FATES, AddressError, Move, Moves
+from model_check.explorer.moves import FATES, AddressError, Move, Moves, move_of
 from model_check.explorer.subjects import AnySystem, ExploredSubject
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
@@ -22,7 +22,7 @@ from model_check.kernel.system import State, StepTarget
 from model_check.oracle.describe import AnyMessage, describe_action
 from model_check.oracle.learn.foreign_node import in_core_terms
 from model_check.raft.monitored import step_of
-from raft_ref import ClientRequest, NodeId, NodeState, TransferRequest
+from raft_ref import NodeId, NodeState
 from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.rules import RULES_BY_ID
 
@@ -131,12 +131,7 @@ def moves_for(position: LivePosition, actions: Iterable[SubjectAction]) -> Moves
 def move_for(position: LivePosition, action: SubjectAction) -> Move:
     """The move that names ``action``. A message that was never sent has the number 0."""
     if isinstance(action, Occur):
-        if isinstance(action.event, ClientRequest):
-            return Move("request", action.node, action.event.command, action.choice)
-        if isinstance(action.event, TransferRequest):
-            return Move("transfer", action.node, str(action.event.target), action.choice)
-        word = next((word for word in EVENTS if EVENTS[word] == action.event), "request")
-        return Move(word, action.node, choice=action.choice)
+        return move_of(action.node, action.event, action.choice)
     number = next((each.number for each in position.messages if each.message == action.message), 0)
     if isinstance(action, Lose):
         return Move("lose", number)
@@ -258,10 +253,16 @@ def _with_violations(position: LivePosition, violation: Violation | None) -> Liv
         subject, violated = position.subject, position.violated | {violation.property}
         left = [each for each in subject.properties if each.name not in violated]
         system = subject.system(subject.setup.bounds, left)
-        state = system.initial()
-        for action in position.actions:
-            taken = _target(system, state, action)
-            assert taken is not None
-            state, violation, _ = taken
+        state, violation = retaken(position, system)
         position = replace(position, system=system, state=state, violated=violated)
     return position
+
+
+def retaken(position: LivePosition, system: AnySystem) -> tuple[SubjectState, Violation | None]:
+    """The end of the run to ``position`` on a system that checks other properties."""
+    state, violation = system.initial(), None
+    for action in position.actions:
+        taken = _target(system, state, action)
+        assert taken is not None
+        state, violation, _ = taken
+    return state, violation

@@ -344,7 +344,7 @@ def _transfer(story: Story) -> None:
     story.exchange(1, "22")
     story.request(1)
     story.exchange(1, "2")
-    story.transfer(1, 3)
+    story.do("transfer", 1, 3)
     story.say(
         "asked",
         "S1 is to hand over to S3. Why has it not sent TimeoutNow?",
@@ -358,3 +358,63 @@ def _transfer(story: Story) -> None:
     other.do("transfer-timeout", 1)
     other.request(1)
     other.say("abandoned", "Instead, S3 has not answered in time. S1 serves clients again.")
+
+
+@scenario("A snapshot replaces a log", "snapshots=on")
+def _snapshot(story: Story) -> None:
+    story.elect(1, 1, "2")
+    story.request(1, 3)
+    story.elect(2, 2, "3")
+    story.request(2, 2)
+    story.repair(2, "3")
+    story.do("compact", 2, 2)
+    story.do("heartbeat", 2)
+    story.say(
+        "compacted",
+        "S2 has discarded entries 1 and 2, so it sends S1 its snapshot. Does S1 keep entry 3?",
+        "No. Its entry 2 is of another term than the snapshot's, so the whole log goes.",
+    )
+    story.exchange(2, "1")
+    story.say("installed", "S1 has discarded its log, and loaded the snapshot.")
+
+
+def _committed_entry(story: Story) -> None:
+    story.elect(1, 1, "2")
+    story.request(1)
+    story.exchange(1, "2")
+
+
+@scenario("A read at a deposed leader", "reads=index")
+def _read(story: Story) -> None:
+    _committed_entry(story)
+    story.elect(2, 2, "3")
+    story.request(2)
+    story.repair(2, "3")
+    story.do("read", 1, 1)
+    story.say(
+        "asked",
+        "S2 has committed v2. S1 knows nothing of that, and gets a read. Will the client miss v2?",
+        "No. S1 waits for a majority to answer a new round, and every majority has left term 1.",
+    )
+    story.exchange(1, "3")
+    story.do("read", 2, 1)
+    story.exchange(2, "3")
+    story.say("answered", "S1 has dropped the read. S2 has answered it, without a new entry.")
+
+
+@scenario("A lease delays an election", "reads=lease")
+def _lease(story: Story) -> None:
+    _committed_entry(story)
+    story.do("heartbeat", 1)
+    story.exchange(1, "3")
+    story.do("timeout", 2)
+    story.do("read", 1, 1)
+    story.say(
+        "leased",
+        "S1 has answered a read at once, although S2 is a candidate. Could S2 have won by now?",
+        "No. S3 answered round 1, and votes only after a timeout that is longer than the lease.",
+    )
+    story.do("lease-expired", 1, 1)
+    story.do("contact-lost", 3)
+    story.exchange(2, "3")
+    story.say("expired", "S2 is elected. The next read at S1 needs a round, which will fail.")

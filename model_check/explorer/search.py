@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from model_check.explorer.moves import AddressError, Moves
-from model_check.explorer.run import LivePosition, moves_for
+from model_check.explorer.run import LivePosition, moves_for, retaken
 from model_check.explorer.subjects import AnySystem
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
@@ -14,7 +14,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import EngineName, Means, explore_system
-from raft_ref import Event, NodeState, Output
+from raft_ref import Event, Leader, NodeState, Output
 from spec.milestones import RaftMilestone
 from spec.observation.disk import disk_of
 from spec.properties import RaftStep
@@ -80,16 +80,18 @@ def nearest(position: LivePosition, goal: str, engine: EngineName) -> SearchAnsw
 
 
 def _bounds(position: LivePosition, goal: str) -> Bounds:
-    """One more term and one more entry than there are; two terms if there has been none."""
+    """One more term, entry and round than there are; two terms if there has been none."""
     given = position.subject.setup.bounds
     if position.subject.kind == "rules":
         return given
     term = max(1, *(each.current_term for each in position.servers))
     disks = map(disk_of, position.servers)
+    leaders = (each.role for each in position.servers if isinstance(each.role, Leader))
     return replace(
         given,
         max_term=min(given.max_term, term + 1),
         max_log=min(given.max_log, max(each.log.last_index for each in position.servers) + 1),
+        max_rounds=1 + max((each.reads.round for each in leaders), default=0),
         values=2 if goal == VIOLATION else 1,
         max_writes=1 + max((len(disk.writes) for disk in disks if disk), default=0),
         restarts=goal in (VIOLATION, "lost_write") or "restart" in goal,
@@ -104,4 +106,6 @@ def _system(position: LivePosition, goal: str, bounds: Bounds) -> AnySystem:
     if goal == VIOLATION:
         return System(within.node, within.network, position.system.monitor, position.state)
     start = position.state._replace(memory=within.monitor.initial())
+    if bounds.assumptions:  # they depend on the run so far
+        start, _ = retaken(position, position.subject.system(position.subject.setup.bounds, wanted))
     return System(within.node, within.network, within.monitor, start)

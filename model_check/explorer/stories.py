@@ -42,19 +42,15 @@ class Story:
         """Give this position a caption."""
         self.captions[self.moves] = Caption(label, text, answer)
 
-    def do(self, word: str, server: NodeId) -> None:
-        """An event at a server."""
-        self.moves += (Move(word, server),)
+    def do(self, word: str, server: NodeId, number: int | None = None) -> None:
+        """An event at a server, with its number if it has one."""
+        self.moves += (Move(word, server, str(number or "")),)
 
     def request(self, server: NodeId, times: int = 1) -> None:
         """Clients send new commands."""
         for _ in range(times):
             number = 1 + sum(move.word == "request" for move in self.moves)
             self.moves += (Move("request", server, f"v{number}"),)
-
-    def transfer(self, leader: NodeId, target: NodeId) -> None:
-        """An operator asks for a transfer of leadership."""
-        self.moves += (Move("transfer", leader, str(target)),)
 
     def send(self, source: NodeId, to: str, fate: str = "deliver") -> None:
         """The latest message of ``source`` to each server meets its fate."""

@@ -21,9 +21,9 @@ from model_check.raft.disk import monitor_of
 from model_check.raft.most_general import most_general_system
 from model_check.studies.necessity import NECESSITY
 from raft_ref import NodeId
-from spec.monitor.checker import STRICT, RuleChecker
+from spec.monitor.checker import RuleChecker
 from spec.most_general.server import GUARDS
-from spec.properties import PROPERTIES
+from spec.properties import properties_of
 from spec.property_forms import Property
 
 AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Memory]
@@ -40,8 +40,8 @@ class ExploredSubject:
     setup: Setup
     system: Callable[[Bounds, Iterable[Property]], AnySystem]
     """The servers within some bounds, with properties to check."""
-    properties: tuple[Property, ...] = PROPERTIES
-    checker: RuleChecker = STRICT
+    properties: tuple[Property, ...]
+    checker: RuleChecker
     foreign: ForeignSetup | None = None
     """The adapter, for another implementation."""
 
@@ -60,7 +60,8 @@ def core_subject(setup: Setup) -> ExploredSubject:
 
     kind: ServersKind = "mutant" if setup.mutant else "core"
     name = setup.mutant or "the reference core"
-    return ExploredSubject(kind, name, setup, system, checker=setup.bounds.checker)
+    properties = properties_of(setup.bounds.features)
+    return ExploredSubject(kind, name, setup, system, properties, setup.bounds.checker)
 
 
 @lru_cache(maxsize=8)
@@ -76,12 +77,17 @@ def subject_without(rule: str) -> ExploredSubject:
         values=scope.values,
         restarts=scope.restarts,
         disk="async" if scope.asynchronous_disks else "sync",
+        snapshots=scope.snapshots,
+        reads="lease" if scope.leases else "index" if scope.rounds else "none",
+        transfer=scope.transfers,
     )
     return ExploredSubject(
         "rules",
         f"anything that the rules allow, without {rule} ({scope})",
         Setup(bounds=bounds),
         lambda _, properties: _checking(servers, bounds, properties),
+        properties_of(scope.features),
+        RuleChecker(features=scope.features),
     )
 
 
@@ -97,7 +103,8 @@ def foreign_subject(
     node: Callable[[Bounds], Node[Any, Any, Any, Any]],
 ) -> ExploredSubject:
     """Another implementation, of which the fields ``hidden`` cannot be observed."""
-    judged, _ = judgeable((each for each in PROPERTIES if each.name not in JUDGED_AS_RULES), hidden)
+    properties = properties_of(setup.features)
+    judged, _ = judgeable((each for each in properties if each.name not in JUDGED_AS_RULES), hidden)
     return ExploredSubject(
         kind,
         name,

@@ -74,6 +74,8 @@ def run_mutant(
     tripped: list[str] = []
     first: CheckResult | None = None
     means = means_of(mutant)
+    if without in mutant.expected:  # it may well survive, which takes a complete search
+        means = replace(means, eager=True)
     while True:
         setup = Setup(bounds=mutant.bounds, properties=tuple(names), mutant=mutant.id)
         result = check(setup, budget, means, on_progress)

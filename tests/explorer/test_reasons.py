@@ -37,6 +37,13 @@ def choices(query: str) -> Iterator[Choice]:
         (str(PAGES.opened("deaf-leader")), "CONTACT-VOTE"),
         (f"check_quorum=on&run={ELECTED}", "QUORUM-CHECK"),
         (f"transfer=on&run={ELECTED}.transfer-1-2", "TRANSFER-TARGET"),
+        (f"snapshots=on&run={ELECTED}.request-1-v1", "SNAPSHOT-COMMITTED"),
+        (f"{PAGES.opened('snapshot')}&at=", "SNAPSHOT-AHEAD"),
+        ("reads=index", "READ-LEADER"),
+        (f"reads=index&run={ELECTED}", "READ-OWN-TERM"),
+        (str(PAGES.opened("read")), "READ-CONFIRMED"),
+        (str(PAGES.opened("lease")), "LEASE-KEPT"),
+        (f"{PAGES.opened('lease')}&at=", "LEASE-GRANT"),
         ("", "APPEND-LEADER"),
         ("", "LOG-SOURCE"),
     ],
@@ -58,3 +65,10 @@ def test_the_core_refuses_nothing_without_a_reason(scenario: str) -> None:
     for each in choices(f"{PAGES.opened(scenario)}&at="):
         refuses = all("refused" in text or "rejection" in text for _, text in each.steps)
         assert each.reason is not None or not refuses, each
+
+
+@pytest.mark.parametrize("clocks", ["assumed", "arbitrary"])
+def test_no_timer_fires_within_a_lease_if_clocks_are_assumed(clocks: str) -> None:
+    position = position_of(f"{PAGES.opened('lease')}&clocks={clocks}")
+    timeout = next(events_at(position, 3))
+    assert bool(timeout.steps) == (clocks == "arbitrary")

@@ -72,6 +72,9 @@ def test_only_the_scenario_of_a_mutant_violates_something(name: str) -> None:
         ("deaf-leader", "stepped down", [], [1, 1, 2], 0),
         ("deaf-leader", "replaced", [3], [1, 3, 3], 0),
         ("transfer", "handed over", [1, 3], [1, 2, 2], 1),
+        ("snapshot", "installed", [2], [2, 2, 2], 2),
+        ("read", "answered", [2], [2, 2, 2], 2),
+        ("lease", "expired", [1, 2], [1, 2, 2], 1),
     ],
 )
 def test_a_scenario_of_a_feature_does_what_it_says(
@@ -91,7 +94,16 @@ def test_the_rules_of_features_are_checked() -> None:
     address = PAGES.opened("QUORUM-CHECK")
     run = "timeout-1.deliver-1.deliver-2.deliver-3.deliver-4.quorum-check-1.quorum-check-1"
     assert [each.name for each in position_of(f"{address}&run={run}").alarms] == ["QUORUM-CHECK"]
-    assert all(PAGES.opened(rule.id).cluster.mutant for rule in FEATURE_RULES)
+    assert all(
+        PAGES.opened(rule.id).cluster.mutant for rule in FEATURE_RULES if rule.serves_liveness
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("rule", ["SNAPSHOT-KEEPS", "READ-CONFIRMED", "LEASE-KEPT"])
+def test_a_rule_of_snapshots_or_reads_opens_at_the_run_without_it(rule: str) -> None:
+    assert rule in alarms(PAGES.page(PAGES.opened(rule)))
+    assert PAGES.answer(f"open={rule}", is_part=True).status == 200
 
 
 @pytest.mark.parametrize(

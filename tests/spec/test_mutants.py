@@ -25,6 +25,7 @@ from spec import formats
 from spec.properties import FIGURE_3, PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.interrupts import interrupting
+from tests.support.paths import ROOT
 
 TAKES_LONG = frozenset(
     {
@@ -60,11 +61,11 @@ TAKES_LONG = frozenset(
         *(
             name
             for name, each in MUTANTS.items()
-            if each.kind != "bug" and each.bounds.max_log == 2
+            if (each.kind != "bug" and each.bounds.max_log == 2) or each.bounds.needed_features
         ),
     }
 )
-"""Mutants that take more than two seconds."""
+"""Mutants that take more than two seconds, and those of features."""
 
 ALONE = {
     "ElectionSafety": "quorum-is-half",
@@ -77,6 +78,9 @@ ALONE = {
     "CommitStability": "follower-commit-falls",
     "StateMachineOrder": "newest-entry-applied-first",
     "ClientRedirection": "vote-named-as-leader",
+    "SnapshotsAreCommitted": "snapshot-sent-with-last-index",
+    "LogTermOrder": "snapshot-keeps-conflicting-suffix",
+    "LinearizableReads": "follower-answers-read",
 }
 """For each property, a mutant that only this property detects within the mutant's bounds."""
 
@@ -119,7 +123,9 @@ def test_the_checker_gives_the_expected_verdict(name: str) -> None:
     "name",
     [
         pytest.param(
-            name, marks=[pytest.mark.slow] * (name in ("LeaderCompleteness", "LogMatching"))
+            name,
+            marks=[pytest.mark.slow]
+            * (name in ("LeaderCompleteness", "LogMatching", "LogTermOrder")),
         )
         for name in PROPERTY_NAMES
     ],
@@ -180,6 +186,28 @@ def test_each_mutant_is_described_and_has_the_signature_it_replaces(each: Mutant
     assert not any(
         '"""' in line for diff in each.diffs() for line in diff.splitlines() if line[0] == "+"
     )
+
+
+def test_each_rule_of_snapshots_and_reads_is_the_first_that_some_bug_breaks() -> None:
+    rules = (each for each in RULES_BY_ID.values() if each.group in ("snapshot", "read"))
+    assert [each.id for each in rules if not catalogue.breaking(each)] == []
+
+
+OF_FEATURES = [name for name, each in MUTANTS.items() if each.bounds.needed_features]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name in OF_FEATURES if MUTANTS[name].kind != "bug"])
+def test_a_legal_variant_of_a_feature_breaks_no_rule(name: str) -> None:
+    setup = Setup(bounds=MUTANTS[name].bounds, mutant=name, rules=True)
+    found = check(setup, means=Means(eager=True)).exploration
+    assert found.verdict == "holds", found.violation
+    assert found.reached.keys() & {"snapshot_installed", "read"}
+
+
+def test_the_docs_name_every_mutant_of_a_feature() -> None:
+    page = (ROOT / "docs/reference/snapshot-and-read-bugs.md").read_text("utf-8")
+    assert [name for name in OF_FEATURES if f"`{name}`" not in page] == []
 
 
 def test_the_core_is_restored_after_a_step() -> None:

@@ -22,9 +22,10 @@ from model_check.raft.mutants.mutant import Mutant
 from model_check.studies.kept_runs import run_of_mutant, run_without
 from model_check.studies.liveness.step_bugs import STEP_BUGS
 from model_check.studies.necessity import NECESSITY
+from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 from spec.proof.guards import WITHOUT_GUARD
-from spec.properties import PROPERTIES
+from spec.properties import ALL_PROPERTIES
 from spec.rules import ALL_RULES
 
 
@@ -98,7 +99,8 @@ def write_gallery(site: Path) -> None:
     for rule in ALL_RULES:
         run, breach = None if rule.serves_liveness else run_without(rule), None
         if run is not None:
-            broken = rule_violations(run.initial, most_general_steps(run.moments))
+            checker = RuleChecker(features=NECESSITY[rule.id].searches[0].features)
+            broken = rule_violations(run.initial, most_general_steps(run.moments), checker)
             breach = next((each for each in broken if each.rule is rule), None)
         _write(pages, "rule", site / rule_page(rule.id), rule=rule, run=run, breach=breach)
 
@@ -115,7 +117,7 @@ def _templates(directory: Path, site: str | None = None) -> Environment:
         "has_page": lambda mutant: (directory / f"{mutant}.html").is_file(),
         "necessity": NECESSITY,
         "proof_drawing": proof_drawing,
-        "properties": PROPERTIES,
+        "properties": ALL_PROPERTIES,
         "statements": STATEMENTS,
         "step_bugs": STEP_BUGS,  # which have no lasso, and so no page
         "without_guard": WITHOUT_GUARD,
@@ -132,7 +134,8 @@ def _write_mutants(pages: Environment, results: Sequence[MutantPage], directory:
     for number, result in enumerate(results):
         run, breach = result.run, None
         if run is not None:
-            breach = next(rule_violations(run.initial, core_steps(run.moments)), None)
+            checker = result.mutant.bounds.checker
+            breach = next(rule_violations(run.initial, core_steps(run.moments), checker), None)
         _write(
             pages,
             "mutant",

@@ -6,18 +6,18 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import assert_never
 
-from model_check.oracle.describe import describe_entries, server_name
+from model_check.oracle.describe import describe_log, server_name
 from raft_ref import (
     Candidate,
     Entry,
     Follower,
     Leader,
-    Log,
     NodeState,
     PreCandidate,
     Role,
     role_name,
 )
+from raft_ref.types import Reads
 from spec.observation.disk import disk_of
 
 MOST_CELLS = 16
@@ -84,16 +84,9 @@ def _fields(state: NodeState) -> dict[str, str]:
         "role": role_name(state.role),
         "current_term": f"term {state.current_term}",
         "voted_for": f"voted for {server_name(state.voted_for)}",
-        "log": f"log {_describe_log(state.log)}",
+        "log": f"log {describe_log(state.log)}",
         "commit_index": f"commit {state.commit_index}",
     }
-
-
-def _describe_log(log: Log) -> str:
-    entries = describe_entries(log.entries)
-    if not log.snapshot_index:
-        return entries
-    return f"{entries} after entry {log.snapshot_index}"
 
 
 def _of_role(role: Role) -> Iterator[str]:
@@ -102,19 +95,35 @@ def _of_role(role: Role) -> Iterator[str]:
         case Follower(leader, in_contact):
             if leader is not None:
                 yield f"follows {server_name(leader)}" + (" (in contact)" if in_contact else "")
+            elif in_contact:
+                yield "waits before it votes"
         case Candidate(votes) | PreCandidate(votes):
             if votes:
                 kind = "votes" if isinstance(role, Candidate) else "pre-votes"
                 yield f"has the {kind} of {', '.join(map(server_name, sorted(votes)))}"
-        case Leader(next_index, match_index, active, transferee):
+        case Leader(next_index, match_index, active, transferee, reads):
             for peer, following in next_index.items():
                 yield f"{server_name(peer)}: match {match_index[peer]}, next {following}"
             if active:
                 yield f"has heard from {', '.join(map(server_name, sorted(active)))}"
             if transferee is not None:
                 yield f"hands over to {server_name(transferee)}"
+            yield from _of_reads(reads)
         case _:
             assert_never(role)
+
+
+def _of_reads(reads: Reads) -> Iterator[str]:
+    if reads.round:
+        yield f"round {reads.round}, confirmed {reads.confirmed}"
+    for peer, number in reads.answered.items():
+        yield f"{server_name(peer)} has answered round {number}"
+    for read in reads.waiting:
+        yield f"read {read.id} waits"
+    if reads.expired:
+        yield f"leases expired up to round {reads.expired}"
+    if reads.has_transferred:
+        yield "has given up leases"
 
 
 def _of_disk(state: NodeState) -> Iterator[str]:

@@ -162,6 +162,15 @@ _OF_FEATURES = (
         ),
     ),
     Rung(
+        "snapshot-gaps",
+        "a follower that lacks the entries before a snapshot",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, restart 1, timeout 1, request 1, compact 1, heartbeat 1",
+            snapshots=True,
+        ),
+    ),
+    Rung(
         "reads",
         "reads at new and deposed leaders",
         "compiled",
