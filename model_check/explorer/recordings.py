@@ -98,8 +98,8 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
 
     def recorded(step: LearntStep) -> FindingStep:
         state = step.state.persistent, role_name(step.state.role), step.state.commit_index
-        outputs = step.messages, step.applied, step.redirect, step.failure
-        return FindingStep(*state, *outputs, step.restored, step.answers, step.state.reads)
+        outputs = step.messages, step.applied, step.redirect, step.failure, step.restored
+        return FindingStep(*state, *outputs, answers=step.answers, reads=step.state.reads)
 
     recording = FindingRecord(
         name,

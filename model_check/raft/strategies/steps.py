@@ -273,7 +273,7 @@ def events_at(config: Config, state: NodeState) -> st.SearchStrategy[Event]:
 
 @st.composite
 def _events(draw: st.DrawFn, config: Config, received: st.SearchStrategy[Message]) -> Event:
-    added: dict[type, tuple[st.SearchStrategy[int], ...]] = {
+    added: dict[type[Event], tuple[st.SearchStrategy[int], ...]] = {
         ContactLost: (),
         QuorumCheck: (),
         TransferTimeout: (),
