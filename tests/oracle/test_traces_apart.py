@@ -379,3 +379,5 @@ def test_a_candidate_may_ask_for_votes_before_its_own_shows() -> None:
         (showing(RESTART, **state), "violates"),
     ):
         assert verdict_on(encoded([*lines, line])).verdict == verdict
+    takes_back = [showing(BEAT, **state | {"voted_for": 1}), showing(BEAT, **state)]
+    assert verdict_on(encoded([*lines, *takes_back])).verdict == "violates"

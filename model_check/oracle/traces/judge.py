@@ -328,6 +328,7 @@ class _TraceMonitor:
         if broken is not None:
             rule, mismatch = broken
             return TraceViolation(step, rule.id, str(mismatch))
+        server.promises.add_shown(step.observed)
         if isinstance(step.cause, Restart) and step.observed.role == "follower":
             server.promises.add_stored(step.observed)  # it was read from the disk
         return _violation(step, next(self.properties.show(step), None))

@@ -44,6 +44,8 @@ class Promises:
     voted_for: NodeId | None = None
     acknowledged: Index = 0
     """The highest index that it has acknowledged to the leader of the term."""
+    shown_vote: Term = 0
+    """The last term in which a state has shown a vote."""
 
     def add(self, message: ObservedMessage) -> None:
         """Add the promise that a message of the server makes, if it makes one."""
@@ -73,6 +75,11 @@ class Promises:
         if stored.current_term == self.term and not isinstance(vote, UnsetType):
             self.voted_for = self.voted_for if vote is None else vote
 
+    def add_shown(self, seen: ObservedFields) -> None:
+        """Add the state in a line."""
+        if not isinstance(seen.current_term, UnsetType) and seen.voted_for not in (UNSET, None):
+            self.shown_vote = seen.current_term
+
     def _begin(self, term: Term) -> None:
         if term > self.term:
             self.term, self.voted_for, self.acknowledged = term, None, 0
@@ -89,7 +96,7 @@ class Promises:
         is_kept = self.voted_for is None or seen.voted_for in (UNSET, self.voted_for)
         # A candidate's requests may leave before its vote for itself shows (`late.VOTES_LATER`).
         is_pending = (seen.role, seen.voted_for, self.voted_for) == ("candidate", None, step.server)
-        if not is_kept and (is_restart or not is_pending):
+        if not is_kept and (is_restart or not is_pending or self.shown_vote == self.term):
             found = "none" if seen.voted_for is None else f"for S{seen.voted_for}"
             mismatch = Mismatch(
                 f"the vote in term {self.term}",
