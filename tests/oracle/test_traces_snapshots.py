@@ -241,6 +241,7 @@ TRUTHFUL = ("SNAPSHOT-TRUTHFUL", "SnapshotsAreCommitted", "COMMIT-QUORUM")
     ("fields", "expected"),
     [
         ({}, ("conforms",)),
+        ({"members": {"voters": ["a", "b", "c"], "learners": ["d"]}}, ("conforms",)),
         ({"last_included_term": 1}, TRUTHFUL),
         ({"last_included_index": 999}, TRUTHFUL),
         ({"members": {"voters": ["a", "b"]}}, TRUTHFUL),

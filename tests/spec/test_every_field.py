@@ -263,8 +263,7 @@ def test_traces_tell_every_part_of_a_step(of_cluster: bool) -> None:
         left_out,
         {
             "NodeState.last_applied": APPLIED,
-            "Log.snapshot_term": SNAPSHOTS,
-            **({"Log.snapshot_index": "a server of the cluster takes none"} if of_cluster else {}),
+            **dict.fromkeys(("Compact.index", "Restore.index", "Restore.term"), "the log shows it"),
             "Appended.index": CLIENTS,
             "Appended.term": CLIENTS,
             **{name: ROLE for kind in ROLES for name in named(kind)},

@@ -78,6 +78,9 @@ def _above_snapshot(message: Message | ElidedEntries, sender: Belief) -> Message
     log, beginning = sender.log, sender.log.beginning
     if isinstance(message, InstallSnapshot) and message.last_included_index <= sender.unshown:
         message = replace(message, members=None)  # they may have changed before the trace
+    if isinstance(message, InstallSnapshot) and message.members is not None:
+        # Learners are not compared: the first line need not name them all.
+        message = replace(message, members=replace(message.members, learners=frozenset()))
     match message:
         case ElidedEntries(request, count) if reaches_into_snapshot(message, log):
             left = max(0, request.prev_log_index + count - beginning.last_index)

@@ -188,14 +188,17 @@ class Parts:
     def _snapshot(
         self, place: Place, source: NodeId, destination: NodeId, fields: NamedSnapshotFields
     ) -> InstallSnapshot:
-        """A snapshot, without its learners: the first line need not name them all."""
         members = None
         if fields.members is not None:
-            voters, outgoing = (
+            voters, outgoing, learners = (
                 frozenset(self.address(place, name) for name in names)
-                for names in (fields.members.voters, fields.members.outgoing)
+                for names in (
+                    fields.members.voters,
+                    fields.members.outgoing,
+                    fields.members.learners,
+                )
             )
-            members = Members(voters=voters, outgoing=outgoing)
+            members = Members(voters, outgoing, learners)
         return InstallSnapshot(
             source=source,
             destination=destination,
