@@ -73,7 +73,6 @@ from tests.support.every_kind import (
 from tests.support.trace_writer import recorded
 
 CLIENTS = "no rule says anything of it"
-SNAPSHOTS = "told at a start alone: a server that takes a snapshot goes on in another trace"
 APPLIED = "it equals commit_index between steps"
 ROLE = "a trace tells which role it is; what it remembers is the server's own"
 
