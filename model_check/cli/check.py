@@ -195,7 +195,8 @@ def check_command(
         return _check_ladder(
             context, CoreSubject(setup.core, setup.mutant, workers, profile or PAPER, features)
         )
-    if lacking := set(context.params["properties"]) - set(setup.applicable_properties):
+    lacking = set(setup.properties) - set(setup.applicable_properties)
+    if lacking and given(context, ["properties"]):
         raise click.UsageError(
             f"{min(lacking)} is about a feature that is off: add --snapshots or --reads"
         )

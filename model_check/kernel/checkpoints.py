@@ -40,7 +40,7 @@ class Checkpoints:
     resume: bool = False
     """Whether to go on from the checkpoint in ``directory``. Otherwise, there must be none."""
     subject: Mapping[str, object] = field(default_factory=dict)
-    """What is explored, as JSON values by name. A search is only resumed if they are the same.
+    """The settings of the search, as JSON values by name. It is only resumed with the same ones.
 
     Any change of the system that affects the part explored so far is noticed without them, but
     cannot be named. The exception is a change of a global property."""

@@ -128,7 +128,7 @@ def test_a_leader_updates_indexes_on_a_new_reply_and_sends_more(
     after = leader_of(acknowledged.state)
     assert after.match_index[peer] == max(known, match_index)
     assert after.next_index[peer] == max(next_index, match_index + 1)
-    lacks_more = after.next_index[peer] <= state.log.last_index
+    lacks_more = bool(state.log.between(after.next_index[peer] - 1, state.log.last_index))
     assert len(sent(acknowledged)) == (match_index > known and lacks_more)
     rejected = step(config, state, Receive(replace(reply, success=False, match_index=0)))
     # Neither acknowledged entries nor those that a snapshot covers are sent again.

@@ -121,9 +121,9 @@ def test_the_first_violation_is_the_same(history: list[Shown]) -> None:
     for shown, expected in zip(history, violated_in(history), strict=True):
         found = {each.property for each in cluster.update(shown.server, [shown.belief(chains)])}
         # Logs must match even if they do not exist at the same time. If two entries are committed
-        # at one index, no other violation is reported.
+        # at one index, or logs do not match, other violations may go unreported.
         assert found <= expected | {"LogMatching"}
-        assert expected <= found or "StateMachineSafety" in found
+        assert expected <= found or found & {"StateMachineSafety", "LogMatching"}
         if found:
             break
 

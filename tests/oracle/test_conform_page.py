@@ -13,8 +13,9 @@ from typing import NamedTuple
 import pytest
 
 from model_check.cli.main import run
+from model_check.oracle.setup import reported_rules
 from model_check.present.html.verdict import write_verdict
-from spec.rules import RULES, RULES_BY_ID
+from spec.rules import RULES_BY_ID
 from tests.support.browser import drawn_in
 from tests.support.page import Page
 from tests.support.paths import SUPPORT, TESTS
@@ -101,7 +102,13 @@ def test_the_page_of_an_implementation_that_conforms(
     assert (judgement.code, judgement.report["verdict"]) == (0, "conforms")
     assert "toy: conforms" in page.words
     assert all(
-        text in page.words for text in (*says, shlex.join(TOY), f"all {len(RULES)}", "LogMatching")
+        text in page.words
+        for text in (
+            *says,
+            shlex.join(TOY),
+            f"all {len(reported_rules(frozenset()))}",
+            "LogMatching",
+        )
     )
     assert page.having("h1", "alarm") == page.having("rect", "alarming") == 0
     assert "To do it again" not in page.text

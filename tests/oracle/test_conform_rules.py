@@ -23,7 +23,7 @@ from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import PotentialViolation, check_rules
 from model_check.oracle.learn.table import Table
 from model_check.oracle.learn.witness import find_witness
-from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.conform import conform_report
 from model_check.present.text.conformance import text_of_conformance
 from model_check.raft.bounds import Bounds
@@ -31,7 +31,7 @@ from model_check.raft.check import Means, Setup, explore_system
 from raft_ref import Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ETCD, PAPER, Profile
-from spec.rules import RULES, RULES_BY_ID
+from spec.rules import RULES_BY_ID
 from spec.rules.rule import Mismatch
 from tests.oracle.test_conform import valid
 from tests.support.deadlines import out_of_time_when
@@ -237,7 +237,7 @@ def test_the_command_reports_the_broken_rule_and_replays_the_run(
     out = capsys.readouterr().out
     assert "violates: RESTART-VOTE after 2 actions" in out
     assert "A server keeps its vote of the current term across a restart." in out
-    assert f"rules        all {len(RULES)}, on" in out
+    assert f"rules        all {len(reported_rules(frozenset()))}, on" in out
     again = ["conform", "replay", str(schedule), "--property", "LogMatching"]
     assert run([*again, "--json", "-", "--", *TOY]) == 1
     report = json.loads(capsys.readouterr().out)

@@ -318,6 +318,9 @@ SWITCHES = {
     "Config.sticky": "Sticky",
     "Config.check_quorum": "CheckQuorum",
     "Config.transfer": "Transfer",
+    "Config.snapshots": "Snapshots",
+    "Config.read_index": "Reads",
+    "Config.lease_reads": "Reads",
 }
 """The constants of the specification in TLA+ that are fields of a configuration."""
 

@@ -84,8 +84,8 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "*.committed": DEPARTURE,
         "*.vote_granted": REFUSED,
         "PreVote.last_log_index": "it may claim any log, and the longest subsumes the others",
-        "RequestVote.by_transfer": LIVENESS,
-        "AppendEntriesReply.success": REFUSED,
+        "*.members": MEMBERS,
+        "AppendEntries.round": "a round is a step of its own: see spec.most_general.reads",
         "AppendEntriesReply.hint": REFUSED,
     },
     "proof": {
@@ -93,7 +93,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "AppendEntriesReply.hint": "no rule says anything of hints",
         "RequestVote.by_transfer": LIVENESS,
     },
-    "tla": {"*.committed": DEPARTURE},
+    "tla": {"*.committed": DEPARTURE, "*.members": MEMBERS},
     "wellformed": {
         "*.members": MEMBERS,
         "*.vote_granted": EITHER,

@@ -163,7 +163,7 @@ OF_FEATURES = sorted(ALL_MUTANTS.keys() - MUTANTS.keys())
 
 def test_no_mutant_and_no_rule_of_a_feature_is_left_out() -> None:
     assert set(OF_FEATURES) <= LIVENESS_BUGS.keys() | STEP_BUGS.keys()
-    assert NEEDED_FOR_LIVENESS.keys() == {rule.id for rule in FEATURE_RULES}
+    assert NEEDED_FOR_LIVENESS.keys() == {rule.id for rule in FEATURE_RULES if rule.serves_liveness}
 
 
 @pytest.mark.parametrize(

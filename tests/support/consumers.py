@@ -61,6 +61,7 @@ from spec.observation.evidence import (
     MonitorState,
     updated_evidence,
 )
+from spec.observation.reads import ReadEvidence
 from spec.proof import vocabulary
 from spec.properties import RaftStep
 from spec.property_forms import Renaming, Step
@@ -285,10 +286,20 @@ def most_general(kind: type, samples: Samples) -> list[str]:
 @cache
 def _said() -> frozenset[Message]:
     """All that the most general server says, in the states of a small scope."""
-    scope = Scope(servers=3, max_term=2, max_log=2, election_extensions=True)
-    allowed, servers = AllowedMessages(scope, GUARDS), frozenset({1, 2, 3})
+    scope = Scope(
+        servers=3,
+        max_term=2,
+        max_log=2,
+        election_extensions=True,
+        snapshots=True,
+        rounds=1,
+        leases=True,
+        transfers=True,
+    )
+    guards = [each for each in GUARDS if each.id != "LEASE-TRANSFER"]  # which restricts TimeoutNow
+    allowed, servers = AllowedMessages(scope, guards), frozenset({1, 2, 3})
     roles: tuple[Role, ...] = (Follower(), Candidate(frozenset()), Leader(IndexMap(), IndexMap()))
-    logs = Log(), Log((Entry(1, "v1"), Entry(1, "v1")))
+    logs = Log(), Log((Entry(1, "v1"), Entry(1, "v1"))), Log((), 1, 2)
     return frozenset(
         message
         for server, term, vote, log, role, index in product(
@@ -299,7 +310,7 @@ def _said() -> frozenset[Message]:
                 server,
                 Members.all_voting(servers),
                 NodeState(PersistentState(term, vote, log), role, index, index),
-                Evidence(confirmed_index=index),
+                Evidence(confirmed_index=index, reads=ReadEvidence(received=index)),
             )
         )
     )

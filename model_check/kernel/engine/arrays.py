@@ -23,7 +23,7 @@ class GrowingArray(Generic[Whole]):
         self._length = 0
         self._pending: list[int | Sequence[int]] = []
         self.checksum = 0
-        """Of all that was written, up to the last access to `array`."""
+        """The checksum of all that was written, up to the last access to `array`."""
 
     def __len__(self) -> int:
         return self._length + len(self._pending)
@@ -70,7 +70,7 @@ class Lookup:
         self._length = 0
         self._pending: list[tuple[int, int, int]] = []
         self.checksum = 0
-        """Of all entries up to the last call of `arrays`."""
+        """The checksum of all entries up to the last call of `arrays`."""
 
     def enter(self, high: int, low: int, value: int) -> None:
         """Enter the value of the key ``(high, low)``, which must be new."""

@@ -171,7 +171,7 @@ class StorageBudget:
         return self._of_rows
 
     def exhausted(self, partitions: Sequence[StatePartition]) -> str | None:
-        """What the next batch might exceed, as in "stopped by ..."; None if there is room."""
+        """The limit that the next batch might exceed, as in "stopped by ..."; or None."""
         used = memory_used()
         if self._spill is not None:
             # A write to a mapped file on a full disk kills the process. Rows may also widen.

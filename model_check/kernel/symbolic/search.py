@@ -120,8 +120,12 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
             found.stopped_by = self._deadline.interrupted(interrupt)
         except _BudgetExhausted as exhausted:
             found.stopped_by = str(exhausted)
-        self._update_figures()
-        found.verdict = verdict(found)
+        with self._deadline.finishing():
+            self._update_figures()
+            found.verdict = verdict(found)
+            # Otherwise the garbage collector traverses the diagrams as soon as it is enabled again,
+            # and the deadline's signal would discard the result.
+            self._diagrams.collect([])
         return found
 
     def _search(self) -> None:
