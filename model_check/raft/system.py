@@ -116,7 +116,9 @@ def _read_events(bounds: Bounds, config: Config, reads: Reads) -> Iterator[Exten
     """A leader's next read, with the lowest free number, and the expiry of its oldest lease."""
     most = min(bounds.max_rounds, len(reads.waiting) + 1)
     free = {*range(1, most + 1)} - {each.id for each in reads.waiting}
-    if free and (reads.round < bounds.max_rounds or leases.holds_lease(config, reads)):
+    # Another core may begin a round in spite of its lease; it must not do so without end.
+    needs_no_round = reads.round == bounds.max_rounds and leases.holds_lease(config, reads)
+    if free and (reads.round < bounds.max_rounds or needs_no_round):
         yield ReadRequest(min(free))
     if config.lease_reads and reads.expired < reads.round:
         yield LeaseExpired(reads.expired + 1)

@@ -120,7 +120,7 @@ def every_election_overrides_lease(config: Config, state: NodeState) -> Transiti
     leases.holds_lease,
     rule=GRANTING,
     bounds=_script(
-        "timeout 1, request 1, heartbeat 1, heartbeat 1, timeout 2, request 2, read 1",
+        "timeout 1, request 1, heartbeat 1, heartbeat 1, timeout 2, request 2, reads",
         max_rounds=2,
         servers=2,
     ),
