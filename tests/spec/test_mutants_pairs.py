@@ -83,9 +83,11 @@ def test_with_either_extension_off_the_mutant_holds(bug: str) -> None:
             script.insert(
                 script.index("request 2") if "request 2" in script else len(script), "timeout 2"
             )
-        if name == "snapshots" and bounds.disk == "async":  # there are other writes now
-            script = [*(line for line in script if not line.startswith("write")), "writes"]
+        if name == "snapshots" and bounds.disk == "async":  # nor is the snapshot written
+            assert script.pop(bounds.script.index("compact 1")) == "write 1"
         without = replace(bounds, script=tuple(script), **{name: off})
         found = check(Setup(bounds=without, mutant=bug), means=Means(eager=True)).exploration
         assert found.verdict == "holds", name
-        assert {"commit", "leader_change"} <= found.reached.keys(), name
+        # The second candidate wins, or is refused because it lacks the committed entry.
+        assert "commit" in found.reached, name
+        assert found.reached.keys() & {"leader_change", "vote_refused_for_log"}, name
