@@ -97,9 +97,18 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
     """The recording of a run of the implementation ``name``."""
 
     def recorded(step: LearntStep) -> FindingStep:
-        state = step.state.persistent, role_name(step.state.role), step.state.commit_index
-        outputs = step.messages, step.applied, step.redirect, step.failure, step.restored
-        return FindingStep(*state, *outputs, answers=step.answers, reads=step.state.reads)
+        return FindingStep(
+            step.state.persistent,
+            role_name(step.state.role),
+            step.state.commit_index,
+            step.messages,
+            step.applied,
+            step.redirect,
+            step.failure,
+            step.restored,
+            step.answers,
+            step.state.reads,
+        )
 
     recording = FindingRecord(
         name,

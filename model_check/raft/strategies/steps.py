@@ -273,7 +273,7 @@ def events_at(config: Config, state: NodeState) -> st.SearchStrategy[Event]:
 
 @st.composite
 def _events(draw: st.DrawFn, config: Config, received: st.SearchStrategy[Message]) -> Event:
-    added: dict[type[Event], tuple[st.SearchStrategy[int], ...]] = {
+    added: dict[type, tuple[st.SearchStrategy[int], ...]] = {
         ContactLost: (),
         QuorumCheck: (),
         TransferTimeout: (),
@@ -285,7 +285,8 @@ def _events(draw: st.DrawFn, config: Config, received: st.SearchStrategy[Message
     used = [kind for kind in added if is_used(config, kind)]
     if used and draw(st.integers(0, 3)) == 3:
         kind = draw(st.sampled_from(used))
-        return draw(st.builds(kind, *added[kind]))
+        event: Event = draw(st.builds(kind, *added[kind]))
+        return event
     # Kinds of events with more variety are drawn more often.
     bare: list[Event] = [ElectionTimeout(), HeartbeatTimeout(), Restart()]
     choice = draw(st.integers(0, 4 if received.is_empty else 14))
