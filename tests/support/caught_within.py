@@ -20,10 +20,11 @@ from model_check.kernel.explore import Beam, Budget
 from model_check.raft.bounds import scripted
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.system import AnyDiskAction
 from model_check.studies.kept_runs import kept_actions
-from model_check.studies.ladder.detection import KNOWN_BUGS
 
+BASIC_BUGS = known_bugs(())
 SHORT_SEARCH = Budget(max_states=200_000), Means(workers=1, symmetry=False, beam=Beam(width=300))
 
 
@@ -49,9 +50,9 @@ def is_caught(bug: str, setup: Setup) -> bool:
 
 def caught_within(options: list[str]) -> list[str]:
     setup = setup_from(check_command.make_context("check", options))
-    return [bug for bug in KNOWN_BUGS if is_caught(bug, setup)]
+    return [bug for bug in BASIC_BUGS if is_caught(bug, setup)]
 
 
 if __name__ == "__main__":
     caught = caught_within(sys.argv[1:])
-    sys.stdout.write(f"at least {len(caught)} of {len(KNOWN_BUGS)}: {', '.join(caught)}\n")
+    sys.stdout.write(f"at least {len(caught)} of {len(BASIC_BUGS)}: {', '.join(caught)}\n")
