@@ -74,11 +74,10 @@ def test_a_transfer_of_leadership_conforms(record: Record) -> None:
     assert verdict_on(lines).verdict == "conforms"
 
 
-@pytest.mark.xfail(raises=AssertionError, reason="the rules do not cover snapshots yet")
+@pytest.mark.slow
 def test_a_snapshot_for_a_restarted_server_conforms(record: Record) -> None:
     lines = record("write", "kill", "write", "compact", "write", "restart", "write")
-    if not any(b'"InstallSnapshotReply"' in line for line in lines):
-        pytest.fail("no server has installed a snapshot", pytrace=False)
+    assert any(b'"raft.InstallSnapshot"' in line for line in lines)
     assert verdict_on(lines).verdict == "conforms"
 
 
