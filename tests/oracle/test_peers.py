@@ -116,8 +116,8 @@ def test_etcd_conforms_in_a_million_steps(build: Build) -> None:
         ("vote-without-log-check", "PREVOTE-UP-TO-DATE"),
         ("vote-not-persisted", "RESTART-VOTE"),
         ("prev-term-not-checked", "FOLLOWER-PREV-MATCH"),
-        ("conflict-keeps-old-entry", "ACK-CONFIRMED"),
-        ("commit-old-term-by-counting", "COMMIT-CURRENT-TERM"),
+        pytest.param("conflict-keeps-old-entry", "ACK-CONFIRMED", marks=pytest.mark.slow),
+        pytest.param("commit-old-term-by-counting", "COMMIT-CURRENT-TERM", marks=pytest.mark.slow),
     ],
 )
 def test_etcd_without_a_rule_is_caught_behind_its_pre_votes(
