@@ -10,9 +10,12 @@ Start reading at `raft_ref.node`. References such as §5.2 and Figure 2 are to D
 J. Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", 2014.
 """
 
+from raft_ref.config import Config, Window
 from raft_ref.events import (
     Appended,
     Apply,
+    ChangeRefused,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -53,13 +56,13 @@ from raft_ref.types import (
     NOOP,
     Candidate,
     Command,
-    Config,
     Entry,
     Follower,
     Index,
     IndexMap,
     Leader,
     Log,
+    Members,
     NodeId,
     NodeState,
     PersistentState,
@@ -67,7 +70,6 @@ from raft_ref.types import (
     Role,
     RoleName,
     Term,
-    Window,
     role_name,
 )
 from raft_ref.wellformed import MalformedEvent
@@ -79,6 +81,8 @@ __all__ = [
     "Appended",
     "Apply",
     "Candidate",
+    "ChangeRefused",
+    "ChangeRequest",
     "ClientRequest",
     "Command",
     "CommitClaim",
@@ -98,6 +102,7 @@ __all__ = [
     "LeaseExpired",
     "Log",
     "MalformedEvent",
+    "Members",
     "Message",
     "NodeId",
     "NodeState",

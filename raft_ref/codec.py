@@ -24,8 +24,8 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn, TypeAlias, TypeVar, assert_never, cast, get_args
 
+from raft_ref.config import Config, Window
 from raft_ref.events import Event, Output, Transition
-from raft_ref.members import Members
 from raft_ref.messages import CommitClaim, ConflictHint, Message
 from raft_ref.schema import (
     Array,
@@ -42,16 +42,15 @@ from raft_ref.schema import (
     shape_of,
 )
 from raft_ref.types import (
-    Config,
     Entry,
     IndexMap,
     Log,
+    Members,
     NodeState,
     PersistentState,
     Reads,
     Role,
     WaitingRead,
-    Window,
 )
 
 JSON: TypeAlias = "bool | int | str | list[JSON] | dict[str, JSON] | None"

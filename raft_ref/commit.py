@@ -10,9 +10,10 @@ from __future__ import annotations
 from bisect import bisect_left
 from dataclasses import replace
 
+from raft_ref.config import Config
 from raft_ref.events import Apply, Transition
 from raft_ref.members import members
-from raft_ref.types import Config, Index, Leader, NodeState
+from raft_ref.types import Index, Leader, NodeState
 
 
 def has_majority(config: Config, state: NodeState, leader: Leader, index: Index) -> bool:

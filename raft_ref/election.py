@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from raft_ref import commit, replication
+from raft_ref.config import Config
 from raft_ref.events import Output, ResetElectionTimer, Send, Transition
 from raft_ref.extensions import noop
 from raft_ref.members import members
 from raft_ref.messages import RequestVote, RequestVoteReply
 from raft_ref.types import (
     Candidate,
-    Config,
     Follower,
     Index,
     IndexMap,
@@ -104,7 +104,7 @@ def count_votes(config: Config, state: NodeState, votes_granted: frozenset[NodeI
 def become_leader(config: Config, state: NodeState) -> Transition:
     """Figure 2, Leaders: reinitialize ``nextIndex[]`` and ``matchIndex[]``, and send heartbeats to
     all, to establish authority and prevent new elections (§5.2, §5.3)."""
-    peers = members(config, state).peers(config.id)
+    peers = config.peers  # including those that may become members later
     leader = Leader(
         next_index=IndexMap.uniform(peers, state.log.last_index + 1),
         match_index=IndexMap.uniform(peers, 0),

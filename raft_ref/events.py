@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from raft_ref.messages import Message
-from raft_ref.types import Command, Entry, Index, NodeId, NodeState, ReadId, Round, Term
+from raft_ref.types import Command, Entry, Index, Members, NodeId, NodeState, ReadId, Round, Term
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +92,17 @@ class LeaseExpired:
     round: Round
 
 
+@dataclass(frozen=True, slots=True)
+class ChangeRequest:
+    """An operator asks the leader to append this configuration (§6).
+
+    To change several voters, name the current ones as ``outgoing``; to leave that joint
+    configuration, ask for it without them.
+    """
+
+    members: Members
+
+
 BasicEvent: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
 """The events of Figure 2."""
 
@@ -103,6 +114,7 @@ ExtensionEvent: TypeAlias = (
     | Compact
     | ReadRequest
     | LeaseExpired
+    | ChangeRequest
 )
 """The events of extensions. They do not change a server without the extension."""
 
@@ -181,8 +193,25 @@ class ReadLost:
     id: ReadId
 
 
+@dataclass(frozen=True, slots=True)
+class ChangeRefused:
+    """Answers a `ChangeRequest` that is not accepted. The other answers are those of a
+    `ClientRequest`."""
+
+    reason: str
+    """``unsupported``, or one of the words of `extensions.membership.refusal`."""
+
+
 Output: TypeAlias = (
-    Send | Apply | Appended | NotLeader | ResetElectionTimer | Restore | ReadReady | ReadLost
+    Send
+    | Apply
+    | Appended
+    | NotLeader
+    | ResetElectionTimer
+    | Restore
+    | ReadReady
+    | ReadLost
+    | ChangeRefused
 )
 
 
@@ -200,3 +229,7 @@ class Transition:
     def then(self, *outputs: Output) -> Transition:
         """The same transition with ``outputs`` appended."""
         return replace(self, outputs=self.outputs + outputs)
+
+    def followed_by(self, later: Transition) -> Transition:
+        """This transition and a ``later`` one from its state, as one."""
+        return Transition(later.state, self.outputs + later.outputs)

@@ -10,11 +10,14 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import Final
 
+from raft_ref.config import Config
 from raft_ref.schema import fields_of
-from raft_ref.types import Config
 
 FEATURES: Final = {each.json_name: each for each in fields_of(Config) if each.is_extension}
 """By name: the field of `Config` that turns the feature on."""
+
+MEMBERSHIP: Final = frozenset({"single_server_changes", "joint_consensus"})
+"""The features with which the members can change."""
 
 
 def features_of(config: Config) -> list[str]:

@@ -10,9 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Annotated, TypeAlias
 
-from raft_ref.members import Members
 from raft_ref.schema import EXTENSION, AtLeast
-from raft_ref.types import Entry, Index, NodeId, Round, Term
+from raft_ref.types import Entry, Index, Members, NodeId, Round, Term
 
 
 @dataclass(frozen=True, slots=True)

@@ -50,8 +50,10 @@ from __future__ import annotations
 
 from typing import assert_never
 
-from raft_ref import election, replication
+from raft_ref import election, reconfiguration, replication
+from raft_ref.config import Config
 from raft_ref.events import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -64,12 +66,13 @@ from raft_ref.events import (
     QuorumCheck,
     ReadRequest,
     Receive,
+    ResetElectionTimer,
     Restart,
     TransferRequest,
     TransferTimeout,
     Transition,
 )
-from raft_ref.extensions import contact, leases, prevote, reads, snapshots, transfer
+from raft_ref.extensions import contact, leases, membership, prevote, reads, snapshots, transfer
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -82,7 +85,7 @@ from raft_ref.messages import (
     TimeoutNow,
     proposes_term,
 )
-from raft_ref.types import Config, Follower, NodeState
+from raft_ref.types import Follower, Leader, NodeState
 from raft_ref.wellformed import check_message
 
 
@@ -96,6 +99,8 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
         MalformedEvent: if the event holds a message that contradicts itself or the configuration.
     """
     transition = handle_event(config, state, event)
+    if config.changes_members and isinstance(transition.state.role, Leader):
+        transition = reconfiguration.follow_up(config, state, transition)
     if (config.read_index or config.lease_reads) and not isinstance(event, Restart):
         return reads.answer_reads(state, transition)
     return transition
@@ -104,6 +109,8 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
 def handle_event(config: Config, state: NodeState, event: Event) -> Transition:
     """Handle an event, without answering the reads that have waited for it."""
     match event:
+        case ElectionTimeout() if not membership.may_lead(config, state):
+            return contact.handle_contact_lost(state).then(ResetElectionTimer())
         case ElectionTimeout() if config.pre_vote:
             return after_pre_votes(config, prevote.start_pre_vote(config, state))
         case ElectionTimeout():
@@ -119,7 +126,8 @@ def handle_event(config: Config, state: NodeState, event: Event) -> Transition:
             check_message(message, receiver=config.id, known=config.known)
             return handle_message(config, state, message)
         case Restart():
-            return Transition(leases.wait_after_restart(config, restart(state)))
+            state = leases.wait_after_restart(config, restart(state))
+            return membership.recover_commit_index(config, state)
         case _:
             return handle_extension_event(config, state, event)
 
@@ -141,6 +149,8 @@ def handle_extension_event(config: Config, state: NodeState, event: ExtensionEve
             return reads.handle_read_request(config, state, event)
         case LeaseExpired():
             return leases.handle_lease_expired(config, state, event)
+        case ChangeRequest():
+            return reconfiguration.handle_change_request(config, state, event)
         case _:
             assert_never(event)
 
@@ -187,13 +197,12 @@ def after_pre_votes(config: Config, counted: Transition) -> Transition:
     """Start the election if a quorum has now granted pre-votes (dissertation §9.6)."""
     if not prevote.has_quorum(config, counted.state):
         return counted
-    started = election.start_election(config, counted.state)
-    return Transition(started.state, counted.outputs + started.outputs)
+    return counted.followed_by(election.start_election(config, counted.state))
 
 
 def handle_timeout_now(config: Config, state: NodeState, request: TimeoutNow) -> Transition:
     """Start the election that the leader asks for, without a pre-vote (dissertation §3.10)."""
-    if not transfer.obeys(config, state, request):
+    if not transfer.obeys(config, state, request) or not membership.may_lead(config, state):
         return Transition(state)
     return transfer.marked(election.start_election(config, state))
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from raft_ref import commit
+from raft_ref.config import Config
 from raft_ref.events import (
     Appended,
     ClientRequest,
@@ -24,17 +25,7 @@ from raft_ref.messages import (
     LeaderRequest,
     as_append_entries,
 )
-from raft_ref.types import (
-    Config,
-    Entry,
-    Follower,
-    Index,
-    Leader,
-    Log,
-    NodeId,
-    NodeState,
-    Term,
-)
+from raft_ref.types import Entry, Follower, Index, Leader, Log, NodeId, NodeState, Term
 
 # --- leaders ---------------------------------------------------------------------------------
 
@@ -248,6 +239,8 @@ def handle_install_snapshot(
     leader, then answer as if it were a heartbeat (§7)."""
     installed = Transition(state)
     is_current = request.term == state.current_term and not isinstance(state.role, Leader)
+    if not config.changes_members:  # then no log names any members
+        request = replace(request, members=None)
     if config.snapshots and is_current:
         installed = snapshots.install(state, request)
     answered = handle_append_entries(config, installed.state, as_append_entries(request))

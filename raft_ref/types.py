@@ -1,4 +1,4 @@
-"""The data types of Raft: terms, entries, the log, the roles, and a server's state.
+"""The data types of Raft: terms, members, entries, the log, the roles, and a server's state.
 
 All values are immutable, and compare and hash by content. The names are those of Figure 2 in
 Python's spelling (``currentTerm`` is ``current_term``).
@@ -10,12 +10,12 @@ The role is a sum type: only a `Candidate` has votes, and only a `Leader` has ``
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Annotated, Final, Literal, Self, TypeAlias, assert_never
 
-from raft_ref.schema import EXTENSION, AtLeast, JsonName, Kind
+from raft_ref.schema import EXTENSION, JsonName, Kind
 
 NodeId: TypeAlias = Annotated[int, Kind.SERVER]
 """Identifies one server of the cluster."""
@@ -37,89 +37,60 @@ Round: TypeAlias = int
 
 
 @dataclass(frozen=True, slots=True)
-class Window:
-    """The limit on what a leader may have sent to one peer without an acknowledgement.
+class Members:
+    """A configuration: the servers of a cluster, and which of them have a vote (§6).
 
-    Raises:
-        ValueError: if one of the limits is below 1.
+    Only this class decides what a quorum is; nothing else computes a majority.
     """
 
-    max_entries: Annotated[int, AtLeast(1)]
-    max_size: Annotated[int, AtLeast(1)] | None = None
-    """In characters of commands; None for no limit. The last entry sent may exceed it."""
+    voters: frozenset[NodeId]
+    """The servers whose votes and acknowledgements count."""
+    outgoing: frozenset[NodeId] = frozenset()
+    """In a joint configuration, the voters of the old configuration; otherwise empty (§6)."""
+    learners: frozenset[NodeId] = frozenset()
+    """Servers that receive the log but count towards no quorum (dissertation §4.2.1). One that is
+    also among ``outgoing`` keeps its vote until the joint configuration is left."""
 
-    def __post_init__(self) -> None:
-        for name in ("max_entries", "max_size"):
-            limit = getattr(self, name)
-            if limit is not None and limit < 1:
-                raise ValueError(f"{name} of a window must be at least 1, not {limit}")
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Config:
-    """The settings of one server, which never change.
-
-    Raises:
-        ValueError: if ``id`` is not one of ``servers``, one of these is negative,
-            ``max_entries_per_append`` or ``max_size_per_append`` is below 1, or both kinds of reads
-            are on.
-    """
-
-    id: NodeId
-    servers: frozenset[NodeId]
-    """All servers of the cluster, including this one."""
-    max_entries_per_append: Annotated[int, AtLeast(1)] = 64
-    """The most entries in one AppendEntries. §5.3 does not limit them."""
-    max_size_per_append: Annotated[int, AtLeast(1)] | None = field(default=None, metadata=EXTENSION)
-    """The most characters of commands in one AppendEntries; None for no limit. A single entry may
-    be longer."""
-    conflict_hints: bool = field(default=False, metadata=EXTENSION)
-    """Whether a rejection says where the logs conflict; see `extensions.conflict_hints`."""
-    pipelining: Window | None = field(default=None, metadata=EXTENSION)
-    """How much a leader may send ahead of acknowledgements; None if it does not pipeline. See
-    `extensions.pipelining`."""
-    noop: bool = field(default=False, metadata=EXTENSION)
-    """Whether a new leader appends an entry without a command; see `extensions.noop`."""
-    pre_vote: bool = field(default=False, metadata=EXTENSION)
-    """Whether a server asks for pre-votes before an election; see `extensions.prevote`."""
-    sticky: bool = field(default=False, metadata=EXTENSION)
-    """Whether a server that has a leader ignores candidates; see `extensions.contact`."""
-    check_quorum: bool = field(default=False, metadata=EXTENSION)
-    """Whether a leader that no quorum answers steps down; see `extensions.contact`."""
-    transfer: bool = field(default=False, metadata=EXTENSION)
-    """Whether leadership can be transferred; see `extensions.transfer`."""
-    snapshots: bool = field(default=False, metadata=EXTENSION)
-    """Whether logs are compacted, and snapshots sent; see `extensions.snapshots`."""
-    read_index: bool = field(default=False, metadata=EXTENSION)
-    """Whether a leader answers reads, each after a round of heartbeats; see `extensions.reads`."""
-    lease_reads: bool = field(default=False, metadata=EXTENSION)
-    """Whether it answers reads, without a round while it has a lease; see `extensions.leases`."""
-
-    def __post_init__(self) -> None:
-        if self.read_index and self.lease_reads:
-            raise ValueError("choose read_index or lease_reads, not both")
-        if self.id not in self.servers:
-            raise ValueError(f"server {self.id} is not one of the servers {sorted(self.servers)}")
-        if min(self.servers) < 0:
-            raise ValueError(f"servers must not be negative: {sorted(self.servers)}")
-        if self.max_entries_per_append < 1:
-            raise ValueError(
-                f"max_entries_per_append must be at least 1, not {self.max_entries_per_append}"
-            )
-        if self.max_size_per_append is not None and self.max_size_per_append < 1:
-            raise ValueError(
-                f"max_size_per_append must be at least 1, not {self.max_size_per_append}"
-            )
+    @classmethod
+    def all_voting(cls, servers: Iterable[NodeId]) -> Members:
+        """Members that all have a vote."""
+        return cls(frozenset(servers))
 
     @property
-    def known(self) -> frozenset[NodeId]:
-        """The servers whose messages this one accepts, whether or not they are members (§6)."""
-        return self.servers
+    def servers(self) -> frozenset[NodeId]:
+        """All members, with or without a vote."""
+        return self.voters | self.outgoing | self.learners
 
     @property
-    def peers(self) -> tuple[NodeId, ...]:
-        """The other servers, in ascending order."""
-        return tuple(sorted(self.servers - {self.id}))
+    def halves(self) -> tuple[frozenset[NodeId], frozenset[NodeId]]:
+        """The new and the old voters: all that a quorum depends on."""
+        return self.voters, self.outgoing
+
+    def is_quorum(self, servers: frozenset[NodeId]) -> bool:
+        """Whether ``servers`` include more than half of the voters; in a joint configuration, more
+        than half of the old voters and more than half of the new ones (§5.2, §6)."""
+        return _is_majority(servers, self.voters) and (
+            not self.outgoing or _is_majority(servers, self.outgoing)
+        )
+
+    def reached_by_quorum(self, numbers: Mapping[NodeId, int]) -> int:
+        """The highest number that all servers of some quorum have reached; 0 if there is none."""
+        for number in sorted(numbers.values(), reverse=True):
+            if self.is_quorum(frozenset(each for each in numbers if numbers[each] >= number)):
+                return number
+        return 0
+
+    def is_voter(self, server: NodeId) -> bool:
+        """Whether the votes and acknowledgements of ``server`` count."""
+        return server in self.voters or server in self.outgoing
+
+    def peers(self, server: NodeId) -> tuple[NodeId, ...]:
+        """All members but ``server``, in ascending order."""
+        return tuple(sorted(self.servers - {server}))
+
+
+def _is_majority(some: frozenset[NodeId], servers: frozenset[NodeId]) -> bool:
+    return 2 * len(some & servers) > len(servers)
 
 
 Payload: TypeAlias = Command | None
@@ -135,6 +106,8 @@ class Entry:
 
     term: Term
     payload: Annotated[Payload, JsonName("command")]
+    members: Members | None = field(default=None, metadata=EXTENSION)
+    """In a *configuration entry*, the new members (§6). The core gives it no command."""
 
     @property
     def size(self) -> int:
@@ -143,11 +116,14 @@ class Entry:
 
     def __lt__(self, other: Entry) -> bool:
         """An arbitrary order, so that reports are deterministic: a no-op before any command."""
-        own = self.term, self.payload is not NOOP, self.payload
-        return own < (other.term, other.payload is not NOOP, other.payload)
+        return self._rank() < other._rank()
+
+    def _rank(self) -> tuple[object, ...]:
+        groups = (*self.members.halves, self.members.learners) if self.members else ()
+        return self.term, self.payload is not NOOP, self.payload, [sorted(each) for each in groups]
 
 
-@dataclass(frozen=True, slots=True, order=True)
+@dataclass(frozen=True, slots=True)
 class Log:
     """The entries that a server holds, after the prefix that a snapshot has replaced (§7).
 
@@ -158,6 +134,12 @@ class Log:
     entries: tuple[Entry, ...] = ()
     snapshot_index: Index = 0
     snapshot_term: Term = 0
+    snapshot_members: Members | None = field(default=None, metadata=EXTENSION)
+    """The members as of the base, so at first the initial ones; None if all servers vote."""
+
+    def __lt__(self, other: Log) -> bool:
+        """An arbitrary order, so that reports are deterministic."""
+        return (self.entries, self.base) < (other.entries, other.base)
 
     @property
     def base(self) -> tuple[Index, Term]:
@@ -204,6 +186,16 @@ class Log:
         """Index of the last entry of ``term`` or an earlier term; the base's if there is none."""
         return self.snapshot_index + bisect_right(self.entries, term, key=_term_of)
 
+    def configuration_index(self, until: Index) -> Index:
+        """Index of the last configuration entry up to ``until``; the base's if there is none."""
+        held = range(min(until, self.last_index) - self.snapshot_index, 0, -1)
+        return self.snapshot_index + next((n for n in held if self.entries[n - 1].members), 0)
+
+    def members_at(self, index: Index) -> Members | None:
+        """The members of the last configuration entry up to ``index``, or else of the base."""
+        entry = self.entry_at(self.configuration_index(index))
+        return self.snapshot_members if entry is None else entry.members
+
     def append(self, *entries: Entry) -> Log:
         """This log with ``entries`` appended."""
         return replace(self, entries=self.entries + entries)
@@ -221,7 +213,7 @@ class Log:
         term = self.term_at(index)
         if term is None:
             raise ValueError(f"the log has no entry {index}")
-        return Log(self.between(index, self.last_index), index, term)
+        return Log(self.between(index, self.last_index), index, term, self.members_at(index))
 
 
 def _term_of(entry: Entry) -> Term:
@@ -323,6 +315,8 @@ class Reads:
     """The last round whose lease has expired."""
     has_transferred: bool = False
     """Whether it has given up leases, because it began a transfer."""
+    revoked: Round = field(default=0, metadata=EXTENSION)
+    """The last round that was confirmed before the voters changed; it gives no lease."""
 
 
 @dataclass(frozen=True, slots=True)

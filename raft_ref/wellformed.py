@@ -29,7 +29,7 @@ from raft_ref.messages import (
     TimeoutNow,
     claim_in,
 )
-from raft_ref.types import Index, NodeId, Term
+from raft_ref.types import Index, Members, NodeId, Term
 
 
 class MalformedEvent(ValueError):
@@ -68,6 +68,9 @@ def check_message(message: Message, *, receiver: NodeId, known: AbstractSet[Node
         message.destination,
     )
     check_contents(message)
+    for named in filter(None, _configurations_in(message)):
+        allowed = f"among the servers {sorted(known)}"
+        _require(named.servers <= known, "members", allowed, sorted(named.servers))
 
 
 def check_contents(message: Message) -> None:
@@ -95,6 +98,12 @@ def check_contents(message: Message) -> None:
         _require(claim.index >= 1, "committed.index", "at least 1", claim.index)
         allowed = f"from 1 to the message's term {message.term}"
         _require(1 <= claim.term <= message.term, "committed.term", allowed, claim.term)
+
+
+def _configurations_in(message: Message) -> list[Members | None]:
+    if isinstance(message, AppendEntries):
+        return [entry.members for entry in message.entries]
+    return [message.members] if isinstance(message, InstallSnapshot) else []
 
 
 def _check_append_entries(message: AppendEntries) -> None:

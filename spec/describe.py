@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from raft_ref.types import NOOP, Entry, Index, Log, NodeId, Term
+from raft_ref.types import NOOP, Entry, Index, Log, Members, NodeId, Term
 
 NO_ENTRY = "no entry"
 
@@ -14,10 +14,20 @@ def servers_text(servers: Iterable[NodeId]) -> str:
     return ", ".join(f"S{server}" for server in sorted(servers)) or "no server"
 
 
+def members_text(members: Members) -> str:
+    """A configuration."""
+    others = {"outgoing voters": members.outgoing, "learners": members.learners}
+    named = (f"; {name} {servers_text(each)}" for name, each in others.items() if each)
+    return f"voters {servers_text(members.voters)}{''.join(named)}"
+
+
 def entry_text(entry: Entry | None) -> str:
     """An entry, or that there is none. The command is quoted, so that it takes one line."""
     if entry is None:
         return NO_ENTRY
+    if entry.members is not None:
+        command = "" if entry.payload is NOOP else f" {entry.payload!r}"
+        return f"the configuration{command} ({members_text(entry.members)}) of term {entry.term}"
     return f"{'a no-op' if entry.payload is NOOP else repr(entry.payload)} of term {entry.term}"
 
 
@@ -40,7 +50,8 @@ def entry_at(log: Log, index: Index) -> str:
 
 def base_text(log: Log) -> str:
     """The index and term of the last entry that a snapshot has replaced."""
-    return f"up to index {log.snapshot_index} of term {log.snapshot_term}"
+    members = f" ({members_text(log.snapshot_members)})" if log.snapshot_members else ""
+    return f"up to index {log.snapshot_index} of term {log.snapshot_term}{members}"
 
 
 def position_text(term: Term, index: Index) -> str:

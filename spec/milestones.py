@@ -26,6 +26,7 @@ from raft_ref.events import (
     Restart,
     Send,
 )
+from raft_ref.features import MEMBERSHIP
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -37,6 +38,12 @@ from raft_ref.messages import (
     TimeoutNow,
 )
 from raft_ref.types import NOOP, Candidate, Follower, Leader, NodeState
+from spec.membership_milestones import (
+    LEARNER_PROMOTED,
+    OF_CHANGES,
+    OF_JOINT_CONSENSUS,
+    WITH_CHANGES,
+)
 from spec.observation.disk import disk_of, holds_base
 from spec.observation.observed_step import becomes_leader
 from spec.observation.shared_log import differences
@@ -201,7 +208,8 @@ def _lost_write(step: RaftStep) -> bool:
 
 
 def _noop_committed(step: RaftStep) -> bool:
-    return any(isinstance(each, Apply) and each.entry.payload is NOOP for each in step.outputs)
+    applied = (each.entry for each in step.outputs if isinstance(each, Apply))
+    return any(entry.payload is NOOP and entry.members is None for entry in applied)
 
 
 def _pre_vote_answers(step: RaftStep) -> Iterator[bool]:
@@ -399,6 +407,8 @@ FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
             _snapshot_outdated,
         ),
     ),
+    "single_server_changes": OF_CHANGES,
+    "joint_consensus": (*OF_CHANGES, *OF_JOINT_CONSENSUS),
     "read_index": _OF_READS,
     "lease_reads": (
         *_OF_READS,
@@ -411,12 +421,19 @@ FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
 
 def milestones_of(features: Container[str]) -> tuple[RaftMilestone, ...]:
     """The milestones of Figure 2, and those of ``features``."""
-    added = (each for name, each in FEATURE_MILESTONES.items() if name in features)
+    added = [each for name, each in FEATURE_MILESTONES.items() if name in features]
+    if any(name in features for name in MEMBERSHIP):
+        added += [(each,) for name, each in WITH_CHANGES.items() if name in features]
     return tuple(dict.fromkeys(chain(MILESTONES, *added)))
 
 
 DESCRIPTIONS = {
     each.name: each.description
-    for each in (*milestones_of(FEATURE_MILESTONES), OUTSTANDING_WRITE, LOST_WRITE)
+    for each in (
+        *milestones_of(FEATURE_MILESTONES),
+        OUTSTANDING_WRITE,
+        LOST_WRITE,
+        LEARNER_PROMOTED,
+    )
 }
 """The descriptions of all milestones, by name."""

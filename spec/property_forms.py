@@ -26,7 +26,7 @@ from __future__ import annotations
 
 import inspect
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from dataclasses import dataclass
 from itertools import permutations, product
 from typing import ClassVar, Generic, TypeAlias, TypeVar, cast
@@ -157,6 +157,10 @@ class Renaming:
     def value(self, value: V) -> V:
         """The new name of ``value``."""
         return next((cast(V, new) for old, new in self.values if old == value), value)
+
+    def keeps(self, sets: Collection[frozenset[NodeNumber]]) -> bool:
+        """Whether it turns each of these sets of nodes into one of them."""
+        return all(frozenset(map(self.node, each)) in sets for each in sets)
 
     def then(self, other: Renaming) -> Renaming:
         """The composition of this renaming and ``other``, which is applied second."""

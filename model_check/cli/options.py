@@ -146,13 +146,14 @@ def _servers(_context: object, _option: object, text: str | None) -> tuple[int, 
         raise click.BadParameter(f"{text!r} is not a list of servers such as 1,3") from None
 
 
-def _script(_context: object, _option: object, text: str | None) -> tuple[str, ...]:
+def _items(_context: object, _option: object, text: str | None) -> tuple[str, ...]:
     return () if text is None else tuple(" ".join(line.split()) for line in text.split(","))
 
 
 _LISTS: Mapping[str, tuple[Callable[..., tuple[object, ...]], str]] = {
     "only_timeout": (_servers, "SERVERS"),
-    "script": (_script, "EVENTS"),
+    "script": (_items, "EVENTS"),
+    "configurations": (_items, "SETS"),
 }
 """The bounds that are lists: the function that reads each, and its placeholder in help texts."""
 

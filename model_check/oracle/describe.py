@@ -29,6 +29,8 @@ from raft_ref import (
     AppendEntriesReply,
     Apply,
     Candidate,
+    ChangeRefused,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -67,9 +69,9 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
 from raft_ref.events import ExtensionEvent
-from raft_ref.members import Members
 from raft_ref.schema import fields_of
-from spec.describe import base_text, servers_text
+from raft_ref.types import Members
+from spec.describe import base_text, members_text, servers_text
 from spec.observation.disk import disk_of
 
 AnyEvent: TypeAlias = ServerEvent | ForeignEvent
@@ -125,7 +127,19 @@ def describe_log(log: Log) -> str:
     return snapshot + describe_entries(log.entries)
 
 
+def describe_members(members: Members) -> str:
+    """A configuration without spaces: ``{1,2}``, joint ``{1,2}→{2,3}``, with a learner
+    ``{1,2}+{3}``."""
+    new, old, learners = (
+        f"{{{','.join(map(str, sorted(each)))}}}" for each in (*members.halves, members.learners)
+    )
+    voters = f"{old}→{new}" if members.outgoing else new
+    return f"{voters}+{learners}" if members.learners else voters
+
+
 def _describe_entry(entry: Entry) -> str:
+    if entry.members is not None:
+        return f"{entry.term}:{describe_members(entry.members)}"
     return f"{entry.term}:{'(no-op)' if entry.payload is NOOP else entry.payload}"
 
 
@@ -229,6 +243,8 @@ def _describe_extension_event(name: str, event: ExtensionEvent) -> str:
             return f"a client begins read {read} at {name}"
         case LeaseExpired(number):
             return f"the lease of round {number} expires at {name}"
+        case ChangeRequest(members):
+            return f"{name} is asked to change the members to {members_text(members)}"
         case _:
             assert_never(event)
 
@@ -349,6 +365,8 @@ def describe_output(output: Output | ForeignOutput) -> str:
             return f"answers read {read} with the entries up to index {index}"
         case ReadLost(read):
             return f"drops read {read}"
+        case ChangeRefused(reason):
+            return f"refuses the change: {reason.replace('_', ' ')}"
         case Appended() | ResetElectionTimer():
             return ""
         case _:

@@ -5,16 +5,21 @@ from __future__ import annotations
 from collections.abc import Hashable
 from dataclasses import dataclass
 from functools import partial
+from itertools import combinations
 from typing import Any, Literal, TypeAlias, get_args
 
 from model_check.raft.option import check_least, option, options_of
+from model_check.raft.scripts import check_line, script_limit
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     Command,
     Compact,
     Config,
     ElectionTimeout,
     HeartbeatTimeout,
+    Log,
+    Members,
     NodeId,
     ReadRequest,
     Restart,
@@ -22,6 +27,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import features_of
+from spec.membership_milestones import LEARNER_PROMOTED
 from spec.milestones import (
     LOST_WRITE,
     OUTSTANDING_WRITE,
@@ -30,10 +36,12 @@ from spec.milestones import (
 )
 from spec.monitor.checker import RuleChecker
 from spec.properties.clocks import BoundedClockDrift
-from spec.property_forms import AtMost, InOrder, Limit, Property
+from spec.property_forms import AtMost, Limit, Property
 
 DiskKind: TypeAlias = Literal["sync", "async"]
 ReadKind: TypeAlias = Literal["none", "index", "lease"]
+MembershipKind: TypeAlias = Literal["none", "single", "joint", "both"]
+Effective: TypeAlias = Literal["append", "apply"]
 ClockKind: TypeAlias = Literal["assumed", "arbitrary"]
 
 
@@ -123,6 +131,42 @@ class Bounds:
         "arbitrary: timers fire in any order, which makes leases unsafe.",
         needs=("reads lease",),
     )
+    membership: MembershipKind = option(
+        "none",
+        choices=get_args(MembershipKind),
+        help="Leaders are asked to change the members. single: one voter at a time (dissertation "
+        "§4.1). joint: through a joint configuration (§6). both: either way.",
+        is_of_core=True,
+    )
+    effective: Effective = option(
+        "append",
+        choices=get_args(Effective),
+        help="When a configuration takes effect at a server. append: as soon as it is in the log, "
+        "as in the paper. apply: when it is applied, as in etcd.",
+        needs=("membership",),
+        is_of_core=True,
+    )
+    auto_leave: bool = option(
+        False,
+        help="A leader leaves a committed joint configuration without being asked, even if its log "
+        "has --max-log entries.",
+        needs=("membership joint or both",),
+        is_of_core=True,
+    )
+    voters: int | None = option(
+        None,
+        least=1,
+        help="Number of voters at the start: S1, S2, ... The others may join. By default, all.",
+        needs=("membership",),
+    )
+    configurations: tuple[str, ...] = option(
+        (),
+        help="The only sets of voters that changes ask for, such as 1+2+3,1+2+4. By default, all.",
+        needs=("membership",),
+    )
+    learners: bool = option(
+        False, help="A configuration may have one learner.", needs=("membership",)
+    )
     restarts: bool = option(False, help="Any server may crash and restart at any moment.")
     """Any number of times. This multiplies the states by four to ten."""
     disk: DiskKind = option(
@@ -171,14 +215,20 @@ class Bounds:
     max_reads: int | None = option(
         None, least=0, help="Most reads in a run. Unlimited by default.", needs=("reads",)
     )
+    max_changes: int | None = option(
+        None,
+        least=0,
+        help="Most changes of the members in a run. Unlimited by default.",
+        needs=("membership",),
+    )
     script: tuple[str, ...] = option(
         (),
         help="The only timeouts, requests and restarts of a run, in this order, such as 'timeout "
         "1, request 1, heartbeat 1, restart 1'. Messages still arrive in any order. Add "
         "'heartbeats' to allow heartbeat timeouts at any time. With --disk async, 'write 1' "
         "completes a write of server 1, and 'writes' allows that at any time. Likewise 'compact 1' "
-        "and 'compactions', 'read 1' and 'reads'. The events of pre-vote, stickiness, "
-        "check-quorum, transfers and leases may always happen.",
+        "and 'compactions', 'read 1' and 'reads', 'change 1' and 'changes'. The events of "
+        "pre-vote, stickiness, check-quorum, transfers and leases may always happen.",
     )
 
     def __post_init__(self) -> None:
@@ -188,32 +238,59 @@ class Bounds:
                 "disk async needs at least 2 servers: one alone commits in memory, and only its "
                 "answers to clients wait for the disk"
             )
+        needs = {
+            "write": ("disk async", self.disk == "async"),
+            "restart": ("restarts", self.restarts),
+            "heartbeat": ("heartbeats", self.heartbeats),
+        }
+        lacking = {word: need for word, (need, is_met) in needs.items() if not is_met}
         for line in self.script:
-            self._check_script(line)
+            check_line(line, self.servers, lacking)
+        self._check_members()
         for server in self.only_timeout:
             if not 1 <= server <= self.servers:
                 raise ValueError(f"only_timeout: there is no server {server}")
 
-    def _check_script(self, line: str) -> None:
-        match line.split():
-            case ["write", _] | ["writes"] if self.disk == "sync":
-                raise ValueError(f"{line!r} in the script needs disk async")
-            case ["restart", _] if not self.restarts:
-                raise ValueError(f"{line!r} in the script needs restarts")
-            case ["heartbeat", _] | ["heartbeats"] if not self.heartbeats:
-                raise ValueError(f"{line!r} in the script needs heartbeats")
-            case [word] if word in _FREE:
-                pass
-            case [word, number] if word in _SCRIPTED.values() and number.isdecimal():
-                # Written as `scripted` writes it, or no event would ever match it.
-                if number not in map(str, range(1, self.servers + 1)):
-                    raise ValueError(f"script: there is no server {number}")
-            case _:
-                words = ", ".join(_SCRIPTED.values())
+    def _check_members(self) -> None:
+        if (self.voters or 0) > self.servers:
+            raise ValueError(
+                f"voters must be at most the {self.servers} servers, not {self.voters}"
+            )
+        for text in self.configurations:
+            if not {*text.split("+")} <= {*map(str, range(1, self.servers + 1))}:
                 raise ValueError(
-                    f"{line!r} in the script must be one of {words} and a server, such as "
-                    f"'timeout 1', or one of {', '.join(_FREE)}"
+                    f"configurations: {text!r} must be servers 1 to {self.servers}, joined by +"
                 )
+        if self.disk == "async" and self.membership != "none" and self.fewest_voters < 2:
+            raise ValueError(
+                "disk async needs at least 2 voters in every configuration: one alone commits in "
+                "memory, and only its answers to clients wait for the disk"
+            )
+
+    @property
+    def initial_voters(self) -> frozenset[NodeId]:
+        """The voters at the start."""
+        return frozenset(range(1, (self.voters or self.servers) + 1))
+
+    @property
+    def initial_log(self) -> Log:
+        """The empty log; it names the first members if they can change."""
+        can_change = self.membership != "none"
+        return Log(snapshot_members=Members(self.initial_voters) if can_change else None)
+
+    @property
+    def voter_sets(self) -> list[frozenset[NodeId]]:
+        """The sets of voters that changes ask for; with asynchronous disks, none of one alone."""
+        if self.configurations:
+            return [frozenset(map(int, text.split("+"))) for text in self.configurations]
+        servers = range(1, self.servers + 1)
+        sizes = servers[1:] if self.disk == "async" else servers
+        return [frozenset(each) for size in sizes for each in combinations(servers, size)]
+
+    @property
+    def fewest_voters(self) -> int:
+        """The size of the smallest configuration."""
+        return min(map(len, [self.initial_voters, *self.voter_sets]))
 
     def config(self, server: NodeId) -> Config:
         """The configuration of ``server`` within these bounds."""
@@ -231,6 +308,10 @@ class Bounds:
             snapshots=self.snapshots,
             read_index=self.reads == "index",
             lease_reads=self.reads == "lease",
+            single_server_changes=self.membership in ("single", "both"),
+            joint_consensus=self.membership in ("joint", "both"),
+            auto_leave=self.auto_leave,
+            members_on_apply=self.effective == "apply",
         )
 
     @property
@@ -259,11 +340,9 @@ class Bounds:
         )
         if not self.script:
             return tuple(at_most)
-        free = frozenset(_FREE[line] for line in self.script if line in _FREE)
-        if self.disk == "sync":  # an implementation behind an adapter may still have writes
-            free |= {WriteCompleted}
-        ordered = tuple(line for line in self.script if line not in _FREE)
-        return (*at_most, InOrder(ordered, partial(_scripted_but, free)))
+        # An implementation behind an adapter may have writes even so.
+        free = frozenset({WriteCompleted} if self.disk == "sync" else ())
+        return (*at_most, script_limit(self.script, free))
 
     @property
     def assumptions(self) -> tuple[Property, ...]:
@@ -273,11 +352,12 @@ class Bounds:
     @property
     def milestones(self) -> tuple[RaftMilestone, ...]:
         """The milestones of Figure 2, and those of the extensions that are on."""
-        of_disks = {
+        others = {
+            LEARNER_PROMOTED: self.learners,
             OUTSTANDING_WRITE: self.disk == "async",
             LOST_WRITE: self.disk == "async" and self.restarts,
         }
-        return (*milestones_of(self.features), *(each for each, is_on in of_disks.items() if is_on))
+        return (*milestones_of(self.features), *(each for each, is_on in others.items() if is_on))
 
     @property
     def commands(self) -> tuple[Command, ...]:
@@ -289,7 +369,7 @@ def following(script: str, **others: object) -> Bounds:
     """The bounds that ``script`` needs, with one command; ``others`` are further bounds."""
     needed: dict[str, Any] = {
         "max_term": script.count("timeout"),
-        "max_log": script.count("request"),
+        "max_log": script.count("request") + script.count("change "),
         "values": 1,
         "heartbeats": "heartbeat" in script,
         "restarts": "restart" in script,
@@ -309,38 +389,8 @@ _LIMITED: dict[str, type] = {
     "max_restarts": Restart,
     "max_compactions": Compact,
     "max_reads": ReadRequest,
+    "max_changes": ChangeRequest,
 }
-
-
-_FREE: dict[str, type] = {
-    "heartbeats": HeartbeatTimeout,
-    "writes": WriteCompleted,
-    "compactions": Compact,
-    "reads": ReadRequest,
-}
-"""By the word that allows them at any time: events that a script need not mention."""
-
-
-_SCRIPTED: dict[type, str] = {
-    ElectionTimeout: "timeout",
-    HeartbeatTimeout: "heartbeat",
-    ClientRequest: "request",
-    Restart: "restart",
-    WriteCompleted: "write",
-    Compact: "compact",
-    ReadRequest: "read",
-}
-
-
-def scripted(node: NodeId, event: Hashable) -> str | None:
-    """The line of a script for an event at a server; None if scripts do not mention it."""
-    word = _SCRIPTED.get(type(event))
-    return None if word is None else f"{word} {node}"
-
-
-def _scripted_but(free: frozenset[type], node: NodeId, event: Hashable) -> str | None:
-    """As `scripted`, but events of the types ``free`` may happen at any time."""
-    return None if type(event) in free else scripted(node, event)
 
 
 def _is_of(kind: type, event: Hashable) -> bool:

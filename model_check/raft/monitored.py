@@ -26,7 +26,7 @@ from model_check.raft.disk import monitor_of, with_disks
 from model_check.raft.system import RaftNode
 from raft_ref import Event, Message, NodeId, NodeState, Output, Receive
 from raft_ref.disk import ServerEvent
-from raft_ref.members import Members
+from raft_ref.types import Members
 from spec.monitor.checker import STRICT, RuleChecker, atomic_steps
 from spec.monitor.run import MonitoredStep
 from spec.observation.disk import ExtendedState, disk_of
@@ -36,10 +36,9 @@ from spec.observation.evidence import (
     MESSAGE_EVIDENCE,
     NO_EVIDENCE,
     Evidence,
-    MonitorState,
     initial_evidence,
-    updated_evidence,
 )
+from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import RaftStep
 from spec.property_forms import E, O, Property, Renaming, S, Step, StepProperty

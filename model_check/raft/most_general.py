@@ -21,13 +21,13 @@ from model_check.raft.disk import DiskMonitor
 from model_check.raft.monitored import MonitoredState, monitored, step_of
 from raft_ref import Message, NodeId, NodeState, Output, Receive, Restart, Send
 from raft_ref.disk import AsyncDisk, ServerEvent
-from raft_ref.members import Members
+from raft_ref.types import Members
 from spec.monitor.run import MonitoredStep
 from spec.most_general.reads import ONE_READ
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS, MostGeneralServer
 from spec.observation.disk import DiskState, disk_of, with_disk
-from spec.observation.evidence import MonitorState
+from spec.observation.monitor_state import MonitorState
 from spec.properties.clocks import BoundedClockDrift
 from spec.property_forms import Milestone, Property, Renaming
 from spec.renaming import rename
@@ -71,8 +71,9 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
         return self.scope.servers
 
     def initial(self, node: NodeId) -> NodeState:
-        is_asynchronous = self.scope.asynchronous_disks
-        state = with_disk(NodeState(), AsyncDisk()) if is_asynchronous else NodeState()
+        state = NodeState().with_log(self.scope.initial_log)
+        if self.scope.asynchronous_disks:
+            state = with_disk(state, AsyncDisk(state.persistent))
         return monitored(state, self._server.initial_evidence)
 
     def events(self, node: NodeId, state: NodeState) -> Iterator[ServerEvent]:
@@ -115,12 +116,12 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
 
     def renamings(self) -> Iterator[Renaming]:
         """All renamings of servers and commands that keep the scope as it is."""
-        candidates, participants = self.scope.candidates, self.scope.participants
-        for renaming in Renaming.all_of(self.count, self.scope.commands):
-            if all(renaming.node(server) == server for server in candidates) and all(
-                frozenset(map(renaming.node, servers)) == frozenset(servers)
-                for servers in participants
-            ):
+        scope = self.scope
+        fixed = (*zip(scope.candidates), *scope.participants, *scope.configurations[:1])
+        special = [{frozenset(each)} for each in fixed]
+        special.append({frozenset(each) for each in scope.configurations})
+        for renaming in Renaming.all_of(self.count, scope.commands):
+            if all(map(renaming.keeps, special)):
                 yield renaming
 
     def _known(self, node: NodeId, state: NodeState) -> MonitorState:

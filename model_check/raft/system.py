@@ -16,6 +16,7 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Candidate,
+    ChangeRequest,
     ClientRequest,
     Compact,
     Config,
@@ -27,6 +28,7 @@ from raft_ref import (
     InstallSnapshot,
     Leader,
     LeaseExpired,
+    Members,
     Message,
     NodeId,
     NodeState,
@@ -112,6 +114,20 @@ def extension_events(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator
         yield from (TransferRequest(each) for each in range(1, bounds.servers + 1) if each != node)
 
 
+def change_requests(bounds: Bounds, state: NodeState) -> Iterator[ChangeRequest]:
+    """All changes within the bounds that a leader can be asked for, even those it must refuse."""
+    log = state.log
+    if not isinstance(state.role, Leader) or log.last_index >= bounds.max_log:
+        return
+    old = log.members_at(log.last_index) or Members(bounds.initial_voters)
+    for voters in dict.fromkeys([old.voters, *bounds.voter_sets]):
+        others = sorted({*range(1, bounds.servers + 1)} - voters) if bounds.learners else []
+        for learners in (frozenset[NodeId](), *(frozenset({each}) for each in others)):
+            yield ChangeRequest(Members(voters, learners=learners))
+            if voters != old.voters and bounds.membership != "single":
+                yield ChangeRequest(Members(voters, old.voters, learners))
+
+
 def _read_events(bounds: Bounds, config: Config, reads: Reads) -> Iterator[ExtensionEvent]:
     """A leader's next read, with the lowest free number, and the expiry of its oldest lease."""
     most = min(bounds.max_rounds, len(reads.waiting) + 1)
@@ -137,11 +153,15 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         return self.bounds.servers
 
     def initial(self, node: NodeId) -> NodeState:
-        return NodeState()
+        return NodeState().with_log(self.bounds.initial_log)
 
     def events(self, node: NodeId, state: NodeState) -> Iterator[Event]:
         yield from environment_events(self.bounds, node, state)
         yield from extension_events(self.bounds, node, state)
+        if self.bounds.membership != "none":
+            # A refusal would only use up a limit, or a line of the script.
+            requests = change_requests(self.bounds, state)
+            yield from (each for each in requests if self.step(node, state, each).state != state)
 
     def step(self, node: NodeId, state: NodeState, event: Event) -> RaftOutcome:
         # Looked up anew each time, since a mutant may replace it.
@@ -192,12 +212,14 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
 
     def renamings(self) -> Iterator[Renaming]:
         """Raft treats all servers alike, and all commands; bounds may single out servers."""
-        special = frozenset(self.bounds.only_timeout)
+        special = [{frozenset(self.bounds.only_timeout)}]
+        if self.bounds.membership != "none":
+            special += [{self.bounds.initial_voters}, set(self.bounds.voter_sets)]
         scripted = {int(line.split()[1]) for line in self.bounds.script if " " in line}
         return (
             renaming
             for renaming in Renaming.all_of(self.count, self.bounds.commands)
-            if frozenset(map(renaming.node, special)) == special
+            if all(map(renaming.keeps, special))
             and all(renaming.node(server) == server for server in scripted)
         )
 

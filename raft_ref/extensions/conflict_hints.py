@@ -17,8 +17,9 @@ committed because of a hint, and no rule of the specification mentions hints.
 
 from __future__ import annotations
 
+from raft_ref.config import Config
 from raft_ref.messages import ConflictHint
-from raft_ref.types import Config, Index, Log
+from raft_ref.types import Index, Log
 
 
 def hint_for(config: Config, log: Log, prev_log_index: Index) -> ConflictHint | None:

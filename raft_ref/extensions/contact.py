@@ -18,6 +18,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from raft_ref.config import Config
 from raft_ref.events import ResetElectionTimer, Transition
 from raft_ref.members import members
 from raft_ref.messages import (
@@ -27,7 +28,7 @@ from raft_ref.messages import (
     Message,
     RequestVote,
 )
-from raft_ref.types import Config, Follower, Leader, NodeState
+from raft_ref.types import Follower, Leader, NodeState
 
 
 def record(config: Config, state: NodeState, message: Message) -> NodeState:

@@ -18,16 +18,18 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from raft_ref.config import Config
 from raft_ref.events import LeaseExpired, Transition
 from raft_ref.messages import LeaderRequest, Message, RequestVote, proposes_term
-from raft_ref.types import Config, Follower, Leader, NodeState, Reads
+from raft_ref.types import Follower, Leader, NodeState, Reads
 
 # --- the leader ------------------------------------------------------------------------------
 
 
 def holds_lease(config: Config, reads: Reads) -> bool:
     """Whether a quorum has answered a round whose lease has not expired."""
-    return config.lease_reads and not reads.has_transferred and reads.confirmed > reads.expired
+    ended = max(reads.expired, reads.revoked)
+    return config.lease_reads and not reads.has_transferred and reads.confirmed > ended
 
 
 def handle_lease_expired(config: Config, state: NodeState, event: LeaseExpired) -> Transition:
@@ -43,6 +45,11 @@ def handle_lease_expired(config: Config, state: NodeState, event: LeaseExpired) 
 def give_up_lease(config: Config, leader: Leader) -> Leader:
     """A leader that begins a transfer."""
     return replace(leader, reads=replace(leader.reads, has_transferred=config.lease_reads))
+
+
+def revoke_lease(config: Config, reads: Reads) -> Reads:
+    """End the lease when the voters change: its quorum need not overlap all later ones."""
+    return replace(reads, revoked=reads.confirmed) if config.lease_reads else reads
 
 
 # --- the followers ---------------------------------------------------------------------------

@@ -23,8 +23,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from raft_ref.config import Config
 from raft_ref.messages import AppendEntries
-from raft_ref.types import Config, Entry, Index, Leader, Log
+from raft_ref.types import Entry, Index, Leader, Log
 
 
 def within_window(

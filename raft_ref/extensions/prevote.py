@@ -19,11 +19,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from raft_ref.config import Config
 from raft_ref.events import ResetElectionTimer, Send, Transition
 from raft_ref.extensions import contact
 from raft_ref.members import members
 from raft_ref.messages import PreVote, PreVoteReply
-from raft_ref.types import Config, Leader, NodeState, PreCandidate
+from raft_ref.types import Leader, NodeState, PreCandidate
 
 
 def start_pre_vote(config: Config, state: NodeState) -> Transition:

@@ -17,21 +17,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from raft_ref.config import Config
 from raft_ref.events import ReadLost, ReadReady, ReadRequest, Send, Transition
 from raft_ref.extensions import leases
 from raft_ref.members import members
 from raft_ref.messages import AppendEntries, AppendEntriesReply
-from raft_ref.types import (
-    Config,
-    Index,
-    IndexMap,
-    Leader,
-    NodeId,
-    NodeState,
-    Reads,
-    Round,
-    WaitingRead,
-)
+from raft_ref.types import Index, IndexMap, Leader, NodeId, NodeState, Reads, Round, WaitingRead
 
 
 def handle_read_request(config: Config, state: NodeState, request: ReadRequest) -> Transition:

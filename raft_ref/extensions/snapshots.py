@@ -20,10 +20,11 @@ from __future__ import annotations
 from dataclasses import replace
 
 from raft_ref import commit
+from raft_ref.config import Config
 from raft_ref.events import Compact, Restore, Transition
-from raft_ref.members import members
+from raft_ref.members import members_as_of
 from raft_ref.messages import InstallSnapshot
-from raft_ref.types import Config, Index, Log, NodeId, NodeState
+from raft_ref.types import Index, Log, NodeId, NodeState
 
 
 def handle_compact(config: Config, state: NodeState, event: Compact) -> Transition:
@@ -59,7 +60,7 @@ def snapshot_for(config: Config, state: NodeState, peer: NodeId) -> InstallSnaps
         term=state.current_term,
         last_included_index=state.log.snapshot_index,
         last_included_term=state.log.snapshot_term,
-        members=members(config, state),
+        members=members_as_of(config, state.log, state.log.snapshot_index),
     )
 
 
@@ -84,5 +85,6 @@ def install(state: NodeState, request: InstallSnapshot) -> Transition:
 def restore(state: NodeState, request: InstallSnapshot) -> Transition:
     """Receiver rules 7 and 8: discard the entire log, and reset the state machine."""
     index, term = request.last_included_index, request.last_included_term
-    state = replace(state.with_log(Log((), index, term)), commit_index=index, last_applied=index)
+    log = Log((), index, term, request.members)
+    state = replace(state.with_log(log), commit_index=index, last_applied=index)
     return Transition(state, (Restore(index, term),))

@@ -18,11 +18,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from raft_ref.config import Config
 from raft_ref.events import Send, TransferRequest, Transition
 from raft_ref.extensions import leases
 from raft_ref.members import members
 from raft_ref.messages import RequestVote, TimeoutNow
-from raft_ref.types import Config, Leader, NodeId, NodeState
+from raft_ref.types import Leader, NodeId, NodeState
 
 # --- the leader ------------------------------------------------------------------------------
 
@@ -59,6 +60,8 @@ def hand_over(config: Config, before: NodeState, transition: Transition) -> Tran
     """``transition``, followed by `TimeoutNow` if the target has become ready in it."""
     target = ready_target(transition.state)
     if target is None or target == ready_target(before):
+        return transition
+    if config.changes_members and not is_eligible(config, transition.state, target):
         return transition
     term = transition.state.current_term
     return transition.then(Send(TimeoutNow(source=config.id, destination=target, term=term)))

@@ -15,6 +15,7 @@ from raft_ref.node import restart
 from raft_ref.types import NodeState
 from spec.describe import DISCARDED
 from spec.monitor.profiles import PAPER, Profile
+from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
 from spec.observation.compaction import before_compaction
 from spec.observation.disk import holds_base
 from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
@@ -49,7 +50,8 @@ class RuleChecker:
     @property
     def evidence(self) -> frozenset[str]:
         """The variables that a monitor must ask for; see `Evidence.recording`."""
-        read = (rule.allowed_by & (EXPIRING_EVIDENCE | READ_EVIDENCE) for rule in self.rules)
+        on_demand = EXPIRING_EVIDENCE | READ_EVIDENCE | {"effective_index"}
+        read = (rule.allowed_by & on_demand for rule in self.rules)
         return self.profile.evidence.union(*read)
 
     def check(self, rule: Rule, steps: Iterable[ObservedStep]) -> Mismatch | NotDecidable | None:
@@ -97,10 +99,14 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
     There are two, too, where a late pre-vote of another term completes a quorum, as in etcd: the
     grant arrives, then the election starts, which it may at any time.
 
-    A compaction is a step of its own, whatever event it comes with.
+    A compaction is a step of its own, whatever event it comes with. For changes of the members,
+    see `spec.monitor.reconfiguration`.
     """
     before, after = step.before.state, step.after.state
-    if before.log.base != after.log.base and (parts := _apart_from_compaction(step)):
+    split = (
+        _apart_from_compaction if before.log.base != after.log.base else split_at_reconfiguration
+    )
+    if parts := split(step):
         for part in parts:
             yield from atomic_steps(part)
         return
@@ -123,7 +129,7 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
         evidence = replace(elected.evidence, reads=step.before.evidence.reads)
         elected = replace(elected, evidence=evidence)
     yield replace(step, after=elected, outputs=())
-    yield replace(step, before=elected, event=ClientRequest(""))
+    yield from atomic_steps(replace(step, before=elected, event=ClientRequest("")))
 
 
 def _apart_from_compaction(step: ObservedStep) -> tuple[ObservedStep, ...]:
@@ -167,7 +173,7 @@ def _before_election(step: ObservedStep) -> ObservedStep | None:
 def _as_elected(before: NodeState, after: NodeState) -> NodeState:
     """A new leader before it has done anything else."""
     return replace(
-        after,
+        unreported(after),
         persistent=replace(after.persistent, log=before.log),
         commit_index=before.commit_index,
         last_applied=before.last_applied,

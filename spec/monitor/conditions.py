@@ -103,7 +103,7 @@ def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
 
 
 def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
-    members = step.after.members
+    members = step.committing_members
     lacking = (members.voters | members.outgoing) - step.holders(step.after.state.commit_index)
     yield not members.is_quorum(lacking)
 

@@ -16,13 +16,13 @@ from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
 from raft_ref.events import Output, Send
-from raft_ref.members import Members
 from raft_ref.messages import AppendEntriesReply, RequestVoteReply
-from raft_ref.types import NodeId, NodeState
+from raft_ref.types import Members, NodeId, NodeState
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.disk import Released, disk_of
 from spec.observation.events import ObservedEvent
-from spec.observation.evidence import Evidence, MonitorState, initial_evidence
+from spec.observation.evidence import Evidence, initial_evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
 from spec.rules.rule import Mismatch, Rule

@@ -6,13 +6,15 @@ With all rules on them, only few can pass; if one of these rules is missing, all
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from itertools import product
 
 from raft_ref.events import Apply, Event, Receive, Restore
 from raft_ref.messages import AppendEntries, InstallSnapshot
-from raft_ref.types import Leader, Log, NodeState
+from raft_ref.types import Entry, Leader, Log, NodeState
 from spec.most_general.scope import Scope
 from spec.observation.observed_step import ObservedStep
+from spec.rules.membership import is_direct_change
 
 _RULES_OF_APPLYING = frozenset({"APPLY-COMMITTED", "APPLY-ORDER"})
 _RULES_OF_SNAPSHOTS = frozenset({"SNAPSHOT-SOURCE", "SNAPSHOT-AHEAD", "SNAPSHOT-KEEPS"})
@@ -42,6 +44,9 @@ class LogCandidates:
         logs = dict.fromkeys((own, *self._changed(own, chosen, event)))
         if self._scope.snapshots:
             logs |= dict.fromkeys(map(own.compacted, range(own.snapshot_index, own.last_index + 1)))
+            if "SNAPSHOT-MEMBERS" not in self._rules:
+                pairs = product([log for log in logs if log.base != own.base], self._scope.members)
+                logs |= dict.fromkeys(replace(log, snapshot_members=each) for log, each in pairs)
         return [log for log in logs if log.last_index <= self._scope.max_log]
 
     def _changed(self, own: Log, chosen: NodeState, event: Event) -> Iterator[Log]:
@@ -52,8 +57,10 @@ class LogCandidates:
                         new = entries[max(kept - first, 0) : end]
                         if not new or first <= kept:
                             yield own.truncate_from(kept + 1).append(*new)
-            case Receive(InstallSnapshot(last_included_index=index, last_included_term=term)):
-                yield Log((), index, term)
+            case Receive(InstallSnapshot() as sent):
+                yield Log((), sent.last_included_index, sent.last_included_term, sent.members)
+            case _ if isinstance(chosen.role, Leader) and self._scope.configurations:
+                yield from map(own.append, self._next_entries(own, chosen))
             case _ if isinstance(chosen.role, Leader):  # spontaneously
                 own_term = [
                     each for each in self._scope.entries if each.term == chosen.current_term
@@ -62,6 +69,19 @@ class LogCandidates:
                     yield from (own.append(*new) for new in product(own_term, repeat=length))
             case _:
                 pass  # the log stays as it is
+
+    def _next_entries(self, own: Log, leader: NodeState) -> Iterator[Entry]:
+        """The entries that a leader may append while members change; it appends one in a step.
+
+        A configuration with the same voters allows nothing that a command does not.
+        """
+        old = own.members_at(own.last_index)
+        only_joint = self._scope.joint and "MEMBERS-ADJACENT" in self._rules
+        for entry in self._scope.entries:
+            is_direct = old and entry.members and is_direct_change(old, entry.members)
+            is_new = entry.term == leader.current_term and entry.members != old
+            if is_new and not (only_joint and is_direct):
+                yield entry
 
     def applied(self, step: ObservedStep) -> Iterator[tuple[Apply | Restore, ...]]:
         """The changes of the state machine in a step: first, all that it can apply."""
@@ -72,6 +92,8 @@ class LogCandidates:
         entries = log.between(first, max(step.after.state.commit_index, step.applied_before))
         applied = tuple(Apply(index, each) for index, each in enumerate(entries, start=first + 1))
         yield (Restore(*log.base), *applied) if loads else applied
+        if self._scope.on_apply and not loads:  # a configuration may take effect later
+            yield from (applied[:count] for count, each in enumerate(applied) if each.entry.members)
         if applied and self._scope.snapshots and "SNAPSHOT-APPLIED" not in self._rules:
             yield ()
         if not self._rules >= _RULES_OF_APPLYING:

@@ -31,7 +31,8 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Leader, NodeId, Term
 from spec.most_general.scope import Scope
-from spec.observation.evidence import Evidence, MonitorState
+from spec.observation.evidence import Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.observation.reads import LeaseEvidence, ReadEvidence
 from spec.rules.rule import Rule
@@ -73,7 +74,7 @@ class AllowedMessages:
     def _find_strongest(self, after: MonitorState) -> tuple[Message, ...]:
         allowed = [
             message
-            for peer in after.members.peers(after.id)
+            for peer in after.default_members.peers(after.id)
             for source in self._sources(after, peer)
             for message in self._candidates(after, source, peer)
             if self._is_allowed(after, message)
@@ -120,6 +121,7 @@ class AllowedMessages:
                     term=term,
                     last_included_index=index,
                     last_included_term=last_term,
+                    members=after.state.log.members_at(index),
                 )
 
     def _answered_rounds(
@@ -164,7 +166,7 @@ class AllowedMessages:
         """The servers that it may name as the sender."""
         if "MESSAGE-WELL-FORMED" in self._rules:
             return (after.id,)
-        return sorted(after.members.voters - {peer})
+        return sorted(after.default_members.voters - {peer})
 
     def _terms(self, rule: str, after: MonitorState) -> Iterable[Term]:
         """The terms to try in messages that ``rule`` requires to be of the sender's current

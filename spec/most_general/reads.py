@@ -30,7 +30,7 @@ from raft_ref.events import (
 )
 from raft_ref.messages import AppendEntries, TimeoutNow
 from spec.most_general.scope import Scope
-from spec.observation.evidence import MonitorState
+from spec.observation.monitor_state import MonitorState
 from spec.property_forms import AtMost
 
 
@@ -52,7 +52,7 @@ def read_events(scope: Scope, server: MonitorState) -> Iterator[Event]:
     if lease is not None and lease.promised_term is not None:
         yield ContactLost()
     if scope.transfers:
-        yield from map(TransferRequest, server.members.peers(server.id))
+        yield from map(TransferRequest, server.default_members.peers(server.id))
 
 
 def read_outputs(scope: Scope, server: MonitorState, event: Event) -> Iterator[tuple[Output, ...]]:
@@ -86,7 +86,7 @@ def is_chosen(output: Output) -> bool:
 
 
 def _round(server: MonitorState, number: int) -> Iterator[Send]:
-    for peer in server.members.peers(server.id):
+    for peer in server.default_members.peers(server.id):
         yield Send(
             AppendEntries(
                 source=server.id,

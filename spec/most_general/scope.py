@@ -7,9 +7,9 @@ everything, but a quorum that misses another quorum needs only few servers in ea
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import chain, product
+from itertools import chain, permutations, product
 
-from raft_ref.types import NOOP, Command, Entry, Index, Log, NodeId, Term
+from raft_ref.types import NOOP, Command, Entry, Index, Log, Members, NodeId, Term
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,6 +41,12 @@ class Scope:
     """Whether reads may rely on leases. Then the clock assumption limits the runs."""
     transfers: bool = False
     """Whether there is TimeoutNow beside the leases."""
+    configurations: tuple[tuple[NodeId, ...], ...] = ()
+    """If the members change: the sets of voters that there are, the initial one first."""
+    joint: bool = False
+    """Whether the voters change through joint configurations, not one at a time."""
+    on_apply: bool = False
+    """Whether a configuration takes effect when it is applied."""
     direct_replies: bool = False
     """Whether a reply may depend on the request that has just arrived, as in some departures."""
     commit_claims: bool = False
@@ -52,14 +58,21 @@ class Scope:
     """The only servers that may enter term 1, term 2, ...; later terms are open to all."""
 
     def __post_init__(self) -> None:
-        minimums = {"servers": 1, "max_term": 1, "max_log": 0, "values": 1}
+        minimums = {
+            "servers": 1,
+            "max_term": 1,
+            "max_log": 0,
+            "values": 0 if self.configurations else 1,
+        }
         for bound, minimum in minimums.items():
             if getattr(self, bound) < minimum:
                 value = getattr(self, bound)
                 raise ValueError(f"{bound} must be at least {minimum}, not {value}")
         if (self.leases and not self.rounds) or (self.transfers and not self.leases):
             raise ValueError("leases need rounds, and transfers need leases")
-        for server in chain(self.candidates, *self.participants):
+        if (self.joint or self.on_apply) and not self.configurations:
+            raise ValueError("joint and on_apply need configurations")
+        for server in chain(self.candidates, *self.participants, *self.configurations):
             if not 1 <= server <= self.servers:
                 raise ValueError(f"there is no server {server}")
 
@@ -67,7 +80,13 @@ class Scope:
     def features(self) -> frozenset[str]:
         """The features that have rules or properties of safety (`raft_ref.features`)."""
         reads = "lease_reads" if self.leases else "read_index"
-        are_on = {"snapshots": self.snapshots, reads: self.rounds}
+        changes = "joint_consensus" if self.joint else "single_server_changes"
+        are_on = {
+            "snapshots": self.snapshots,
+            reads: self.rounds,
+            changes: self.configurations,
+            "members_on_apply": self.on_apply,
+        }
         return frozenset(name for name, is_on in are_on.items() if is_on)
 
     @property
@@ -86,17 +105,32 @@ class Scope:
         return tuple(f"v{number}" for number in range(1, self.values + 1))
 
     @property
+    def members(self) -> tuple[Members, ...]:
+        """All configurations, the initial one first. No rule of safety tells a learner from a
+        server that is no member, so there are no learners."""
+        sets = [frozenset(each) for each in self.configurations]
+        joint = permutations(sets, 2) if self.joint else ()
+        return (*map(Members, sets), *(Members(new, old) for old, new in joint))
+
+    @property
+    def initial_log(self) -> Log:
+        """The empty log."""
+        return Log(snapshot_members=next(iter(self.members), None))
+
+    @property
     def entries(self) -> tuple[Entry, ...]:
         """All entries."""
         payloads = (*self.commands, NOOP) if self.election_extensions else self.commands
-        return tuple(Entry(term, payload) for term, payload in product(self.terms[1:], payloads))
+        contents = [*((each, None) for each in payloads), *((NOOP, each) for each in self.members)]
+        return tuple(Entry(term, *content) for term, content in product(self.terms[1:], contents))
 
     @property
     def logs(self) -> tuple[Log, ...]:
         """All logs, with any entries in any order."""
         return tuple(
-            Log(entries, index, term)
+            Log(entries, index, term, members)
             for index, term in (self.positions if self.snapshots else self.positions[:1])
+            for members in (self.members if index else self.members[:1]) or (None,)
             for length in range(self.max_log - index + 1)
             for entries in product(self.entries, repeat=length)
         )

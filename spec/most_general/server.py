@@ -25,7 +25,8 @@ Seven simplifications lose nothing:
 - *Delayed application.* A server applies an entry in the step in which it commits it; after a
   restart, it applies again, in the restart, what it had applied before. Applied later, it would be
   the same entry, since committed entries never change (CommitStability, Leader Completeness), and
-  no rule allows anything else because of it.
+  no rule allows anything else because of it. (A configuration that takes effect on apply does, so
+  it may be applied later.)
 - *Timers of extensions.* No rule of safety tells `ContactLost`, `QuorumCheck` or the events of a
   transfer from a `HeartbeatTimeout`, which therefore stands for them.
 - *One lost write.* With an asynchronous disk, a write is either completed at once, or lost in the
@@ -46,6 +47,7 @@ from typing import assert_never
 
 from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
 from raft_ref.events import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -79,6 +81,7 @@ from raft_ref.messages import (
 from raft_ref.types import (
     NOOP,
     Candidate,
+    Entry,
     Follower,
     IndexMap,
     Leader,
@@ -91,7 +94,8 @@ from spec.most_general.messages import AllowedMessages
 from spec.most_general.reads import read_events, read_outputs
 from spec.most_general.scope import Scope
 from spec.observation.events import ObservedEvent, UnknownMessage
-from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE, MonitorState
+from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.rules import SAFETY_RULES
 from spec.rules.commit import commit_stable
@@ -130,11 +134,14 @@ class MostGeneralServer:
         of_states = [rule for rule in guards if rule.observes <= {*FIELDS, "contact_lost"}]
         self._of_states = of_states
         self._of_applying = [rule for rule in guards if "applied" in rule.observes]
+        if scope.on_apply:  # what is applied decides who counts
+            self._of_applying += [rule for rule in of_states if rule.group in ("term", "election")]
         self._of_redirects = [rule for rule in guards if "redirect" in rule.observes]
         # Only redirects depend on the known leaders.
         unused = frozenset() if scope.redirects else frozenset({"leaders"})
         read = (rule.allowed_by - {"arrival"} for rule in guards)
-        self._evidence = MESSAGE_EVIDENCE.union(APPLY_EVIDENCE, *read) - unused
+        on_apply = {"effective_index"} if scope.on_apply else ()
+        self._evidence = MESSAGE_EVIDENCE.union(APPLY_EVIDENCE, on_apply, *read) - unused
         self.initial_evidence = NO_EVIDENCE.recording(self._evidence)
         self._spontaneous = cache(self._find_spontaneous)
         self._stages = [
@@ -153,6 +160,8 @@ class MostGeneralServer:
             yield WriteCompleted()
         yield HeartbeatTimeout()
         yield from map(ClientRequest, self.scope.commands)
+        if isinstance(server.state.role, Leader):
+            yield from map(ChangeRequest, self.scope.members)
         if server.state.current_term < self.scope.max_term:
             yield ElectionTimeout()
         if self.scope.restarts:
@@ -218,7 +227,7 @@ class MostGeneralServer:
         return (*self._with_outputs([noted]), *more)
 
     def _enabled_by(self, before: MonitorState, event: Event) -> tuple[AllowedStep, ...]:
-        if isinstance(event, ExtensionEvent) and not isinstance(event, Compact):
+        if isinstance(event, ExtensionEvent) and not isinstance(event, Compact | ChangeRequest):
             return ()
         steps = (self._observe(before, event, state, ()) for state in self._states(before, event))
         asks_non_leaders = self.scope.redirects
@@ -241,7 +250,7 @@ class MostGeneralServer:
         """All states that the rules allow after ``event``."""
         # Most of the work is shared by servers that differ only in what they know to be committed.
         state = before.state
-        bare = replace(state, commit_index=0, last_applied=0)
+        bare = state if self.scope.on_apply else replace(state, commit_index=0, last_applied=0)
         evidence = before.evidence.only(self._read_before_commit)
         found = []
         for chosen in self._before_commit(replace(before, state=bare, evidence=evidence), event):
@@ -348,7 +357,7 @@ class MostGeneralServer:
 
     def _votes(self, chosen: NodeState, before: MonitorState, _event: Event) -> Iterator[NodeState]:
         may_stand = self.scope.may_stand(before.id, chosen.current_term)
-        for vote in (None, *sorted(before.members.voters)):
+        for vote in (None, *sorted(before.default_members.voters)):
             if vote != before.id or may_stand:
                 yield replace(chosen, persistent=replace(chosen.persistent, voted_for=vote))
 
@@ -384,7 +393,7 @@ class MostGeneralServer:
         """The answers that a non-leader may give to a client: nothing, or the name of a leader."""
         yield ()
         if self.scope.redirects and isinstance(step.event, ClientRequest) and not step.leads:
-            for leader in sorted(step.after.members.voters):
+            for leader in sorted(step.after.default_members.voters):
                 answer = (NotLeader(leader),)
                 if _is_allowed(self._of_redirects, replace(step, outputs=answer)):
                     yield answer
@@ -436,8 +445,10 @@ def _is_enabled_by(step: ObservedStep, asks_non_leaders: bool) -> bool:
         case ElectionTimeout():
             return has_new_term
         case HeartbeatTimeout():
-            is_request = step.leads and new is not None and new.payload is not NOOP
+            is_request = step.leads and new is not None and new != Entry(new.term, NOOP)
             return not (is_request or step.advances_base)
+        case ChangeRequest(members):
+            return step.leads and new is not None and new.members == members
         case Compact(index):
             return step.advances_base and after.log.snapshot_index == index
         case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():

@@ -32,4 +32,8 @@ def before_compaction(
     indexes = range(first, last + 1)
     if not all(index in known for index in indexes) or known[last].term != after.snapshot_term:
         return None
-    return Log((*(known[index] for index in indexes), *after.entries), *before.base)
+    return Log(
+        (*(known[index] for index in indexes), *after.entries),
+        *before.base,
+        before.snapshot_members,
+    )

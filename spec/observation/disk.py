@@ -9,7 +9,7 @@ from operator import attrgetter
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import Restart
 from raft_ref.messages import Message
-from raft_ref.types import Follower, Index, Log, NodeState
+from raft_ref.types import Follower, Index, Log, Members, NodeState
 from spec.observation.shared_log import differences
 from spec.property_forms import E, O, Step
 
@@ -31,10 +31,12 @@ class DiskState(ExtendedState):
 
 @dataclass(frozen=True, slots=True)
 class ReportedState(NodeState):
-    """The state of a server that reports its disk itself, as other implementations do."""
+    """The state of a server that reports its disk and members, as other implementations do."""
 
     disk: AsyncDisk | None = None
     """None if the server writes synchronously."""
+    members: Members | None = field(default=None, kw_only=True)
+    """The members that it says are in force; None if it does not say."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +66,13 @@ def disk_of(state: NodeState) -> AsyncDisk | None:
             return state.disk
         state = state.server
     return state.disk if isinstance(state, ReportedState) else None
+
+
+def reported_members(state: NodeState) -> Members | None:
+    """The members that a server says are in force. No quorum is ever counted by them."""
+    while isinstance(state, ExtendedState):
+        state = state.server
+    return state.members if isinstance(state, ReportedState) else None
 
 
 def after_crash(state: NodeState, disk: AsyncDisk, kept: Index = 0) -> NodeState:

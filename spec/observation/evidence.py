@@ -18,52 +18,25 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
 from functools import cache
-from typing import Any, assert_never, cast, get_args
+from typing import Any, cast
 
-from raft_ref.disk import AsyncDisk, WriteCompleted
-from raft_ref.events import (
-    Apply,
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    LeaseExpired,
-    Output,
-    QuorumCheck,
-    ReadRequest,
-    Receive,
-    Restart,
-    Restore,
-    TransferRequest,
-    TransferTimeout,
-)
-from raft_ref.members import Members
 from raft_ref.messages import (
     AppendEntries,
-    BasicMessage,
-    InstallSnapshot,
     Message,
     RequestVoteReply,
-    as_append_entries,
 )
 from raft_ref.types import (
-    Candidate,
     Index,
     IndexMap,
-    Leader,
     Log,
     NodeId,
     NodeState,
-    PersistentState,
 )
 from spec.observation import elections
-from spec.observation.disk import after_crash, holds_base, last_common_index
-from spec.observation.events import ObservedEvent, UnknownMessage
-from spec.observation.reads import LeaseEvidence, ReadEvidence, ReadStep
+from spec.observation.events import UnknownMessage
+from spec.observation.reads import LeaseEvidence, ReadEvidence
 from spec.observation.variables import (
     Acknowledged,
-    ApplyStep,
     ApplyVariable,
     ExpiringVariable,
     HighestConfirmed,
@@ -136,6 +109,9 @@ class Evidence:
     """Rounds and pending reads; None unless a rule reads them."""
     lease: LeaseEvidence | None = None
     """Likewise."""
+    effective_index: Index | None = None
+    """If configurations take effect on apply, the last index that is both applied and known to be
+    committed; otherwise None. All quorums depend on it, so once recorded it is always kept."""
     replaced_log: Log | None = None
     """The committed part of a log that a snapshot has replaced, while a crash may bring it back."""
     unknown_messages: frozenset[UnknownMessage] = frozenset()
@@ -150,23 +126,25 @@ class Evidence:
 
     def recording(self, names: frozenset[str]) -> Evidence:
         """This initial evidence, with those of ``names`` that are only recorded on demand."""
-        starts = {name: each.start for name, each in _EXPIRING.items()}
+        starts = {name: each.start for name, each in EXPIRING_VARIABLES.items()}
         starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": LeaseEvidence()}
+        starts["effective_index"] = self.applied_unseen
         return replace(self, **{name: starts[name] for name in names & starts.keys()})
 
     @property
     def expiring(self) -> tuple[str, ...]:
         """The names of the expiring variables that are recorded."""
-        return tuple([name for name in _EXPIRING if getattr(self, name) is not None])
+        return tuple([name for name in EXPIRING_VARIABLES if getattr(self, name) is not None])
 
     def in_next_term(self) -> Evidence:
         """The evidence when the term changes: what messages brought is gone."""
         applied = {name: getattr(self, name) for name in APPLY_EVIDENCE}
-        started = {name: _EXPIRING[name].start for name in self.expiring}
+        started = {name: EXPIRING_VARIABLES[name].start for name in self.expiring}
         return Evidence(
             highest_commit=self.highest_commit,
             reads=self.reads and self.reads.in_next_term(),
             lease=self.lease and self.lease.in_next_term(),
+            effective_index=self.effective_index,
             replaced_log=self.replaced_log,
             **applied,
             **started,
@@ -182,11 +160,14 @@ class Evidence:
 
     def with_applied(self, other: Evidence) -> Evidence:
         """This evidence, but the variables about applied entries those of ``other``."""
-        return replace(self, **{name: getattr(other, name) for name in APPLY_EVIDENCE})
+        applied = {name: getattr(other, name) for name in APPLY_EVIDENCE}
+        return replace(self, effective_index=other.effective_index, **applied)
 
     def includes(self, other: Evidence) -> bool:
         """Whether it allows a server at least what ``other`` allows."""
         if (self.lease, self.replaced_log) != (other.lease, other.replaced_log):
+            return False
+        if self.effective_index != other.effective_index:
             return False
         if self.reads and other.reads and not self.reads.includes(other.reads):
             return False
@@ -200,32 +181,25 @@ VARIABLES: Mapping[str, Variable[Any]] = {
     each.name: each.metadata["variable"] for each in fields(Evidence) if each.metadata
 }
 """By the name of its field."""
-_OF_MESSAGES = {
+MESSAGE_VARIABLES = {
     name: cast("MessageVariable[Any, Message]", variable)
     for name, variable in VARIABLES.items()
     if isinstance(variable, MessageVariable)
 }
-_OF_APPLYING = {
+APPLY_VARIABLES = {
     name: variable for name, variable in VARIABLES.items() if isinstance(variable, ApplyVariable)
 }
-_EXPIRING: Mapping[str, ExpiringVariable[Any]] = {
+EXPIRING_VARIABLES: Mapping[str, ExpiringVariable[Any]] = {
     name: variable for name, variable in VARIABLES.items() if isinstance(variable, ExpiringVariable)
 }
-EXPIRING_EVIDENCE = frozenset(_EXPIRING)
+EXPIRING_EVIDENCE = frozenset(EXPIRING_VARIABLES)
 """The names of the variables that timers change."""
 READ_EVIDENCE = frozenset({"reads", "lease"})
 """The names of the evidence of `spec.observation.reads`, which is recorded only on demand."""
-MESSAGE_EVIDENCE = frozenset(_OF_MESSAGES)
+MESSAGE_EVIDENCE = frozenset(MESSAGE_VARIABLES)
 """The names of the variables that messages change."""
-APPLY_EVIDENCE = frozenset(_OF_APPLYING)
+APPLY_EVIDENCE = frozenset(APPLY_VARIABLES)
 """The names of the variables about applied entries."""
-_CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]] = {
-    kind: tuple(
-        (name, variable) for name, variable in _OF_MESSAGES.items() if variable.kind is kind
-    )
-    for kind in get_args(Message)
-}
-_KINDS = frozenset(each.__name__ for each in get_args(BasicMessage))
 NO_EVIDENCE = Evidence()
 
 
@@ -236,7 +210,7 @@ def _all_but(names: frozenset[str]) -> dict[str, Any]:
     return {
         each.name: getattr(NO_EVIDENCE, each.name)
         for each in fields(Evidence)
-        if each.name not in kept
+        if each.name not in kept | {"effective_index"}
     }
 
 
@@ -249,187 +223,3 @@ def initial_evidence(state: NodeState) -> Evidence:
     if not log.last_index:
         return NO_EVIDENCE
     return Evidence(applied_unseen=log.last_index, snapshot_at_start=log.snapshot_index)
-
-
-# --- a server, as a monitor knows it -------------------------------------------------------------
-
-
-@dataclass(frozen=True, slots=True)
-class MonitorState:
-    """A server at one moment, as a monitor knows it."""
-
-    id: NodeId
-    members: Members
-    """Evidence may come from other servers, too, and does not count."""
-    state: NodeState
-    """The observed state."""
-    evidence: Evidence = NO_EVIDENCE
-    disk: AsyncDisk | None = None
-    """Its disk; None if that is synchronous, so that the observed state is durable."""
-
-    @property
-    def durable(self) -> PersistentState:
-        """The state that a crash would keep."""
-        return self.state.persistent if self.disk is None else self.disk.durable
-
-    def after_crash(self) -> MonitorState:
-        """The server without what a crash loses, and without the evidence about that."""
-        if self.disk is None or self.disk.durable == self.state.persistent:
-            return self
-        logs = filter(None, (self.state.log, self.evidence.replaced_log))
-        kept = max(last_common_index(log, self.durable.log) for log in logs)
-        state = after_crash(self.state, self.disk, kept)
-        is_same_term = state.current_term == self.state.current_term
-        evidence = self.evidence if is_same_term else self.evidence.in_next_term()
-        return replace(self, state=state, evidence=evidence.up_to(kept))
-
-    def possible_sources(self, name: str, reported: frozenset[str]) -> frozenset[UnknownMessage]:
-        """The unknown messages that may have changed the variable ``name``.
-
-        An implementation that reports votes, or acknowledgements, in messages of a kind of Figure 2
-        (``reported``) has no other kind for them (``spec/formats/adapter_protocol.md``).
-        """
-        kind = _OF_MESSAGES[name].kind.__name__
-        return frozenset(
-            each
-            for each in self.evidence.unknown_messages
-            if each.source is None
-            or each.kind == kind
-            # A leader makes itself known by other messages, too, such as a snapshot.
-            or (each.kind not in _KINDS and (kind not in reported or name == "leaders"))
-        )
-
-    def upper_bound(self, unknown: frozenset[UnknownMessage]) -> Evidence:
-        """The evidence if each of ``unknown`` has said the most that its sender can say: a vote, an
-        acknowledgement of the whole log, a request that confirms and commits everything."""
-        if not unknown:
-            return self.evidence
-        sources = {each.source for each in unknown}
-        everybody = frozenset(self.members.peers(self.id)) | {self.id}
-        senders = everybody if None in sources else everybody & sources
-        log = self.state.log
-        return replace(
-            self.evidence,
-            **{
-                name: variable.upper_bound(getattr(self.evidence, name), senders, log)
-                for name, variable in _OF_MESSAGES.items()
-            },
-        )
-
-
-def updated_evidence(
-    before: MonitorState, event: ObservedEvent, after: NodeState, outputs: tuple[Output, ...] = ()
-) -> Evidence:
-    """The evidence after a step: ``event`` has happened, and the server is in the state ``after``
-    and has put out ``outputs``.
-
-    A message by which a server becomes a candidate was sent before the server asked for votes in
-    its new term, so it brings no evidence of that term.
-    """
-    before = before.after_crash() if isinstance(event, Restart) else before
-    is_same_term = before.state.current_term == after.current_term
-    evidence = before.evidence if is_same_term else before.evidence.in_next_term()
-    evidence = _with_applied(evidence, before.state.log, event, after.log, outputs)
-    if isinstance(after.role, Leader) and before.id not in evidence.leaders:
-        evidence = replace(evidence, leaders=evidence.leaders | {before.id})
-    if before.disk is not None:
-        evidence = _with_replaced_log(evidence, before, after.log)
-    if evidence.reads or evidence.lease:
-        step = ReadStep(before.id, before.members, before.state, event, after, outputs)
-        lease = evidence.lease and evidence.lease.updated(step)
-        reads = evidence.reads and evidence.reads.updated(step, lease)
-        evidence = replace(evidence, lease=lease, reads=reads)
-    if isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
-        event = Receive(as_append_entries(event.message))
-    if evidence.expiring:
-        peers = frozenset(before.members.peers(before.id))
-        evidence = _with_expiring(evidence, elections.ElectionStep(peers, event, after, outputs))
-    return _with_event(evidence, taken_part(event, after.log), after, is_same_term=is_same_term)
-
-
-def _with_event(
-    evidence: Evidence, event: ObservedEvent, after: NodeState, *, is_same_term: bool
-) -> Evidence:
-    match event:
-        case Receive(message):
-            return _with_message(evidence, message, after)
-        case UnknownMessage() if is_same_term or not isinstance(after.role, Candidate):
-            return replace(evidence, unknown_messages=evidence.unknown_messages | {event})
-        case UnknownMessage():
-            return evidence
-        case (
-            ElectionTimeout() | HeartbeatTimeout() | ClientRequest() | Restart() | WriteCompleted()
-        ):
-            return evidence
-        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
-            return evidence
-        case Compact() | ReadRequest() | LeaseExpired():
-            return evidence
-        case _:
-            assert_never(event)
-
-
-def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
-    """The event, without the last entries of a request if the receiver has not taken them yet: its
-    ``log`` ends before them.
-
-    A leader may send any part of its log at any time. So this is as if it had sent no more.
-    """
-    match event:
-        case Receive(AppendEntries() as request):
-            taken = log.last_index - request.prev_log_index
-            if 0 < taken < len(request.entries):
-                return Receive(replace(request, entries=request.entries[:taken]))
-        case _:
-            pass
-    return event
-
-
-def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evidence:
-    if type(message) not in _CHANGED_BY:
-        raise TypeError(f"{type(message).__name__} is no kind of message")
-    changes = {
-        name: variable.updated(getattr(evidence, name), message, after.log)
-        for name, variable in _CHANGED_BY[type(message)]
-        if message.term == after.current_term
-    }
-    known = evidence.highest_commit
-    if (
-        known is not None
-        and isinstance(message, AppendEntries)
-        and message.term == after.current_term
-    ):
-        changes["highest_commit"] = max(known, message.leader_commit)
-    return replace(evidence, **changes) if changes else evidence
-
-
-def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> Evidence:
-    log = before.state.log
-    if holds_base(before.durable.log, after):
-        return evidence if evidence.replaced_log is None else replace(evidence, replaced_log=None)
-    if evidence.replaced_log is not None and not holds_base(before.durable.log, log):
-        return evidence
-    committed = max(before.state.commit_index, before.evidence.highest_applied)
-    return replace(evidence, replaced_log=log.truncate_from(committed + 1))
-
-
-def _with_expiring(evidence: Evidence, step: elections.ElectionStep) -> Evidence:
-    updated = {
-        name: _EXPIRING[name].updated(getattr(evidence, name), step) for name in evidence.expiring
-    }
-    return replace(evidence, **updated)
-
-
-def _with_applied(
-    evidence: Evidence, before: Log, event: ObservedEvent, after: Log, outputs: tuple[Output, ...]
-) -> Evidence:
-    is_restart = isinstance(event, Restart)
-    applied = tuple(output.index for output in outputs if isinstance(output, Apply | Restore))
-    if not (is_restart or applied or evidence.applied_unseen):
-        return evidence
-    changes = ApplyStep(is_restart, applied, before, after)
-    updated: dict[str, Any] = {
-        name: variable.updated(getattr(evidence, name), changes)
-        for name, variable in _OF_APPLYING.items()
-    }
-    return replace(evidence, **updated)

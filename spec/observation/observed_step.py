@@ -29,6 +29,7 @@ from raft_ref.types import (
     IndexMap,
     Leader,
     Log,
+    Members,
     NodeId,
     NodeState,
     PersistentState,
@@ -39,7 +40,7 @@ from raft_ref.types import (
 )
 from spec.observation.disk import Released, holds_base, last_common_index
 from spec.observation.events import ObservedEvent
-from spec.observation.evidence import MonitorState, updated_evidence
+from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.reads import PendingRead
 from spec.observation.shared_log import differences
 
@@ -255,6 +256,22 @@ class ObservedStep:
         """Whether the commit index of a non-leader rises."""
         return self.commits and not isinstance(self.after.state.role, Leader)
 
+    @property
+    def new_configurations(self) -> list[Index]:
+        """The indexes of the configuration entries that a leader appends, in ascending order."""
+        log, found = self.after.state.log, list[Index]()
+        held = max(self.before.state.log.last_index, log.snapshot_index)
+        index = log.last_index + 1
+        while self.leads and (index := log.configuration_index(index - 1)) > held:
+            found.insert(0, index)
+        return found
+
+    @property
+    def committing_members(self) -> Members:
+        """The members by which a leader commits. On apply, those before the step: a configuration
+        takes effect only after it is committed."""
+        return (self.after if self.after.evidence.effective_index is None else self.before).members
+
     def holders(self, index: Index) -> frozenset[NodeId]:
         """The servers known to hold a leader's log up to ``index``: the leader once that is durable
         there (dissertation §10.2.1), and those that have acknowledged it."""
@@ -274,13 +291,13 @@ class ObservedStep:
     def counted(self) -> range:
         """The indexes, from the commit index to the end of the log, that a quorum is known to
         hold."""
-        after = self.after
+        after, members = self.after, self.committing_members
         last = after.state.log.last_index
         acknowledged = {min(match, last) for match in after.evidence.match_index.values()}
         held = (
             index
             for index in sorted({0, self._last_written} | acknowledged, reverse=True)
-            if after.members.is_quorum(self.holders(index))
+            if members.is_quorum(self.holders(index))
         )
         return range(after.state.commit_index, next(held, -1) + 1)
 

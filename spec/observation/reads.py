@@ -20,7 +20,6 @@ from raft_ref.events import (
     Restart,
     Send,
 )
-from raft_ref.members import Members
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -29,7 +28,7 @@ from raft_ref.messages import (
     RequestVote,
     TimeoutNow,
 )
-from raft_ref.types import Index, IndexMap, Leader, NodeId, NodeState, ReadId, Round, Term
+from raft_ref.types import Index, IndexMap, Leader, Members, NodeId, NodeState, ReadId, Round, Term
 from spec.observation.events import ObservedEvent
 
 ALL_ROUNDS: Round = 2**53
@@ -41,6 +40,7 @@ class ReadStep:
     """The part of a step on which this evidence depends."""
 
     id: NodeId
+    members_before: Members
     members: Members
     before: NodeState
     event: ObservedEvent
@@ -143,6 +143,11 @@ class ReadEvidence:
     inherited_index: Index | None = None
     """As in `PendingRead`."""
     pending: tuple[PendingRead, ...] = ()
+    confirmed_at_change: Round = 0
+    """With leases, the value of ``confirmed`` when the voters last changed."""
+    revoked: Round = 0
+    """Its value at the change before that. A lease outlasts one change, since adjacent quorums
+    overlap, but not two."""
 
     def in_next_term(self) -> ReadEvidence:
         """The evidence when the term changes: unconfirmed reads begin anew."""
@@ -159,6 +164,8 @@ class ReadEvidence:
         if step.before.current_term == step.after.current_term:  # it may be first seen as leader
             evidence = evidence._as_leader(step.before)
         evidence = evidence._with_event(step)._as_leader(step.after)
+        if step.members.halves != step.members_before.halves:
+            evidence = evidence._with_new_voters(step, lease)
         rounds = [each.round for each in step.sent if isinstance(each, AppendEntries)]
         ended = {each.id for each in step.outputs if isinstance(each, ReadReady | ReadLost)}
         pending = (
@@ -189,12 +196,22 @@ class ReadEvidence:
                 return replace(self, received=max(self.received, request.round))
             case Receive(AppendEntriesReply() as reply) if reply.term == term and reply.round:
                 answered = self.answered.raised(reply.source, reply.round)
-                reached = step.members.reached_by_quorum({**answered, step.id: ALL_ROUNDS})
-                confirmed = max(self.confirmed, reached)
-                later = tuple(pair for pair in answered.pairs if pair[1] > confirmed)
-                return replace(self, answered=IndexMap(later), confirmed=confirmed)
+                return replace(self, answered=answered)._counted(step.id, step.members_before)
             case _:
                 return self
+
+    def _with_new_voters(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
+        aged = replace(self, confirmed_at_change=self.confirmed, revoked=self.confirmed_at_change)
+        return (aged if lease else self)._counted(step.id, step.members)
+
+    def _counted(self, own: NodeId, members: Members) -> ReadEvidence:
+        last = max([self.sent, *self.answered.values()])
+        confirmed = max(self.confirmed, members.reached_by_quorum({**self.answered, own: last}))
+        later = tuple(pair for pair in self.answered.pairs if pair[1] > confirmed)
+        return replace(self, answered=IndexMap(later), confirmed=confirmed)
+
+    def _holds(self, lease: LeaseEvidence) -> bool:
+        return self.confirmed > max(lease.expired, self.revoked) and not lease.has_transferred
 
     def _advanced(
         self, read: PendingRead, step: ReadStep, lease: LeaseEvidence | None
@@ -204,6 +221,6 @@ class ReadEvidence:
         is_confirmed = (
             self.confirmed > read.round
             or step.members.is_quorum(frozenset({step.id}))
-            or (lease is not None and self.confirmed > lease.expired and not lease.has_transferred)
+            or (lease is not None and self._holds(lease))
         )
         return replace(read, inherited_index=self.inherited_index, is_confirmed=is_confirmed)

@@ -16,13 +16,15 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import count
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol, TypeAlias, TypeVar
 from weakref import WeakValueDictionary
 
-from raft_ref.types import Entry, Index, Log, Term
+from raft_ref.types import Entry, Index, Log, Members, Term
 
 LINKS_IN_MEMORY = 8192
 """How many references from a chain to one of its prefixes are kept."""
+
+ChainKey: TypeAlias = tuple[int, Entry] | tuple[Index, Term, Members | None]
 
 _K_contra = TypeVar("_K_contra", contravariant=True)
 _V = TypeVar("_V")
@@ -46,6 +48,8 @@ class ChainRecord(NamedTuple):
     parent: int | None = None
     shortcut: int | None = None
     beginning: int | None = None
+    configuration_index: Index = 0
+    members: Members | None = None
 
 
 class Chain:
@@ -56,6 +60,8 @@ class Chain:
         self.last_index, self.last_term = record.last_index, record.last_term
         self.entry = record.entry
         """The last entry; None at the beginning of the log, which may be a snapshot."""
+        self.configuration_index, self.members = record.configuration_index, record.members
+        """The last configuration entry; without one, 0 and the members of the beginning."""
         self._beginning = None if record.beginning is None else chains._load(record.beginning)
 
     @cached_property
@@ -80,10 +86,11 @@ class Chain:
         return self.parent is not None and self.parent.entry is None and self.last_index > 1
 
     def _followed_by(self, entry: Entry) -> ChainRecord:
-        prefixes = self, self._next_shortcut(), self.beginning
-        return ChainRecord(
-            self.last_index + 1, entry.term, entry, *(each._number for each in prefixes)
-        )
+        index = self.last_index + 1
+        prefixes = self._number, self._next_shortcut()._number, self.beginning._number
+        configured = index if entry.members else self.configuration_index
+        members = entry.members or self.members
+        return ChainRecord(index, entry.term, entry, *prefixes, configured, members)
 
     def _next_shortcut(self) -> Chain:
         once = self._shortcut
@@ -152,16 +159,17 @@ class Chains:
 
     records: RecordStore[int, ChainRecord] = field(default_factory=dict)
     """Every log, by its number."""
-    numbers: RecordStore[tuple[int, Entry | Term], int] = field(default_factory=dict)
-    """The number of a log, by that of its parent and its last entry; of a beginning, by its index
-    and term."""
+    numbers: RecordStore[ChainKey, int] = field(default_factory=dict)
+    """The number of a log, by that of its parent and its last entry; of a beginning, by its index,
+    term and members."""
     _unused: Iterator[int] = field(default_factory=count)
     _loaded: WeakValueDictionary[int, Chain] = field(default_factory=WeakValueDictionary)
     _links: deque[tuple[Chain, str]] = field(default_factory=deque)
 
-    def beginning(self, index: Index = 0, term: Term = 0) -> Chain:
+    def beginning(self, index: Index = 0, term: Term = 0, members: Members | None = None) -> Chain:
         """A log that starts with a snapshot up to ``index``; by default, the empty log."""
-        return self._known((index, term)) or self._add((index, term), ChainRecord(index, term))
+        key = index, term, members
+        return self._known(key) or self._add(key, ChainRecord(index, term, members=members))
 
     def extended(self, chain: Chain, *entries: Entry) -> Chain:
         """``chain``, which is one of these logs, with ``entries`` appended."""
@@ -170,11 +178,11 @@ class Chains:
             chain = self._known(key) or self._add(key, chain._followed_by(entry))
         return chain
 
-    def _known(self, key: tuple[int, Entry | Term]) -> Chain | None:
+    def _known(self, key: ChainKey) -> Chain | None:
         number = self.numbers.get(key)
         return None if number is None else self._load(number)
 
-    def _add(self, key: tuple[int, Entry | Term], record: ChainRecord) -> Chain:
+    def _add(self, key: ChainKey, record: ChainRecord) -> Chain:
         number = self.numbers[key] = next(self._unused)
         self.records[number] = record
         return self._load(number)
@@ -210,6 +218,7 @@ class SharedLog(Log):
         object.__setattr__(self, "chain", chain)
         object.__setattr__(self, "snapshot_index", beginning.last_index)
         object.__setattr__(self, "snapshot_term", beginning.last_term)
+        object.__setattr__(self, "snapshot_members", beginning.members)
 
     chain: Chain
 
@@ -217,6 +226,8 @@ class SharedLog(Log):
         if not isinstance(other, Log):
             return False
         if (self.base, self.last_index) != (other.base, other.last_index):
+            return False
+        if self.snapshot_members != other.snapshot_members:
             return False
         if isinstance(other, SharedLog) and self.chain is other.chain:
             return True
@@ -228,7 +239,7 @@ class SharedLog(Log):
     @property
     def plain(self) -> Log:
         """A plain `Log` with the same contents."""
-        return Log(self.entries, self.snapshot_index, self.snapshot_term)
+        return Log(self.entries, *self.base, self.snapshot_members)
 
     @property
     def entries(self) -> tuple[Entry, ...]:
@@ -258,6 +269,14 @@ class SharedLog(Log):
         held = range(self.snapshot_index + 1, self.last_index + 1)
         earlier = bisect_right(held, term, key=lambda index: self.chain.until(index).last_term)
         return self.snapshot_index + earlier
+
+    def configuration_index(self, until: Index) -> Index:
+        """Index of the last configuration entry up to ``until``, without a search."""
+        return max(self.chain.until(until).configuration_index, self.snapshot_index)
+
+    def members_at(self, index: Index) -> Members | None:
+        """The members as of ``index``, without a search."""
+        return self.chain.until(max(index, self.snapshot_index)).members
 
     def compacted(self, index: Index) -> Log:
         """This log with the entry at ``index`` as its base."""

@@ -30,7 +30,6 @@ from raft_ref.events import (
     Restore,
     Send,
 )
-from raft_ref.members import Members
 from raft_ref.messages import AppendEntries, InstallSnapshot, Message
 from raft_ref.types import (
     Candidate,
@@ -38,6 +37,7 @@ from raft_ref.types import (
     Follower,
     Index,
     Leader,
+    Members,
     NodeId,
     NodeState,
     PreCandidate,

@@ -29,6 +29,7 @@ from spec.rules import (
     disk,
     election,
     log,
+    membership,
     message,
     prevote,
     read,
@@ -51,7 +52,7 @@ RULES = _defined_in(
 )
 """The rules of every server, in the order of these modules and of their definitions."""
 
-FEATURE_RULES = _defined_in(read, prevote, contact, transfer)
+FEATURE_RULES = _defined_in(read, membership, prevote, contact, transfer)
 """The rules that bind only servers with certain features."""
 
 ALL_RULES = RULES + FEATURE_RULES

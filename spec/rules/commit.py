@@ -46,8 +46,9 @@ def commit_quorum(step: ObservedStep) -> Mismatch | None:
         return Mismatch(
             "the leader's commit index", f"at most {last}, the end of its log", str(index)
         )
-    holders = voters_text(step.after, step.holders(index))
-    return Mismatch(f"the servers known to hold entry {index}", majority_text(step.after), holders)
+    members = step.committing_members
+    holders = voters_text(members, step.holders(index))
+    return Mismatch(f"the servers known to hold entry {index}", majority_text(members), holders)
 
 
 @rule(

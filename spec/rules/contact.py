@@ -61,7 +61,7 @@ def quorum_check(step: ObservedStep) -> Mismatch | None:
     if leader.members.is_quorum(heard):
         return None
     where = "the servers from which the leader has heard"
-    return Mismatch(where, majority_text(leader), voters_text(leader, heard))
+    return Mismatch(where, majority_text(leader.members), voters_text(leader.members, heard))
 
 
 @rule(

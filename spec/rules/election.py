@@ -27,12 +27,16 @@ def elect_quorum(step: ObservedStep) -> Mismatch | None:
     if not step.is_elected:
         return None
     after = step.after
-    if not after.members.is_voter(after.id):
+    if after.never_votes:
         return not_a_voter("new leader", after)
     votes = after.evidence.votes_granted | {after.id}
     if after.members.is_quorum(votes):
         return None
-    return Mismatch("the votes for the new leader", majority_text(after), voters_text(after, votes))
+    return Mismatch(
+        "the votes for the new leader",
+        majority_text(after.members),
+        voters_text(after.members, votes),
+    )
 
 
 @rule(

@@ -96,7 +96,9 @@ def prevote_quorum(step: ObservedStep) -> Mismatch | None:
         granted |= {reply.source}
     if step.after.members.is_quorum(granted):
         return None
-    return Mismatch("the pre-votes", majority_text(step.after), voters_text(step.after, granted))
+    return Mismatch(
+        "the pre-votes", majority_text(step.after.members), voters_text(step.after.members, granted)
+    )
 
 
 @rule(

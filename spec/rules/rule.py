@@ -26,6 +26,7 @@ RuleGroup: TypeAlias = Literal[
     "disk",
     "snapshot",
     "read",
+    "membership",
     "prevote",
     "contact",
     "transfer",
@@ -78,15 +79,14 @@ class Rule:
     predicate: Callable[[ObservedStep], Mismatch | None]
     features: tuple[frozenset[str], ...] = ()
     """It binds only servers that have a feature (`raft_ref.features`) from each of these sets."""
-
-    @property
-    def serves_liveness(self) -> bool:
-        """Whether it serves only liveness, so that no property of safety depends on it."""
-        return self.group in ("prevote", "contact", "transfer")
+    unless: frozenset[str] = frozenset()
+    """It does not bind servers that have one of these features."""
+    serves_liveness: bool = False
+    """Whether it serves only liveness, so that no property of safety depends on it."""
 
     def applies_with(self, features: frozenset[str]) -> bool:
         """Whether it binds a server that has these features."""
-        return all(each & features for each in self.features)
+        return all(each & features for each in self.features) and not self.unless & features
 
     def __reduce__(self) -> tuple[Callable[[str], Rule], tuple[str]]:
         """Pickle the id alone: in the module, the predicate's name refers to the rule."""
@@ -148,6 +148,8 @@ def rule(
     *,
     cites: str,
     features: str = "",
+    unless: str = "",
+    serves_liveness: bool = False,
     observes: str,
     allowed_by: str = "",
     exercised_by: str = "",
@@ -172,6 +174,8 @@ def rule(
             implemented_by=implemented_by,
             predicate=predicate,
             features=tuple(frozenset(each.split("|")) for each in features.split()),
+            unless=frozenset(unless.split()),
+            serves_liveness=serves_liveness or group in ("prevote", "contact", "transfer"),
         )
 
     return make

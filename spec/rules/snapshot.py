@@ -13,10 +13,9 @@ from dataclasses import replace
 from raft_ref import role_name
 from raft_ref.events import Output, Send
 from raft_ref.extensions import snapshots
-from raft_ref.members import Members
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Leader
-from spec.describe import base_text, entry_at, servers_text, term_text
+from spec.describe import base_text, entry_at, members_text, term_text
 from spec.observation.disk import last_common_index
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
@@ -70,9 +69,9 @@ def snapshot_applied(step: ObservedStep) -> Mismatch | None:
     implemented_by=snapshots.snapshot_for,
 )
 def snapshot_truthful(step: ObservedStep) -> Mismatch | None:
-    """Only the leader of a term sends InstallSnapshot, which names the members of the cluster, and
-    the base or a committed entry of the leader's log."""
-    state, members = step.after.state, step.after.members
+    """Only the leader of a term sends InstallSnapshot, which names the base or a committed entry
+    of the leader's log, and the members as of that entry."""
+    state = step.after.state
     for request in step.sent(InstallSnapshot):
         if not isinstance(state.role, Leader) or request.term != state.current_term:
             sender = f"{role_name(state.role)} in term {state.current_term}"
@@ -88,9 +87,10 @@ def snapshot_truthful(step: ObservedStep) -> Mismatch | None:
                 f"{term_text(log.term_at(index))}, as in the sender's log",
                 str(request.last_included_term),
             )
+        members = step.after.members_at(index)
         if request.members is not None and request.members != members:
             where = "the members in the InstallSnapshot"
-            return Mismatch(where, _members_text(members), _members_text(request.members))
+            return Mismatch(where, members_text(members), members_text(request.members))
     return None
 
 
@@ -163,6 +163,7 @@ def with_current_snapshots(step: ObservedStep) -> ObservedStep:
             case Send(InstallSnapshot() as sent) if (
                 sent.last_included_index < index and sent.last_included_term <= term
             ):
+                sent = replace(sent, members=step.after.state.log.snapshot_members or sent.members)
                 return Send(replace(sent, last_included_index=index, last_included_term=term))
             case _:
                 return output
@@ -177,9 +178,3 @@ def _lost_on_disk(step: ObservedStep) -> Mismatch | None:
             where = f"entry {stored.log.last_index + 1} on disk"
             return Mismatch(where, "kept, or covered by a stored snapshot", "deleted")
     return None
-
-
-def _members_text(members: Members) -> str:
-    others = {"outgoing voters": members.outgoing, "learners": members.learners}
-    named = (f"; {name} {servers_text(each)}" for name, each in others.items() if each)
-    return f"voters {servers_text(members.voters)}{''.join(named)}"

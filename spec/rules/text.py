@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from raft_ref.types import Index, Leader, Log, NodeId, NodeState
+from raft_ref.types import Index, Leader, Log, Members, NodeId, NodeState
 from spec.describe import base_text, entry_at, servers_text
-from spec.observation.evidence import MonitorState
+from spec.observation.monitor_state import MonitorState
 from spec.observation.shared_log import differences
 from spec.rules.rule import Mismatch
 
@@ -38,15 +38,15 @@ def current_term_text(state: NodeState) -> str:
     return f"{state.current_term}, the server's current term"
 
 
-def majority_text(server: MonitorState) -> str:
+def majority_text(members: Members) -> str:
     """The servers of which a majority is needed."""
-    halves = filter(None, (server.members.voters, server.members.outgoing))
+    halves = filter(None, members.halves)
     return " and ".join(f"a majority of {servers_text(half)}" for half in halves)
 
 
-def voters_text(server: MonitorState, servers: frozenset[NodeId]) -> str:
+def voters_text(members: Members, servers: frozenset[NodeId]) -> str:
     """Those of ``servers`` that have a vote, then those that have none and are not counted."""
-    counted = frozenset(filter(server.members.is_voter, servers))
+    counted = frozenset(filter(members.is_voter, servers))
     others = servers - counted
     aside = f" ({servers_text(others)} not counted: no vote)" if others else ""
     return servers_text(counted) + aside

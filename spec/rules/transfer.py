@@ -9,7 +9,7 @@ from raft_ref.extensions import transfer
 from raft_ref.messages import PreVote, TimeoutNow
 from raft_ref.types import Leader, role_name
 from spec.describe import entry_at, servers_text
-from spec.observation.evidence import MonitorState
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rules.rule import Mismatch, rule
 

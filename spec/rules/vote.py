@@ -38,11 +38,11 @@ def vote_once(step: ObservedStep) -> Mismatch | None:
     implemented_by=election.start_election,
 )
 def vote_self(step: ObservedStep) -> Mismatch | None:
-    """A candidate is a voting member, and has voted for itself."""
+    """A candidate has voted for itself, and is a voting member if the members never change."""
     after = step.after.state
     if not isinstance(after.role, Candidate):
         return None
-    if not step.after.members.is_voter(step.after.id):
+    if step.after.never_votes:
         return not_a_voter("candidate", step.after)
     if after.voted_for == step.after.id:
         return None

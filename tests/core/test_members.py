@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raft_ref.members import Members
+from raft_ref.types import Members
 
 SERVERS = st.frozensets(st.integers(1, 6))
 VOTERS = st.frozensets(st.integers(1, 6), min_size=1)

@@ -18,7 +18,7 @@ from raft_ref import (
     Restore,
     Window,
 )
-from raft_ref.members import Members
+from raft_ref.types import Members
 from tests.support.cluster import Cluster, entries_of, sent
 
 SNAPSHOT = InstallSnapshot(

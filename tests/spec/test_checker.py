@@ -21,12 +21,13 @@ from raft_ref import (
     Restart,
     Send,
 )
-from raft_ref.members import Members
+from raft_ref.types import Members
 from spec.monitor.checker import STRICT, RuleChecker, atomic_steps
 from spec.monitor.profiles import PROFILES, Profile
 from spec.monitor.run import RunMonitor
 from spec.observation.events import UnknownMessage
-from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, Evidence, MonitorState
+from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, becomes_leader, observe, stays_leader
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename

@@ -36,11 +36,12 @@ from raft_ref import (
     Restart,
     Send,
 )
-from raft_ref.members import Members
+from raft_ref.types import Members
 from raft_ref.wellformed import check_contents
 from spec import describe
 from spec.describe import describe_undecidable
-from spec.observation.evidence import Evidence, MonitorState
+from spec.observation.evidence import Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import PROPERTIES, RaftStep
 from spec.property_forms import HistoryProperty, PairProperty, Property, Step, StepProperty

@@ -31,8 +31,8 @@ from raft_ref import (
 from raft_ref.cluster.io.wire import encode_frame
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.tracing import lines_of
-from raft_ref.members import Members
 from raft_ref.node import receive
+from raft_ref.types import Members
 from spec.most_general.scope import Scope
 from spec.most_general.server import MostGeneralServer
 from spec.observation.evidence import (
@@ -42,9 +42,8 @@ from spec.observation.evidence import (
     READ_EVIDENCE,
     VARIABLES,
     Evidence,
-    MonitorState,
-    updated_evidence,
 )
+from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.observed_step import observe
 from spec.observation.variables import MessageVariable
 from spec.properties import RaftStep

@@ -44,11 +44,12 @@ from raft_ref import (
     Restart,
     Send,
 )
-from raft_ref.members import Members
+from raft_ref.types import Members
 from spec import formats
 from spec.most_general.scope import Scope
 from spec.most_general.server import FIELDS, GUARDS, ROLES, AllowedStep, MostGeneralServer
-from spec.observation.evidence import Evidence, MonitorState
+from spec.observation.evidence import Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.properties import PROPERTIES, PROPERTY_NAMES
 from spec.rules import RULES, RULES_BY_ID, SAFETY_RULES

@@ -24,15 +24,10 @@ from raft_ref import (
     Restart,
     Role,
 )
-from raft_ref.members import Members
+from raft_ref.types import Members
 from spec.most_general.server import ROLES
-from spec.observation.evidence import (
-    EXPIRING_EVIDENCE,
-    Evidence,
-    MonitorState,
-    taken_part,
-    updated_evidence,
-)
+from spec.observation.evidence import EXPIRING_EVIDENCE, Evidence
+from spec.observation.monitor_state import MonitorState, taken_part, updated_evidence
 from spec.proof.interpretation import message_symbols
 from spec.proof.logic.evaluation import compiled
 from spec.proof.logic.formulas import Expr

@@ -30,9 +30,10 @@ from raft_ref import (
     Role,
     Send,
 )
-from raft_ref.members import Members
+from raft_ref.types import Members
 from spec.most_general.server import FIELDS, ROLES
-from spec.observation.evidence import NO_EVIDENCE, Evidence, MonitorState
+from spec.observation.evidence import NO_EVIDENCE, Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.guards import GUARDS, WITHOUT_GUARD, Guard
 from spec.proof.interpretation import FiniteGuard, Undefined

@@ -23,9 +23,10 @@ from raft_ref import (
     Send,
 )
 from raft_ref.events import ReadReady, Restore
-from raft_ref.members import Members
 from raft_ref.messages import InstallSnapshot
-from spec.observation.evidence import Evidence, MonitorState
+from raft_ref.types import Members
+from spec.observation.evidence import Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.observation.reads import PendingRead, ReadEvidence
 from spec.proof.guards import GUARDS

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from raft_ref import Entry, Log, NodeState, PersistentState
 from raft_ref.disk import AsyncDisk
-from spec.observation.evidence import MonitorState
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.observation.shared_log import Chain, Chains, SharedLog, differences
 from spec.rules import RULES

@@ -45,7 +45,7 @@ class MoreState(NodeState):
     probe: int = 0
 
 
-@dataclass(frozen=True, slots=True, order=True)
+@dataclass(frozen=True, slots=True)
 class MoreLog(Log):
     probe: int = 0
 

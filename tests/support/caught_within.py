@@ -17,10 +17,10 @@ from model_check.cli.options import setup_from
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Beam, Budget
-from model_check.raft.bounds import scripted
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.scripts import scripted
 from model_check.raft.system import AnyDiskAction
 from model_check.studies.kept_runs import kept_actions
 

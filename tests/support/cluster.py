@@ -15,6 +15,7 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
+    ChangeRefused,
     ClientRequest,
     Command,
     Config,
@@ -159,7 +160,7 @@ class Cluster:
                     self.applied[server].append(output)
                 case Appended() | NotLeader() | ResetElectionTimer():
                     pass
-                case Restore() | ReadReady() | ReadLost():
+                case Restore() | ReadReady() | ReadLost() | ChangeRefused():
                     pass
         return transition.outputs
 

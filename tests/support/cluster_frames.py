@@ -23,6 +23,7 @@ from raft_ref.cluster.server.frames import (
 from raft_ref.cluster.server.replies import Done, Value
 from raft_ref.cluster.server.server import CommandRequested, FrameArrived, Input, Server
 from raft_ref.cluster.server.timers import Timing
+from raft_ref.config import Config
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -30,7 +31,7 @@ from raft_ref.messages import (
     RequestVote,
     RequestVoteReply,
 )
-from raft_ref.types import Config, Entry, NodeId, PersistentState, Term
+from raft_ref.types import Entry, NodeId, PersistentState, Term
 from tests.support.cluster_streams import mutated
 
 CONFIG = Config(id=1, servers=frozenset({1, 2, 3}))

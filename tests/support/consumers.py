@@ -47,20 +47,15 @@ from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.frames import RaftFrame
 from raft_ref.cluster.server.tracing import lines_of
 from raft_ref.codec import decode_message, encode
-from raft_ref.members import Members
 from raft_ref.schema import Array, Field, Kind, Nullable, Record, Scalar, SetOf, Shape, fields_of
 from raft_ref.tracing import kind_name
+from raft_ref.types import Members
 from raft_ref.wellformed import MalformedEvent, check_message
 from spec.most_general.messages import AllowedMessages
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS
-from spec.observation.evidence import (
-    NO_EVIDENCE,
-    READ_EVIDENCE,
-    Evidence,
-    MonitorState,
-    updated_evidence,
-)
+from spec.observation.evidence import NO_EVIDENCE, READ_EVIDENCE, Evidence
+from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.reads import ReadEvidence
 from spec.proof import vocabulary
 from spec.properties import RaftStep

@@ -57,7 +57,6 @@ from raft_ref import (
     TransferTimeout,
     Window,
 )
-from raft_ref.members import Members
 from raft_ref.schema import (
     Array,
     Kind,
@@ -70,7 +69,7 @@ from raft_ref.schema import (
     Sum,
     fields_of,
 )
-from raft_ref.types import Reads, WaitingRead
+from raft_ref.types import Members, Reads, WaitingRead
 from tests.support.random_steps import Way
 
 WAY = Way(source=2, destination=1, term=3)

@@ -33,8 +33,9 @@ from raft_ref import (
     Send,
 )
 from raft_ref.disk import AsyncDisk, Write
-from raft_ref.members import Members
-from spec.observation.evidence import NO_EVIDENCE, Evidence, MonitorState
+from raft_ref.types import Members
+from spec.observation.evidence import NO_EVIDENCE, Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 
 # Everything happens at S1 of three servers.

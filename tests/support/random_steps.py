@@ -37,10 +37,11 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.events import Compact, ReadLost, ReadReady, ReadRequest, Restore
-from raft_ref.members import Members
 from raft_ref.messages import InstallSnapshot
+from raft_ref.types import Members
 from spec.most_general.server import ROLES
-from spec.observation.evidence import NO_EVIDENCE, Evidence, MonitorState
+from spec.observation.evidence import NO_EVIDENCE, Evidence
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.observation.reads import PendingRead, ReadEvidence
 

@@ -29,12 +29,13 @@ from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import MonitoredForeignNode
 from model_check.oracle.learn.witness import Explore
 from model_check.oracle.setup import with_features
-from model_check.raft.bounds import Bounds, scripted
+from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, replayed
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import StepChecker
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import breaking
+from model_check.raft.scripts import scripted
 from model_check.raft.system import RaftAction
 from raft_ref import NodeId, NodeState, Restart
 from spec.monitor.checker import RuleChecker

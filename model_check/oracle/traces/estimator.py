@@ -38,11 +38,12 @@ from raft_ref import (
     Send,
 )
 from raft_ref.disk import AsyncDisk
-from raft_ref.members import Members
+from raft_ref.types import Members
 from spec.describe import describe_undecidable
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent
-from spec.observation.evidence import Evidence, MonitorState, updated_evidence
+from spec.observation.evidence import Evidence
+from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.observation.reads import PendingRead
 from spec.observation.shared_log import Chains, SharedLog

@@ -65,12 +65,12 @@ from raft_ref import (
     Send,
 )
 from raft_ref.disk import WriteCompleted
-from raft_ref.members import Members
 from raft_ref.tracing import kind_name
+from raft_ref.types import Members
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
 from spec.observation.events import ObservedEvent, UnknownMessage
-from spec.observation.evidence import MonitorState
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.observation.shared_log import Chains
 from spec.rules.message import message_well_formed, with_unknown_log

@@ -9,8 +9,9 @@ from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.raft.cover import CoreStep
 from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import Event, Message, NodeId, Receive, Send, Transition
-from raft_ref.members import Members
-from spec.observation.evidence import NO_EVIDENCE, MonitorState
+from raft_ref.types import Members
+from spec.observation.evidence import NO_EVIDENCE
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 
 

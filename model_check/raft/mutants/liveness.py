@@ -33,7 +33,8 @@ from raft_ref import (
     replication,
 )
 from raft_ref.extensions import contact, prevote, transfer
-from raft_ref.members import Members, members
+from raft_ref.members import members
+from raft_ref.types import Members
 
 _SMALL = Bounds(servers=2, max_term=2, values=1)
 _PRE_VOTE = replace(_SMALL, pre_vote=True)

@@ -31,7 +31,10 @@ class MutantNode(RaftNode):
         self.mutant = mutant
 
     def initial(self, node: NodeId) -> NodeState:
-        return self.mutant.initial if self.mutant.crash_leaves is None else BeforeSync()
+        first, own = super().initial(node).persistent, self.mutant.initial
+        if self.mutant.crash_leaves is not None:
+            return BeforeSync(first, durable=first)
+        return own.with_log(replace(own.log, snapshot_members=first.log.snapshot_members))
 
     def step(self, node: NodeId, state: NodeState, event: Event) -> RaftOutcome:
         if isinstance(state, BeforeSync):

@@ -65,7 +65,7 @@ from raft_ref import (
     TransferTimeout,
     Transition,
 )
-from raft_ref.members import Members
+from raft_ref.types import Members
 
 MESSAGE_TYPES: tuple[type[Message], ...] = (
     RequestVoteReply,

@@ -25,7 +25,8 @@ from model_check.raft.system import RaftNetwork, RaftSystem
 from model_check.studies.liveness.mutants import LivenessBugVerdict
 from raft_ref import Message
 from raft_ref.disk import ServerEvent
-from raft_ref.members import Members, initial_members
+from raft_ref.members import initial_members
+from raft_ref.types import Members
 from spec.properties.progress import PROGRESS
 
 

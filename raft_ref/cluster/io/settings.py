@@ -57,7 +57,8 @@ from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, client_limits
 from raft_ref.cluster.server.replication import replicating
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Timing
-from raft_ref.types import Config, NodeId
+from raft_ref.config import Config
+from raft_ref.types import NodeId
 
 MAX_CLUSTER = 200
 """The longest name of a cluster, in characters."""

@@ -20,7 +20,8 @@ from pathlib import Path
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.tracing import beginning, header, lines_of
-from raft_ref.types import Config, NodeState, PersistentState
+from raft_ref.config import Config
+from raft_ref.types import NodeState, PersistentState
 
 _OFFSET_SIZE = 8
 

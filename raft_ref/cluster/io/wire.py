@@ -35,6 +35,7 @@ from raft_ref.cluster.server.frames import (
 )
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.state_machine import refusal
+from raft_ref.config import Config
 from raft_ref.messages import AppendEntries, Message
 from raft_ref.schema import (
     Array,
@@ -47,7 +48,7 @@ from raft_ref.schema import (
     fields_of,
     members_of,
 )
-from raft_ref.types import Config, NodeId, Term
+from raft_ref.types import NodeId, Term
 from raft_ref.wellformed import MalformedEvent, check_message
 
 MAX_FRAME = 8 * 2**20
@@ -299,6 +300,8 @@ def _check(message: Message, config: Config, source: NodeId) -> None:
         commands = [entry.payload for entry in message.entries if entry.payload is not None]
         if len(commands) < len(message.entries):
             raise Malformed("an entry without a command, which no server of this cluster appends")
+        if any(entry.members for entry in message.entries):
+            raise Malformed("a configuration entry, but the members of this cluster never change")
         longest = max((len(command.encode()) for command in commands), default=0)
         if longest > MAX_ENTRY:
             raise Malformed(f"an entry of {longest:,} bytes; the limit is {MAX_ENTRY:,}")

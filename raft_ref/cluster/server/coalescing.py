@@ -20,9 +20,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from raft_ref.config import Config
 from raft_ref.events import ClientRequest, Event, Output, Send
 from raft_ref.messages import AppendEntries
-from raft_ref.types import Config, Entry, Index, Leader, NodeId, NodeState, Role, Term
+from raft_ref.types import Entry, Index, Leader, NodeId, NodeState, Role, Term
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from raft_ref.types import Config, NodeId, Window
+from raft_ref.config import Config, Window
+from raft_ref.types import NodeId
 
 MAX_ENTRIES: Final = 1024
 """The most entries in one AppendEntries. That many tiny ones are decoded in 0.6 ms, and are enough

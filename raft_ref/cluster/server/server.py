@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import TypeAlias, assert_never
 
-from raft_ref import step
+from raft_ref import ChangeRefused, step
 from raft_ref.cluster.server.coalescing import Coalescer, ServerStep
 from raft_ref.cluster.server.commands import as_entry, as_text, grouped
 from raft_ref.cluster.server.frames import Forward, ForwardedReply, Frame, RaftFrame
@@ -21,6 +21,7 @@ from raft_ref.cluster.server.requests import Request, RequestId, Requests, ToCli
 from raft_ref.cluster.server.state_machine import NOOP, StateMachine
 from raft_ref.cluster.server.storage import Change, change_between
 from raft_ref.cluster.server.timers import Seconds, Timers, Timing
+from raft_ref.config import Config
 from raft_ref.events import (
     Appended,
     Apply,
@@ -40,7 +41,6 @@ from raft_ref.events import (
 from raft_ref.types import (
     Candidate,
     Command,
-    Config,
     Follower,
     Leader,
     NodeId,
@@ -225,7 +225,7 @@ class Server:
                     pass  # sent with the batch
                 case NotLeader():
                     pass  # requests are forwarded instead
-                case Restore() | ReadReady() | ReadLost():
+                case Restore() | ReadReady() | ReadLost() | ChangeRefused():
                     raise AssertionError(f"{output} needs a feature that the cluster turns off")
                 case _:
                     assert_never(output)

@@ -8,10 +8,11 @@ import msgspec
 
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.storage import first_difference
+from raft_ref.config import Config
 from raft_ref.features import features_of
 from raft_ref.tracing import TracePart, event_line, output_lines, start_line, state_part
 from raft_ref.tracing import header as header_part
-from raft_ref.types import Config, NodeId, NodeState
+from raft_ref.types import NodeId, NodeState
 
 _encoder = msgspec.json.Encoder()
 

@@ -21,7 +21,8 @@ from raft_ref.cluster.server.storage import Storage
 from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.cluster.simulation.disk import Delay, Disk
 from raft_ref.cluster.simulation.event_queue import EventQueue
-from raft_ref.types import Command, Config, NodeId, PersistentState
+from raft_ref.config import Config
+from raft_ref.types import Command, NodeId, PersistentState
 
 NewServer = Callable[[Config, PersistentState, Timing, Random, Seconds], Server]
 NewDriver = Callable[[Storage, TraceWriter, Sender], Driver]

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.tracing import beginning, header, lines_of
-from raft_ref.types import Config, NodeId, NodeState, PersistentState
+from raft_ref.config import Config
+from raft_ref.types import NodeId, NodeState, PersistentState
 
 
 @dataclass(frozen=True, slots=True)

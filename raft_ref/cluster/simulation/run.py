@@ -19,7 +19,8 @@ from raft_ref.cluster.simulation.faults import Faults
 from raft_ref.cluster.simulation.host import Host, NewDriver, NewServer
 from raft_ref.cluster.simulation.network import NORMAL, NetworkConditions, SimulatedNetwork
 from raft_ref.cluster.simulation.outcome import Metrics, Recording, SimulationOutcome
-from raft_ref.types import Config, NodeId, Window
+from raft_ref.config import Config, Window
+from raft_ref.types import NodeId
 
 TIMING = Timing(election_timeout=0.15, heartbeat_interval=0.05, request_timeout=1.0)
 

@@ -66,8 +66,8 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
-from raft_ref.members import Members
 from raft_ref.tracing import kind_name
+from raft_ref.types import Members
 
 _ELIDED = msgspec.json.Decoder(ElidedEntriesFields)
 _SNAPSHOT = msgspec.json.Decoder(NamedSnapshotFields)

@@ -1,0 +1,59 @@
+"""Steps in which a leader acts under more than one configuration (§6).
+
+One acknowledgement may commit a joint configuration, after which the leader appends the new one,
+commits that, and steps down. Each of these is judged by the members in force at its moment.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from raft_ref.events import ClientRequest, Output
+from raft_ref.types import Index, Log, NodeState
+from spec.observation.observed_step import ObservedStep, observe
+
+
+def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
+    """The first part of a leader's step, and the rest; nothing if it is a single step."""
+    before, after = step.before.state, step.after.state
+    has_committed = after.commit_index > before.commit_index
+    if step.steps_down and not step.is_restart and not step.after.members.is_voter(step.after.id):
+        has_acted = has_committed or any(step.applied)
+        return _split(step, replace(after, role=before.role), step.outputs) if has_acted else ()
+    new = step.new_configurations
+    if not step.leads or not (new or step.before.members != step.after.members):
+        return ()
+    log = after.log.truncate_from(new[0]) if new else after.log
+    index = _committed_first(step, log)
+    applied = tuple(each for each in step.applied if each.index <= index)
+    if (index > before.commit_index or applied) and (new or index < after.commit_index):
+        return _split(step, replace(after.with_log(log), commit_index=index), applied)
+    if new and has_committed:
+        appended = after.with_log(after.log.truncate_from(new[0] + 1))
+        return _split(step, replace(appended, commit_index=before.commit_index), ())
+    return ()
+
+
+def _committed_first(step: ObservedStep, log: Log) -> Index:
+    """How much of the step's commit the members before it justify, with only ``log``."""
+    before = step.before.state
+    counted = replace(step, after=replace(step.after, state=before.with_log(log))).counted
+    if not counted or log.term_at(counted[-1]) != before.current_term:
+        return before.commit_index
+    return min(counted[-1], step.after.state.commit_index)
+
+
+def _split(
+    step: ObservedStep, middle: NodeState, outputs: tuple[Output, ...]
+) -> tuple[ObservedStep, ...]:
+    """The step to ``middle`` with ``outputs``, and the one from there with the other outputs."""
+    disk, early = step.after.disk, set(outputs)
+    first = observe(step.before, step.event, unreported(middle), outputs, disk)
+    late = tuple(each for each in step.outputs if each not in early)
+    rest = observe(first.after, ClientRequest(""), step.after.state, late, disk)
+    return tuple(replace(part, released=step.released) for part in (first, rest))
+
+
+def unreported(state: NodeState) -> NodeState:
+    """A state within a step, without what the server reports only at its end."""
+    return NodeState(state.persistent, state.role, state.commit_index, state.last_applied)

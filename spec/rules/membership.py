@@ -1,0 +1,310 @@
+"""Rules on membership changes (§6; dissertation §4).
+
+In all other rules, a *majority* is a quorum of the members in force. The monitor reads these from
+the server's log (`MonitorState.members`), so learners and removed servers never count, whatever the
+server believes. The rules here make sure that any two quorums that can still decide overlap.
+"""
+
+from __future__ import annotations
+
+from raft_ref import election, members, replication, role_name
+from raft_ref.events import HeartbeatTimeout
+from raft_ref.extensions import membership, snapshots
+from raft_ref.messages import AppendEntries, InstallSnapshot, RequestVote
+from raft_ref.types import Candidate, Members
+from spec.describe import members_text, position_text, term_text
+from spec.observation.disk import reported_members
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import ObservedStep
+from spec.rules.rule import Mismatch, rule
+from spec.rules.text import current_term_text, not_a_voter, vote_text
+
+_CHANGES = "single_server_changes|joint_consensus"
+
+# --- appending a configuration -------------------------------------------------------------------
+
+
+@rule(
+    "membership",
+    cites="§6; dissertation §4.1, §4.3",
+    features=_CHANGES,
+    observes="current_term role log",
+    exercised_by="configuration_appended",
+    implemented_by=membership.is_adjacent,
+)
+def members_adjacent(step: ObservedStep) -> Mismatch | None:
+    """A new configuration adds or removes at most one voter, or is joint with the voters before it,
+    or leaves a joint configuration for its new voters."""
+    for index in step.new_configurations:
+        old, new = step.after.members_at(index - 1), step.after.members_at(index)
+        if not _are_adjacent(old, new):
+            expected = f"one step from ({members_text(old)})"
+            return Mismatch(f"the configuration in entry {index}", expected, members_text(new))
+    return None
+
+
+@rule(
+    "membership",
+    cites="§6; dissertation §4.1",
+    features=_CHANGES,
+    observes="current_term role log commit_index",
+    exercised_by="configuration_appended",
+    implemented_by=membership.is_change_pending,
+)
+def members_one(step: ObservedStep) -> Mismatch | None:
+    """A leader appends a configuration only once the one before it is committed and in effect."""
+    for index in step.new_configurations:
+        previous = step.after.state.log.configuration_index(index - 1)
+        if previous > step.before.settled_index:
+            lacking = "committed" if previous > step.before.state.commit_index else "applied"
+            where = f"the configuration in entry {previous}, before the new one in entry {index}"
+            return Mismatch(where, lacking, f"not {lacking}")
+    return None
+
+
+@rule(
+    "membership",
+    cites="dissertation §4.1, as corrected by Ongaro on raft-dev in July 2015",
+    features=_CHANGES,
+    unless="members_on_apply",
+    observes="current_term role log commit_index",
+    exercised_by="configuration_appended",
+    implemented_by=membership.lacks_own_commit,
+)
+def members_own_term(step: ObservedStep) -> Mismatch | None:
+    """A leader adds or removes a voter without a joint configuration only once it has committed an
+    entry of its current term."""
+    state = step.before.state
+    for index in step.new_configurations:
+        old, new = step.after.members_at(index - 1), step.after.members_at(index)
+        term = state.log.term_at(step.before.settled_index)
+        if is_direct_change(old, new) and term != state.current_term:
+            where = f"the term of the last committed entry, before the change in entry {index}"
+            return Mismatch(where, current_term_text(state), term_text(term or None))
+    return None
+
+
+# --- standing for election -----------------------------------------------------------------------
+
+
+@rule(
+    "membership",
+    cites="§6; Fig. 2, Candidates: if AppendEntries RPC received from new leader, convert to "
+    "follower",
+    features=_CHANGES,
+    observes="current_term role log",
+    exercised_by="configuration_replicated",
+    implemented_by=replication.follow,
+)
+def members_candidate(step: ObservedStep) -> Mismatch | None:
+    """A candidacy begins in a new term, and ends when the candidate's log changes."""
+    # With fixed members, no second server can win a term. Here, its leader may send a configuration
+    # by which one can.
+    before, after = step.before.state, step.after.state
+    if not _stands(step):
+        return None
+    if step.keeps_term and not isinstance(before.role, Candidate):
+        where = f"the term of the new {role_name(after.role)}"
+        return Mismatch(where, f"above {before.current_term}", str(after.current_term))
+    old, new = ((log.last_term, log.last_index) for log in (before.log, after.log))
+    if old == new:
+        return None
+    return Mismatch("the candidate's last entry", position_text(*old), position_text(*new))
+
+
+@rule(
+    "membership",
+    cites="dissertation §4.1; etcd, HardState.Commit",
+    features="members_on_apply",
+    observes="current_term role log commit_index",
+    exercised_by="second_configuration",
+    implemented_by=membership.recover_commit_index,
+)
+def members_known_committed(step: ObservedStep) -> Mismatch | None:
+    """A candidate knows that all configurations in its log but the last are committed, even after a
+    restart."""
+    if not _stands(step):
+        return None
+    state, log = step.after.state, step.after.state.log
+    previous = log.configuration_index(log.configuration_index(log.last_index) - 1)
+    if previous <= max(state.commit_index, log.snapshot_index):
+        return None
+    least = f"at least {previous}, its second to last configuration"
+    return Mismatch("the candidate's commit index", least, str(state.commit_index))
+
+
+@rule(
+    "membership",
+    cites="dissertation §4.1; etcd, hasUnappliedConfChanges",
+    features="members_on_apply",
+    observes="current_term role log commit_index applied",
+    allowed_by="effective_index",
+    exercised_by="configuration_committed",
+    implemented_by=members.effective_index,
+)
+def campaign_applied(step: ObservedStep) -> Mismatch | None:
+    """A candidate has applied every configuration that it knows to be committed, and its candidacy
+    ends when it learns of another."""
+    if not _stands(step):
+        return None
+    state = step.after.state
+    index = state.log.configuration_index(state.commit_index)
+    if index > max(step.before.state.commit_index, step.before.state.log.snapshot_index):
+        where = f"the role once the configuration in entry {index} is committed"
+        return Mismatch(where, "follower", role_name(state.role))
+    if index > step.after.settled_index:
+        return Mismatch(f"the committed configuration in entry {index}", "applied", "not applied")
+    return None
+
+
+# --- snapshots -----------------------------------------------------------------------------------
+
+
+@rule(
+    "membership",
+    cites="§7: the snapshot also includes the latest configuration as of last included index",
+    features=f"{_CHANGES} snapshots",
+    observes="current_term role log",
+    allowed_by="arrival",
+    exercised_by="configuration_compacted",
+    implemented_by=snapshots.restore,
+)
+def snapshot_members(step: ObservedStep) -> Mismatch | None:
+    """A server's snapshot has the members as of its last entry: those of the server's own log, or
+    those of the InstallSnapshot."""
+    index, request = step.after.state.log.snapshot_index, step.received(InstallSnapshot)
+    allowed = [] if step.replaces_log else [step.before.members_at(index)]
+    if request is not None and request.members is not None and step.installs:
+        allowed.append(request.members)
+    held = step.after.members_at(index)
+    is_earlier = index < step.before.state.log.snapshot_index
+    if held in allowed or not allowed or is_earlier or step.is_restart:
+        return None
+    return Mismatch("the members of the snapshot", members_text(allowed[-1]), members_text(held))
+
+
+# --- rules that safety does not need -------------------------------------------------------------
+
+
+@rule(
+    "membership",
+    cites="§6: a server always uses the latest configuration in its log",
+    features=_CHANGES,
+    unless="members_on_apply",
+    serves_liveness=True,
+    observes="log",
+    exercised_by="configuration_appended",
+    implemented_by=members.effective_index,
+)
+def members_latest(step: ObservedStep) -> Mismatch | None:
+    """If a server reports its members, they are those of the last configuration in its log,
+    committed or not."""
+    # Counting by other members is unsafe, and breaks ELECT-QUORUM or COMMIT-QUORUM later.
+    return _other_members(step.after)
+
+
+@rule(
+    "membership",
+    cites="dissertation §4.1; etcd, ApplyConfChange",
+    features="members_on_apply",
+    serves_liveness=True,
+    observes="log commit_index applied",
+    allowed_by="effective_index last_applied",
+    exercised_by="configuration_committed",
+    implemented_by=members.effective_index,
+)
+def members_applied(step: ObservedStep) -> Mismatch | None:
+    """If a server reports its members, they are those of the last configuration that it has
+    applied."""
+    after = step.after
+    is_replaying = reported_members(after.state) == after.members_at(after.evidence.last_applied)
+    return None if is_replaying else _other_members(after)
+
+
+@rule(
+    "membership",
+    cites="dissertation §4.2.1, §4.2.2",
+    features=_CHANGES,
+    serves_liveness=True,
+    observes="current_term role log commit_index",
+    exercised_by="timeout_without_vote",
+    implemented_by=membership.may_lead,
+)
+def campaign_member(step: ObservedStep) -> Mismatch | None:
+    """A server starts no election if its last configuration is committed and gives it no vote."""
+    if step.starts_election and _is_without_vote(step.after):
+        return not_a_voter("candidate", step.after)
+    return None
+
+
+@rule(
+    "membership",
+    cites="dissertation §4.1: servers process requests without consulting their configurations",
+    features=_CHANGES,
+    unless="lease_reads",
+    serves_liveness=True,
+    observes="current_term voted_for role log contact_lost",
+    allowed_by="in_contact",
+    exercised_by="vote_across_configurations",
+    implemented_by=election.may_grant_vote,
+)
+def vote_stranger(step: ObservedStep) -> Mismatch | None:
+    """A server without a leader votes for an up-to-date candidate of a later term, even if one of
+    the two has no vote in the server's configuration."""
+    request, before, after = step.received(RequestVote), step.before, step.after.state
+    if request is None or request.term <= before.state.current_term or step.has_leader:
+        return None
+    log = before.state.log
+    is_behind = (request.last_log_term, request.last_log_index) < (log.last_term, log.last_index)
+    are_voters = before.members.is_voter(request.source) and before.members.is_voter(before.id)
+    has_voted = (after.current_term, after.voted_for) == (request.term, request.source)
+    if is_behind or are_voters or has_voted:
+        return None
+    vote = vote_text(after) if after.current_term == request.term else "none"
+    return Mismatch(f"the vote in term {request.term}", f"for S{request.source}", vote)
+
+
+@rule(
+    "membership",
+    cites="§6: the leader steps down once it has committed the new configuration",
+    features=_CHANGES,
+    serves_liveness=True,
+    observes="current_term role log commit_index outputs",
+    exercised_by="leader_removed",
+    implemented_by=membership.step_down_if_removed,
+)
+def removed_leader(step: ObservedStep) -> Mismatch | None:
+    """A leader whose removal is committed steps down, at the latest with its next heartbeats."""
+    goes_on = step.leads and isinstance(step.event, HeartbeatTimeout)
+    if goes_on and any(step.sent(AppendEntries)) and _is_without_vote(step.before):
+        return not_a_voter("leader", step.before)
+    return None
+
+
+def is_direct_change(old: Members, new: Members) -> bool:
+    """Whether the voters change without a joint configuration."""
+    return old.voters != new.voters and not (old.outgoing or new.outgoing)
+
+
+def _are_adjacent(old: Members, new: Members) -> bool:
+    if old.outgoing:
+        return new.voters == old.voters and new.outgoing in (old.outgoing, frozenset())
+    return new.outgoing == old.voters if new.outgoing else len(old.voters ^ new.voters) <= 1
+
+
+def _stands(step: ObservedStep) -> bool:
+    """Whether the server is a candidate after the step, or is elected in it."""
+    return isinstance(step.after.state.role, Candidate) or step.becomes_leader
+
+
+def _is_without_vote(server: MonitorState) -> bool:
+    log = server.state.log
+    is_settled = log.configuration_index(log.last_index) <= server.settled_index
+    return is_settled and not server.members.is_voter(server.id)
+
+
+def _other_members(server: MonitorState) -> Mismatch | None:
+    reported = reported_members(server.state)
+    if reported is None or reported == server.members:
+        return None
+    return Mismatch("the members in force", members_text(server.members), members_text(reported))
