@@ -112,6 +112,15 @@ def _commit_term(step: ObservedStep) -> Iterator[int]:
     yield step.after.state.log.term_at(step.after.state.commit_index) or 0
 
 
+def _is_nonvoter(step: ObservedStep) -> Iterator[bool]:
+    yield not step.before.members.is_voter(step.before.id)
+
+
+def _candidate_is_nonvoter(step: ObservedStep) -> Iterator[bool]:
+    if request := step.received(RequestVote):
+        yield not step.before.members.is_voter(request.source)
+
+
 _Vote: TypeAlias = RequestVote | RequestVoteReply
 
 
@@ -195,6 +204,8 @@ QUANTITIES: Mapping[str, Quantity] = {
         lambda step: (each.term for each in _sent_votes(step) if each.committed),
         "commit_claims",
     ),
+    "nonvoter.self": Quantity("truth", "log", _is_nonvoter),
+    "nonvoter.candidate": Quantity("truth", "log", _candidate_is_nonvoter),
     "self": Quantity("server", "", lambda step: [step.after.id]),
     "none": _constant("server", None),
     "true": _constant("truth", True),

@@ -220,6 +220,7 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         "evidence",
         "commit",
         *(("vote",) if rule.group == "commit" else ()),
+        *(("nonvoter",) if rule.serves_liveness else ()),
     )
 
 
