@@ -123,7 +123,8 @@ def describe_entries(entries: tuple[Entry, ...]) -> str:
 
 def describe_log(log: Log) -> str:
     """The entries of a log, after its snapshot if it has one."""
-    snapshot = f"(snapshot {base_text(log)}) " if log.snapshot_index else ""
+    named = f", {describe_members(log.snapshot_members)}" if log.snapshot_members else ""
+    snapshot = f"(snapshot {base_text(log)}{named}) " if log.snapshot_index else ""
     return snapshot + describe_entries(log.entries)
 
 
@@ -300,6 +301,7 @@ def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:
         yield "round", str(before.reads.round), str(after.reads.round)
         yield "confirmed round", str(before.reads.confirmed), str(after.reads.confirmed)
         yield "expired round", str(before.reads.expired), str(after.reads.expired)
+        yield "revoked round", str(before.reads.revoked), str(after.reads.revoked)
 
 
 def _read_fields(before: NodeState, after: NodeState) -> Iterator[tuple[str, str, str]]:

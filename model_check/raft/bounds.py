@@ -186,7 +186,9 @@ class Bounds:
     )
     heartbeats: bool = option(True, help="The heartbeat timers of leaders fire.")
     redirects: bool = option(
-        False, help="Clients also ask servers that are not leader, which may name the leader."
+        False,
+        help="Clients also ask servers that are not leader, which may name the leader. Leaders are "
+        "also asked for changes of the members that they refuse.",
     )
     """This changes no server, so it adds transitions and no states."""
     leader_timeouts: bool = option(False, help="The election timers of leaders fire, too.")

@@ -161,7 +161,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         if self.bounds.membership != "none":
             # A refusal would only use up a limit, or a line of the script.
             requests = change_requests(self.bounds, state)
-            yield from (each for each in requests if self.step(node, state, each).state != state)
+            accepted = (each for each in requests if self.step(node, state, each).state != state)
+            yield from requests if self.bounds.redirects else accepted
 
     def step(self, node: NodeId, state: NodeState, event: Event) -> RaftOutcome:
         # Looked up anew each time, since a mutant may replace it.

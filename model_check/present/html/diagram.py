@@ -31,6 +31,7 @@ from model_check.oracle.describe import (
     changes,
     describe_entries,
     describe_event,
+    describe_members,
     describe_message,
     describe_output,
     describe_outputs,
@@ -42,6 +43,8 @@ from model_check.raft.most_general import Forged
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ChangeRefused,
+    ChangeRequest,
     ClientRequest,
     ConflictHint,
     ElectionTimeout,
@@ -239,7 +242,8 @@ def _brief(message: Message) -> str:
             commit = f"commit {message.leader_commit}"
             return f"AppendEntries of term {term}: {what} {where}, {commit}{_round(message)}"
         case InstallSnapshot(term=term, last_included_index=index, last_included_term=last):
-            return f"InstallSnapshot of term {term}: up to {index} of term {last}"
+            named = f", members {describe_members(message.members)}" if message.members else ""
+            return f"InstallSnapshot of term {term}: up to {index} of term {last}{named}"
         case AppendEntriesReply(term=term, success=True, match_index=index):
             return f"success in term {term}: match {index}{_round(message)}"
         case AppendEntriesReply(term=term, hint=hint):
@@ -290,6 +294,8 @@ def _event(node: NodeId, event: AnyEvent) -> str:
             return "heartbeat timeout"
         case ClientRequest(command):
             return f"a client asks for {command}"
+        case ChangeRequest(members):
+            return f"asked to change the members to {describe_members(members)}"
         case Restart():
             return "crash and restart"
         case WriteCompleted():
@@ -324,7 +330,9 @@ def _boxes(
             after = moment.outcome.state
             changed = changes(moment.before, after)
             answers = (
-                each for each in moment.outcome.outputs if isinstance(each, ReadReady | ReadLost)
+                each
+                for each in moment.outcome.outputs
+                if isinstance(each, ReadReady | ReadLost | ChangeRefused)
             )
             changed += map(describe_output, answers)
             changed += [f"fails: {moment.outcome.failure}"] if moment.outcome.failure else []

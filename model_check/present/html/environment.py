@@ -12,7 +12,7 @@ from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
-from model_check.oracle.describe import server_name
+from model_check.oracle.describe import describe_members, server_name
 from model_check.present.html.states import state_view, term_class
 from raft_ref import role_name
 from spec.rules import RULES_BY_ID
@@ -39,6 +39,7 @@ def environment(*packages: str, site: str | None = None) -> Environment:
     environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
     environment.filters |= {
         "role": role_name,
+        "members": describe_members,
         "server": server_name,
         "term_class": term_class,
         "prose": _prose,

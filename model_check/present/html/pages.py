@@ -19,6 +19,7 @@ from model_check.raft.most_general import most_general_steps
 from model_check.raft.mutant_run import MutantRun, MutantVerdict
 from model_check.raft.mutants.catalogue import MUTANTS, breaking
 from model_check.raft.mutants.mutant import Mutant
+from model_check.studies.fixed_runs import FIXED_RUNS
 from model_check.studies.kept_runs import run_of_mutant, run_without
 from model_check.studies.liveness.step_bugs import STEP_BUGS
 from model_check.studies.necessity import NECESSITY
@@ -142,6 +143,7 @@ def _write_mutants(pages: Environment, results: Sequence[MutantPage], directory:
             directory / f"{result.mutant.id}.html",
             result=result,
             breach=breach,
+            fix=FIXED_RUNS.get(result.mutant.id),
             bounds=describe_bounds(Setup(bounds=result.mutant.bounds)),
             previous=results[number - 1] if number else None,
             following=results[number + 1] if number + 1 < len(results) else None,

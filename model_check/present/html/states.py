@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import assert_never
 
-from model_check.oracle.describe import describe_log, server_name
+from model_check.oracle.describe import describe_log, describe_members, server_name
 from raft_ref import (
     Candidate,
     Entry,
@@ -35,6 +35,13 @@ class LogCell:
     is_applied: bool
     is_new: bool
 
+    @property
+    def text(self) -> str:
+        """Its configuration, or else its command."""
+        if self.entry.members is not None:
+            return describe_members(self.entry.members)
+        return "no-op" if self.entry.payload is None else self.entry.payload
+
 
 @dataclass(frozen=True, slots=True)
 class StateView:
@@ -46,7 +53,7 @@ class StateView:
     changed: frozenset[str]
     cells: tuple[LogCell, ...]
     facts: tuple[str, ...]
-    """The contents of its role and of its disk."""
+    """Its configurations, and the contents of its role and of its disk."""
 
 
 def state_view(
@@ -65,13 +72,13 @@ def state_view(
     )
     now, then = _fields(state), _fields(other)
     changed = frozenset(field for field in now if now[field] != then[field])
-    return StateView(state, hidden, changed, cells, (*_of_role(state.role), *_of_disk(state)))
+    return StateView(state, hidden, changed, cells, _facts(state, hidden))
 
 
 def describe_state(state: NodeState, hidden: Collection[str] = ()) -> str:
     """All of a state that can be observed, in one line."""
     shown = (text for field, text in _fields(state).items() if field not in hidden)
-    return ", ".join((*shown, *_of_role(state.role), *_of_disk(state)))
+    return ", ".join((*shown, *_facts(state, hidden)))
 
 
 def term_class(term: int) -> str:
@@ -87,6 +94,19 @@ def _fields(state: NodeState) -> dict[str, str]:
         "log": f"log {describe_log(state.log)}",
         "commit_index": f"commit {state.commit_index}",
     }
+
+
+def _facts(state: NodeState, hidden: Collection[str]) -> tuple[str, ...]:
+    return (*_of_members(state, hidden), *_of_role(state.role), *_of_disk(state))
+
+
+def _of_members(state: NodeState, hidden: Collection[str]) -> Iterator[str]:
+    """Both the latest and the committed configuration: a state does not say which is in force."""
+    latest, committed = map(state.log.members_at, (state.log.last_index, state.commit_index))
+    if latest is not None:
+        yield f"latest configuration {describe_members(latest)}"
+    if committed is not None and committed != latest and "commit_index" not in hidden:
+        yield f"committed configuration {describe_members(committed)}"
 
 
 def _of_role(role: Role) -> Iterator[str]:
@@ -122,6 +142,8 @@ def _of_reads(reads: Reads) -> Iterator[str]:
         yield f"read {read.id} waits"
     if reads.expired:
         yield f"leases expired up to round {reads.expired}"
+    if reads.revoked:
+        yield f"leases revoked up to round {reads.revoked}"
     if reads.has_transferred:
         yield "has given up leases"
 

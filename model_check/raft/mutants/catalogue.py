@@ -7,6 +7,7 @@ from types import MappingProxyType
 
 from model_check.raft.mutants import (
     apply,
+    changes,
     commit,
     commit_by_vote,
     compaction,
@@ -18,9 +19,11 @@ from model_check.raft.mutants import (
     liveness,
     pairs,
     persistence,
+    quorums,
     reads,
     replication,
     snapshots,
+    stale_members,
 )
 from model_check.raft.mutants.mutant import Mutant
 from spec.rules.rule import CoreFunction, Rule
@@ -43,6 +46,9 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
             reads,
             leases,
             pairs,
+            changes,
+            quorums,
+            stale_members,
         )
         for value in vars(module).values()
         if isinstance(value, Mutant)

@@ -11,11 +11,13 @@ from __future__ import annotations
 import ast
 import difflib
 import inspect
+import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
+from types import ModuleType
 from typing import Any, Literal, ParamSpec, Required, TypeAlias, TypedDict, TypeVar, Unpack
 
 from model_check.kernel.explore import Beam
@@ -39,6 +41,8 @@ PRIMARY = (*FIGURE_3, LinearizableReads().name)
 """The properties that Raft promises to its users. The others are auxiliary."""
 
 NO_REPORT = "no report known: the rule, left out"
+
+_OF_THE_CORE = re.compile(r"raft_ref\.(extensions\.)?\w+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,6 +110,11 @@ class Mutant:
         """The properties to check it against: only the primary ones if it violates one of these."""
         names = (each.name for each in properties_of(self.bounds.features))
         return tuple(name for name in names if self.is_auxiliary or name in PRIMARY)
+
+    @property
+    def replacements(self) -> tuple[tuple[CoreFunction, CoreFunction], ...]:
+        """Its substitutions, as ``also`` of a mutant that builds on it."""
+        return tuple((each.original, each.replacement) for each in self.substitutions)
 
     @contextmanager
     def in_force(self) -> Iterator[None]:
@@ -193,7 +202,16 @@ def _made_from(function: CoreFunction, declared: _Declared, **others: object) ->
 
 def _put(original: CoreFunction, function: CoreFunction) -> None:
     """Make the core call ``function`` where it names ``original``."""
-    setattr(sys.modules[original.__module__], original.__name__, function)
+    for module in _naming(original):
+        setattr(module, original.__name__, function)
+
+
+@cache
+def _naming(original: CoreFunction) -> tuple[ModuleType, ...]:
+    """The module that defines a function, and the modules of the core that import it by name."""
+    core = (each for name, each in [*sys.modules.items()] if _OF_THE_CORE.fullmatch(name))
+    importing = (each for each in core if vars(each).get(original.__name__) is original)
+    return tuple({sys.modules[original.__module__], *importing})
 
 
 def _body(function: CoreFunction) -> list[str]:
