@@ -30,12 +30,26 @@ from spec.proof.actions import ACTIONS
 from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.obligations import PROPERTY_LAYERS, Theory
-from spec.rules import SAFETY_RULES
+from spec.rules import RULES_BY_ID, SAFETY_RULES
 
 LONGEST_SEARCH = 60.0
 """Seconds after which the search for a counterexample to induction ends."""
 _INVARIANT_NAMES = sorted(each.name for each in INVARIANTS)
 EXIT_CODES: dict[ProofVerdict, int] = {"proved": 0, "unknown": 4}
+
+
+def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tuple[str, ...]:
+    """Refuse to leave out a rule that is never assumed: "proved" would make it look redundant."""
+    only_known("rule", RULES_BY_ID, "see raft-ref rules")(context, option, names)
+    for name in names:
+        if name in WITHOUT_GUARD:
+            raise click.BadParameter(
+                f"{name} is never assumed, since {WITHOUT_GUARD[name]}. To see whether it is "
+                f"needed, run raft-ref rules necessary --id {name}"
+            )
+        if name not in GUARDS:
+            raise click.BadParameter(f"{name} is never assumed, since it serves only liveness")
+    return names
 
 
 @click.group("prove", invoke_without_command=True, subcommand_metavar="[COMMAND]")
@@ -65,7 +79,7 @@ EXIT_CODES: dict[ProofVerdict, int] = {"proved": 0, "unknown": 4}
     "--without",
     "rules",
     multiple=True,
-    callback=only_known("rule", GUARDS, "see raft-ref rules"),
+    callback=_only_assumed,
     metavar="RULE",
     help="Do not assume that servers obey this rule; may be given several times. By default, only "
     "the properties of several servers are then proved. If a proof fails, small worlds are "
@@ -97,7 +111,8 @@ def prove_command(
     """Prove that servers which obey the rules keep Raft's properties, without bounds.
 
     For any number of servers and terms, and any log length: invariants hold initially, every step
-    that obeys the rules preserves them, and they imply the properties. Needs raft-ref[proof].
+    that obeys the rules preserves them, and they imply the properties. The proof assumes a fixed
+    membership. Needs raft-ref[proof].
 
     Exit codes: 0 proved: every obligation is; 2 usage; 4 unknown: some obligation was not proved,
     which does not mean that it is wrong.
@@ -204,7 +219,7 @@ def _summary(
     theory: Theory,
 ) -> Iterator[str]:
     if proof.verdict == "proved":
-        yield "proved: for any number of servers, terms and log length"
+        yield "proved: for any number of servers, terms and log length, with a fixed membership"
     else:
         count = len({each.name for each in proof.unknown})
         yield f"unknown: {count} of {proof.obligations} obligations not proved (nor refuted)"

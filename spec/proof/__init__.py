@@ -5,6 +5,7 @@ obeys the rules of `spec.rules`, then the safety properties of Figure 3 hold in 
 states. Messages may be lost, duplicated, delayed and reordered; servers may restart at any time,
 compact their logs, and install snapshots, each of which stands for a prefix of the committed log.
 If they also obey the rules of ``read_index``, their reads are linearizable. Leases are not proved.
+The membership is fixed: nothing is proved of a run in which a log holds a configuration entry.
 
 **How.** The proof is by induction over steps, with *inductive invariants*:
 

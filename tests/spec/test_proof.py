@@ -150,14 +150,37 @@ def no_time_to_prove(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_what_is_proved_of_which_rules_is_told(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["prove", "--property", "MonotonicTerm", "--without", "TERM-ADOPT"]
     assert run([*arguments, "--json", "-"]) == 4
-    assert validated(capsys.readouterr().out)["not_assumed"] == WITHOUT_GUARD
+    report = validated(capsys.readouterr().out)
+    assert (report["not_assumed"], report["membership"]) == (WITHOUT_GUARD, "fixed")
     assert run(arguments) == 4
     out = capsys.readouterr().out
     assumed = len(GUARDS) - len(READ_GUARDS) - 1
     assert f"rules        {assumed} of {len(SAFETY_RULES)} are assumed" in out
     assert "the proof assumes synchronous writes" in out
+    assert "the proof assumes a fixed membership" in out
     for each, reason in WITHOUT_GUARD.items():
         assert f"not assumed by raft-ref prove: {each}, since {reason}" in out
+
+
+def test_the_verdict_names_the_fixed_membership() -> None:
+    proved = ProofQuestion("a", "lemma", "", "a", "", "").result("z3", "proved", attempts=1)
+    lines = command._summary(ProofResult((proved,), 1, 0.1), (), ("z3",), Theory())
+    assert next(lines).endswith("log length, with a fixed membership")
+
+
+@pytest.mark.parametrize(
+    ("rule", "reason"),
+    [
+        ("MEMBERS-OWN-TERM", "the proof assumes a fixed membership"),
+        ("LEASE-KEPT", "the proof has no clocks"),
+        ("REMOVED-LEADER", "it serves only liveness"),
+    ],
+)
+def test_a_rule_that_is_never_assumed_cannot_be_left_out(
+    rule: str, reason: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["prove", "--without", rule]) == 2
+    assert f"{rule} is never assumed, since {reason}" in capsys.readouterr().err
 
 
 @pytest.mark.usefixtures("no_time_to_prove")

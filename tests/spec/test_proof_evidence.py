@@ -59,6 +59,7 @@ NOT_IN_PROOF = {
     "unknown_messages",
     "leaders",
     "lease",
+    "effective_index",
     "replaced_log",
     "applied_unseen",
     "snapshot_at_start",

@@ -21,6 +21,8 @@ class ProveReport(Report, frozen=True, kw_only=True):
     """`proved` only if every solver that was asked proved every obligation."""
 
     command: Literal["prove"] = "prove"
+    membership: Literal["fixed"] = "fixed"
+    """The proof assumes that the members never change."""
     without: Sequence[str]
     """Rules that servers need not obey."""
     not_assumed: Mapping[str, str]

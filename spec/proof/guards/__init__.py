@@ -5,6 +5,7 @@ side by side. Tests compare them (`tests/spec/test_proof_guards.py`, `test_proof
 steps within bounds, and on random ones, of servers that have a vote. The guards do not state that a
 server without a vote never stands for election nor leads: the proof does not need it. Nor do they
 allow messages about an initial entry of term 0: in the proof, all logs begin empty.
+A guard equals its rule only while the members are fixed: all servers count the same majorities.
 
 Rules without a guard are not assumed by the proof: see `WITHOUT_GUARD`.
 """
@@ -29,6 +30,7 @@ from spec.proof.guards import (
 )
 from spec.proof.logic.formulas import TRUE, Expr
 from spec.proof.step import SymbolicStep
+from spec.rules import SAFETY_RULES
 
 Guard: TypeAlias = Callable[[SymbolicStep], Expr]
 
@@ -99,6 +101,8 @@ _SYNCHRONOUS = (
 
 _NO_CLOCKS = "the proof has no clocks: LinearizableReads is proved of reads by index, not by lease"
 
+_FIXED_MEMBERS = "the proof assumes a fixed membership: no log holds a configuration entry"
+
 WITHOUT_GUARD = {
     "APPLY-ORDER": "the proof has no state machines. It records which entries were applied at "
     "which index, but not in which order: StateMachineSafety is proved of servers that apply "
@@ -117,6 +121,7 @@ WITHOUT_GUARD = {
     "LEASE-GRANT": _NO_CLOCKS,
     "LEASE-KEPT": _NO_CLOCKS,
     "LEASE-TRANSFER": _NO_CLOCKS,
+    **{each.id: _FIXED_MEMBERS for each in SAFETY_RULES if each.group == "membership"},
 }
 """The rules that the proof does not assume, each with the reason."""
 
