@@ -13,7 +13,7 @@ from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
 from raft_ref.messages import AppendEntries, Message
 from raft_ref.types import Command, Term
 
-VERSION = 7
+VERSION = 8
 """The version of frames and of their encoding (see `wire`). Increase it when either changes:
 servers of different versions refuse each other's connections. Frames of version 2 were JSON."""
 
