@@ -36,6 +36,7 @@ from model_check.present.text.verdict_text import show_failure, text_of_failure
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.liveness.assumptions import Assumptions
+from model_check.raft.liveness.reconfigurations import FIXED, Reconfigurations
 from model_check.raft.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
 from model_check.studies.liveness.table import (
     FEATURE_SETS,
@@ -111,7 +112,15 @@ def _common_options(max_states: int) -> Callable[[_F], _F]:
     metavar="NAMES",
     multiple=True,
     help="Features of the core, with commas: pre-vote, sticky, check-quorum (all: these three), "
-    f"transfer, noop; or none. May be repeated. By default: {'; '.join(FEATURE_SETS)}.",
+    "transfer, noop; with --members: single, joint, on-apply; or none. May be repeated. By "
+    f"default: {'; '.join(FEATURE_SETS)}; with --members, each with single.",
+)
+@click.option(
+    "--members",
+    metavar="CONFIGURATIONS",
+    default=FIXED,
+    help="With --dead: the initial members, and those that an operator asks for in turn, such as "
+    "1+2,1+2+L3,1+2+3. L3 is a learner.",
 )
 @mutant_option
 @_common_options(max_states=1_000_000)
@@ -128,7 +137,12 @@ def liveness_command(
     Exit codes: 0 live in every case; 1 a failure was found; 2 usage; 4 inconclusive.
     """
     request, sets = _request_from(context), features or FEATURE_SETS
+    configurations = request.assumptions.configurations
+    if configurations and not features:
+        sets = tuple(f"{each},single".removeprefix("none,") for each in sets)
     try:
+        for each in sets:
+            Reconfigurations(configurations, features_in(each))
         columns = [core_column(request.assumptions.servers, each, mutant) for each in sets]
     except ValueError as error:
         raise click.UsageError(str(error)) from None
@@ -182,12 +196,16 @@ class _TableRequest(NamedTuple):
 def _request_from(context: click.Context) -> _TableRequest:
     params = context.params
     if not params["dead"]:  # they name servers, which an isomorphism would rename
-        refuse(given(context, ["flaky", "dead_before", "transfer_to"]), "needs --dead")
+        refuse(
+            given(context, ["flaky", "dead_before", "transfer_to", *params.keys() & {"members"}]),
+            "needs --dead",
+        )
     if params["dead"] or params["servers"] != MOST_ENUMERATED:
         refuse(given(context, ["sample", "seed"]), "needs --servers 5 without --dead")
     try:
         assumed = Assumptions(**chosen_options(context, Assumptions))
         assumed = replace(assumed, flaky=params["flaky"], dead_before=params["dead_before"])
+        assumed = replace(assumed, members=params.get("members", FIXED))
         topologies, which = [Topology.parse(assumed.servers, each) for each in params["dead"]], ""
         if not topologies:
             topologies, which = chosen_topologies(assumed.servers, params["sample"], params["seed"])

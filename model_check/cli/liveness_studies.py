@@ -135,6 +135,7 @@ def show_study(table: Table, cells: Iterable[LivenessCell], deadline: Deadline) 
 @options_from(
     Bounds,
     *("servers", "max_term", "max_log", "values", "restarts", *ELECTION_FEATURES),
+    *("membership", "effective", "voters", "configurations"),
     servers=2,
     max_term=2,
     max_log=2,

@@ -183,11 +183,8 @@ class RuleProperty(StepProperty[NodeState, Event, Output]):
 class StepChecker:
     """Checks steps of a `MonitoredNode`, whose states hold the evidence."""
 
-    def __init__(
-        self, servers: int, checker: RuleChecker = STRICT, members: Members | None = None
-    ) -> None:
-        """Without ``members``, all servers have a vote."""
-        self._members = members or Members.all_voting(range(1, servers + 1))
+    def __init__(self, servers: int, checker: RuleChecker = STRICT) -> None:
+        self._members = Members.all_voting(range(1, servers + 1))
         self._checker = checker
         self._step: MonitoredStep | None = None
         self._steps: tuple[ObservedStep, ...] = ()

@@ -75,9 +75,26 @@ class LeaderResetsTimer(StepProperty[NodeState, Event, Output]):
                 return None
 
 
+class ReplicatedEntryCommitted(StepProperty[NodeState, Event, Output]):
+    """After a change of the members, a leader has committed every entry of its term that a quorum
+    of the new voters holds (Figure 2, Leaders)."""
+
+    def violation(self, step: RaftStep) -> str | None:
+        state, log = step.after, step.after.log
+        members = log.members_at(log.last_index)
+        is_pending = log.configuration_index(log.last_index) > state.last_applied
+        if not isinstance(state.role, Leader) or members is None or is_pending:
+            return None
+        held = members.reached_by_quorum({**state.role.match_index, step.node: log.last_index})
+        if held > state.commit_index and log.term_at(held) == state.current_term:
+            return f"S{step.node} knows that a quorum holds entry {held}, but has not committed it"
+        return None
+
+
 PROGRESS: tuple[Property, ...] = (
     ReplyTermAdopted(),
     VoteRepeated(),
     NextIndexAboveMatch(),
     LeaderResetsTimer(),
+    ReplicatedEntryCommitted(),
 )

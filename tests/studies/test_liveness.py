@@ -13,7 +13,7 @@ import pytest
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.fair_cycles import Streett, fair_part
 from model_check.kernel.graphs.graph import explore_graph
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, Effective
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.liveness import marks, search
 from model_check.raft.liveness.assumptions import Assumptions
@@ -55,11 +55,21 @@ def test_topologies_are_as_many_as_unlabelled_graphs() -> None:
     assert all(Topology.parse(4, str(each)) == each for each in everything)
 
 
-@pytest.mark.parametrize("features", ["transfer", "sticky,check-quorum,transfer", "all,transfer"])
+@pytest.mark.parametrize(
+    "features",
+    [
+        "transfer",
+        "sticky,check-quorum,transfer",
+        "all,transfer",
+        pytest.param("transfer,joint", marks=SLOW),
+    ],
+)
 def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) -> None:
     choice, servers = Random(0).choice, core_column(3, features).servers  # noqa: S311
     for topology in directed_topologies(3):
         assumed = Assumptions(dead=str(topology), max_log=2, max_losses=1, max_transfers=2)
+        if "joint" in features:
+            assumed = replace(assumed, members="1+2+L3,2+3,3")
         network = TimingNetwork(servers, assumed)
         quotient, state = TermQuotient(network), network.initial()
         for _ in range(80):
@@ -83,8 +93,15 @@ def test_no_fair_run_approaches_a_constant_term_for_ever() -> None:
 
 
 def test_every_unstable_cycle_is_of_some_kind() -> None:
-    bits = marks.COMMITS, marks.WRONG_LEADER, marks.STALLED, marks.DEAF, marks.LEADERLESS
-    cycles = (reduce(or_, each) for count in range(1, 6) for each in combinations(bits, count))
+    bits = (
+        marks.COMMITS,
+        marks.WRONG_LEADER,
+        marks.STUCK,
+        marks.STALLED,
+        marks.DEAF,
+        marks.LEADERLESS,
+    )
+    cycles = (reduce(or_, each) for count in range(1, 7) for each in combinations(bits, count))
     for cycle in (each | elects for each in cycles for elects in (0, marks.ELECTS)):
         is_named = any(
             not cycle & each.never and all(cycle & needed for needed in each.recurring)
@@ -94,7 +111,10 @@ def test_every_unstable_cycle_is_of_some_kind() -> None:
         assert is_named == (cycle not in (marks.COMMITS, marks.STALLED | marks.DEAF))
 
 
-@pytest.mark.parametrize("name", KNOWN_CASES)
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(each, marks=[SLOW] * each.startswith("leader-leaves")) for each in KNOWN_CASES],
+)
 def test_a_known_case_is_reproduced(name: str) -> None:
     assert KNOWN_CASES[name].is_reproduced_by(KNOWN_CASES[name].check())
 
@@ -116,7 +136,7 @@ def test_strong_fairness_ends_the_starvation_by_a_deaf_candidate() -> None:
 
 def test_a_cycle_that_only_the_quotient_has_is_not_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     true_edges = search.edges_from
-    loop = (1 << 62) - (1 << 8) | marks.TICK | marks.LEADERLESS
+    loop = (1 << 62) - (1 << 9) | marks.TICK | marks.LEADERLESS
     monkeypatch.setattr(search, "edges_from", lambda of, at: [*true_edges(of, at), (loop, at)])
     result = checked("all", CHAIN)
     assert result.verdict == "inconclusive"
@@ -155,9 +175,22 @@ def test_only_all_features_are_live_in_all_topologies(
     assert not any("inconclusive" in each for each in verdicts)
 
 
+@SLOW
+@pytest.mark.parametrize("variant", ["single", "joint", "single,on-apply", "joint,on-apply"])
+def test_a_server_is_replaced_in_spite_of_a_dead_link(variant: str) -> None:
+    assumed = Assumptions(servers=4, dead="1-2", members="1+2+3,1+2+3+L4,1+2+3+4,2+3+4")
+    result = checked(f"all,{variant}", assumed)
+    assert (result.verdict, result.changes) == ("live", 3)
+
+
 # --- mutants and rules ---------------------------------------------------------------------------
 
-QUICK = ("next-index-not-advanced", "repeated-request-refused", "transfer-uses-prevote")
+QUICK = (
+    "next-index-not-advanced",
+    "repeated-request-refused",
+    "transfer-uses-prevote",
+    "joint-config-never-left",
+)
 OF_FEATURES = sorted(ALL_MUTANTS.keys() - MUTANTS.keys())
 
 
@@ -187,7 +220,8 @@ def test_a_mutant_without_a_cycle_is_killed_by_a_step(name: str) -> None:
 
 
 def test_a_bug_of_joint_configurations_survives_among_plain_voters() -> None:
-    bug = replace(STEP_BUGS["checkquorum-any-config"], members=None)
+    bug = STEP_BUGS["checkquorum-any-config"]
+    bug = replace(bug, bounds=replace(bug.bounds, membership="single", max_log=2))
     assert run_step_bug(bug).verdict == "survived"
 
 
@@ -227,6 +261,16 @@ def test_a_mutant_has_a_dead_end_and_the_core_has_none(mutant: str, bounds: Boun
     assert found.verdict == "violated"
     assert found.run is not None
     assert found.run.not_enabled is None
+
+
+@SLOW
+@pytest.mark.parametrize(("effective", "verdict"), [("append", "holds"), ("apply", "violated")])
+def test_a_leader_that_leaves_is_a_dead_end_only_on_apply(
+    effective: Effective, verdict: str
+) -> None:
+    bounds = replace(TWO, max_log=3, restarts=False, membership="single", configurations=("2",))
+    setup = Setup(bounds=replace(bounds, effective=effective), network="fifo", max_in_flight=1)
+    assert find_dead_ends(setup).verdict == verdict
 
 
 def test_dead_ends_need_the_whole_graph_and_a_state_with_room() -> None:

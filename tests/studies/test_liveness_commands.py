@@ -34,6 +34,9 @@ def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, A
         ("liveness --dead 1-3 --features all", 0),
         ("liveness --servers 1", 0),
         ("liveness --dead 1-3 --max-log 0", 1),
+        ("liveness --servers 2 --dead none --members 1+2,1", 1),
+        ("liveness --servers 2 --dead none --members 1,2 --features all,joint", 0),
+        ("liveness --servers 2 --dead none --members 1+2,1 --max-log 0", 4),  # no commit, no change
         ("liveness --max-states 3", 4),
         ("liveness --budget 1e-9", 4),
         ("liveness known --id deaf-pre-vote", 0),
@@ -66,6 +69,8 @@ def test_an_impossible_transfer_is_explained(capsys: Captured, target: int, code
         *("--dead 1-4", "--dead 1-1", "--dead x", "--flaky 1-2", "--dead 1 --flaky 9"),
         *("--servers 6", "--servers 8 --dead 1", "--features votes", "--mutant x", "--seed 1"),
         *("--max-transfers 1", "--dead 1 --features transfer --transfer-to 4", "--terms-after 9"),
+        *("--members 1+2", "--features joint", "--dead 1 --members 1 --features all"),
+        *(f"--dead 1 --members {each}" for each in ("1+4", "L1", "1+L1", "1,1", "1,2", "1,")),
         *("known --id x", "dead-ends --mutant x"),
     ],
 )

@@ -37,6 +37,7 @@ class LassoStepPart(ReportPart, frozen=True, kw_only=True):
     kind: StimulusKind
     server: Positive | None
     target: Positive | None
+    """The server that is to take over, or the number of a change of the members."""
     actions: Sequence[str]
     """Its events, deliveries and losses, in words."""
     roles: Sequence[RoleName]
@@ -72,6 +73,8 @@ class LivenessCellPart(ReportPart, frozen=True, kw_only=True):
     """The reason why there may be further kinds of failure."""
     states: Count
     transitions: Count
+    changes: Count
+    """The most changes of the members that a run has committed."""
     seconds: Duration
     reproduce: str
     failures: Sequence[LivenessFailurePart]

@@ -59,6 +59,8 @@ def assumption_rows(result: LivenessResult, dead: str | None = None) -> list[tup
 
 def _limits(assumed: Assumptions) -> Iterator[str]:
     yield f"logs to {assumed.max_log}"
+    if assumed.configurations:
+        yield f"members {assumed.members.replace(',', ' then ')}"
     if assumed.max_losses:
         yield f"at most {assumed.max_losses} lost before the change"
     if assumed.max_transfers:
@@ -113,14 +115,18 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
     cells = table.cells
     weakest = min((cell.result for cell in cells), key=lambda each: each.has_term_quotient)
     reasons = Counter(filter(None, (cell.result.stopped_by for cell in cells)))
-    unconnected = any(not cell.result.assumptions.reliable.has_connected_quorum for cell in cells)
+    unconnected = any(not cell.result.assumptions.has_connected_quorums for cell in cells)
     cut_off = any(cell.result.assumptions.is_target_cut_off for cell in cells)
+    asked = len(weakest.assumptions.configurations[1:])
+    done = min(cell.result.changes for cell in cells)
+    where = "in some cases, " * (len(cells) > 1)
     rows = [
         ("checked", table.subject),
         ("topologies", table.topologies),
         *assumption_rows(weakest, "as in each row" if len(table.rows) > 1 else None),
         ("explored", describe_size(cells)),
         *(("stopped by", f"{why} ({count} of {len(cells)})") for why, count in reasons.items()),
+        ("note", f"{where}no explored run commits change {done + 1} of {asked}" * (done < asked)),
         ("note", "without a mutually connected quorum, Raft promises no progress" * unconnected),
         ("note", "Raft promises no transfer to a server with dead or flaky links" * cut_off),
     ]
@@ -157,14 +163,16 @@ def describe_step(step: LassoStep) -> str:
             text = f"request to S{server}"
         case "transfer":
             text = f"transfer S{server} to S{target}"
+        case "reconfigure":
+            text = f"S{server} is asked for change {target}"
         case _:
             assert_never(kind)
     return f"{text}, {lost} lost" if lost else text
 
 
 def describe_server(state: NodeState) -> str:
-    """The role and the term, and the terms of the entries."""
-    entries = " ".join(str(each.term) for each in state.log.entries[-3:])
+    """The role and the term, and the terms of the entries; ``c`` marks a configuration."""
+    entries = " ".join(f"{each.term}{'c' * bool(each.members)}" for each in state.log.entries[-3:])
     log = f" [{'… ' * (len(state.log.entries) > 3)}{entries}]" if entries else ""
     return f"{role_name(state.role).replace('_', '-')} {state.current_term}{log}"
 

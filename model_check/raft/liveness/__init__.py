@@ -5,6 +5,7 @@ links, timing and fairness. ``docs/explanation/liveness.md`` explains them. The 
 order in which to read them:
 
 - `topology`: which links are dead;
+- `reconfigurations`: the changes of the members that an operator asks for;
 - `assumptions`: the environment of which the question is asked;
 - `servers`: the steps of single servers, as a table;
 - `timing`: the timing network, in which messages are faster than timers;

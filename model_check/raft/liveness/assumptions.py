@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
+from model_check.raft.liveness.reconfigurations import FIXED, parse_configurations
 from model_check.raft.liveness.topology import Topology
 from model_check.raft.option import check_least, option
+from raft_ref import Members
 
 Fairness: TypeAlias = Literal["weak", "strong"]
 DeliveryOrder: TypeAlias = Literal["sent", "any"]
@@ -29,6 +31,8 @@ class Assumptions:
     flaky: str = "none"
     """The links that may lose any message after the change."""
     dead_before: str = "none"
+    members: str = FIXED
+    """The initial configuration and those that an operator asks for, such as ``1+2,1+2+L3``."""
     fairness: Fairness = option(
         "weak",
         choices=get_args(Fairness),
@@ -41,7 +45,10 @@ class Assumptions:
         help="The order in which messages arrive: as they were sent, or any, which is much slower.",
     )
     max_log: int = option(
-        1, least=0, help="Clients may make logs differ: a leader with fewer entries gets requests."
+        1,
+        least=0,
+        help="Clients may make logs differ: a leader with fewer entries gets requests. "
+        "Configurations do not count.",
     )
     max_losses: int = option(
         0, least=0, help="Most messages that working links lose before the links change."
@@ -71,6 +78,23 @@ class Assumptions:
             raise ValueError(f"transfer_to: there is no server {self.transfer_to}")
         for text in (self.dead, self.flaky, self.dead_before):
             Topology.parse(self.servers, text)
+        parse_configurations(self.servers, self.members)
+        if self.transfer_to and not all(
+            each.is_voter(self.transfer_to) for each in self.configurations
+        ):
+            raise ValueError("transfer_to must be a voter in every configuration")
+
+    @property
+    def configurations(self) -> tuple[Members, ...]:
+        """Those of ``members``; none if they are fixed."""
+        return parse_configurations(self.servers, self.members)
+
+    @property
+    def has_connected_quorums(self) -> bool:
+        """Whether each configuration has a quorum within which all links are reliable."""
+        links = self.reliable
+        voters = [each.voters for each in self.configurations] or [frozenset(links.ids)]
+        return all(map(links.connects_majority_of, voters))
 
     @property
     def topology(self) -> Topology:

@@ -73,7 +73,11 @@ def find_dead_ends(
 
 def _leader_commits(step: Step[NodeState, ServerEvent, Output]) -> bool:
     has_risen = step.after.commit_index > step.before.commit_index
-    return has_risen and isinstance(step.after.role, Leader)
+    # A leader that commits its own removal steps down in the same step.
+    has_led = (
+        isinstance(step.before.role, Leader) and step.before.current_term == step.after.current_term
+    )
+    return has_risen and (has_led or isinstance(step.after.role, Leader))
 
 
 def _search(result: DeadEnds, budget: Budget) -> None:

@@ -16,21 +16,21 @@ from model_check.raft.liveness.servers import OutsideModel
 from model_check.raft.liveness.timing import QuietState, Stimulus, TimingNetwork
 
 FailureKind: TypeAlias = Literal[
-    "deaf leader", "stalled leader", "livelock", "starvation", "failed transfer"
+    "deaf leader", "stalled leader", "livelock", "starvation", "failed transfer", "stuck change"
 ]
 
 # Of the state before the step, exactly one of these:
-UNCHANGED, COMMITS, WRONG_LEADER, STALLED, DEAF, LEADERLESS = (1 << bit for bit in range(6))
+UNCHANGED, COMMITS, WRONG_LEADER, STUCK, STALLED, DEAF, LEADERLESS = (1 << bit for bit in range(7))
 # Of the step:
-TICK, ELECTS = 1 << 6, 1 << 7
+TICK, ELECTS = 1 << 7, 1 << 8
 # Of each server, shifted by `of_server`. A timeout and a transfer that an operator insists on are
 # the fair actions. APPROACHED: the term of another server rises, and stays below this one's.
 EXPIRED, NOT_EXPIRED, FIRES, ASKED, NOT_ASKABLE, RISES, APPROACHED = (
-    1 << bit for bit in range(8, 15)
+    1 << bit for bit in range(9, 16)
 )
 
 NO_COMMIT = STALLED | DEAF | LEADERLESS
-UNSTABLE = NO_COMMIT | WRONG_LEADER | ELECTS
+UNSTABLE = NO_COMMIT | WRONG_LEADER | STUCK | ELECTS
 
 
 def of_server(server: int, marks: int) -> int:
@@ -61,17 +61,22 @@ FAILURES: Mapping[FailureKind, FailurePattern] = {
     "livelock": FailurePattern(
         "leaders can commit at times, but are interrupted again and again",
         never=0,
-        recurring=(COMMITS | WRONG_LEADER, COMMITS | ELECTS, UNSTABLE),
+        recurring=(COMMITS | WRONG_LEADER | STUCK, COMMITS | ELECTS, UNSTABLE),
     ),
     "starvation": FailurePattern(
         "no election produces a leader that commits",
-        never=COMMITS | WRONG_LEADER,
+        never=COMMITS | WRONG_LEADER | STUCK,
         recurring=(LEADERLESS | ELECTS,),
     ),
     "failed transfer": FailurePattern(
         "the leader never hands over, however often it is asked to",
         never=COMMITS | ELECTS,
         recurring=(WRONG_LEADER,),
+    ),
+    "stuck change": FailurePattern(
+        "the leader commits and reaches all the new members, but never completes their change",
+        never=COMMITS | ELECTS,
+        recurring=(STUCK,),
     ),
 }
 
@@ -106,10 +111,14 @@ def state_marks(network: TimingNetwork, state: QuietState) -> int:
 def _leadership(network: TimingNetwork, state: QuietState) -> int:
     committing = network.committing[state.nodes]
     if committing is not None:
+        if network.is_stuck[state.nodes]:
+            return STUCK
         return COMMITS if network.assumptions.transfer_to in (None, committing) else WRONG_LEADER
     links, leaders = network.topology, network.leaders[state.nodes]
-    if any(map(network.reliable.reaches_quorum, leaders)):
-        return STALLED
+    for leader in leaders:
+        members = network.servers.members(leader, network.states(state.nodes)[leader - 1])
+        if members.is_quorum(network.reliable.neighbours(leader)):
+            return STALLED
     terms = network.terms[state.nodes]
     is_followed = any(
         other != leader and links.works(leader, other) and terms[other - 1] == terms[leader - 1]
@@ -124,7 +133,7 @@ def step_marks(
 ) -> int:
     """The other marks of a step. The terms of both states must be numbered alike."""
     marks = TICK if stimulus.kind == "tick" else 0
-    if stimulus.server is not None and stimulus.kind != "request":
+    if stimulus.server is not None and stimulus.kind in ("timeout", "transfer"):
         marks |= of_server(stimulus.server, FIRES if stimulus.kind == "timeout" else ASKED)
     old, new = network.terms[before.nodes], network.terms[after.nodes]
     for leader in network.leaders[after.nodes]:

@@ -56,6 +56,8 @@ class LivenessResult:
     """One of each kind that was found."""
     states: int = 0
     transitions: int = 0
+    changes: int = 0
+    """The most changes of the members that a run has committed."""
     seconds: float = 0.0
     stopped_by: str | None = None
     """Why there may be failures of other kinds, as in "stopped by ..."."""
@@ -85,6 +87,8 @@ def check_liveness(
                 search.add_failures()
             if result.stopped_by is None:
                 break
+        if network.operator.count and not result.changes and result.verdict == "live":
+            result.stopped_by = "bounds or links with which the members never change"
     except OutsideModel as error:
         result.stopped_by = str(error)
     except KeyboardInterrupt as interrupt:
@@ -117,6 +121,11 @@ class _CycleSearch:
         result.states += graph.size
         result.transitions += len(graph)
         result.stopped_by = result.stopped_by or self._explored.stopped_by or quotient.cut_by
+        if (operator := quotient.network.operator).count:
+            numbers = {each for at in range(graph.size) for each in self._explored.states[at].nodes}
+            states = quotient.network.states(tuple(numbers))
+            done = (operator.done(each.log, each.commit_index) for each in states)
+            result.changes = max(result.changes, *done)
 
     def add_failures(self) -> None:
         result, graph = self._result, self._explored.graph

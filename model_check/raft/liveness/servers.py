@@ -18,12 +18,14 @@ from model_check.raft.mutants.node import MutantNode
 from model_check.raft.system import RaftNode
 from raft_ref import (
     ContactLost,
+    Members,
     NodeId,
     NodeState,
     QuorumCheck,
     ResetElectionTimer,
     TransferTimeout,
 )
+from raft_ref.members import members
 
 # The core and other implementations have different events and messages; none is inspected here.
 TimedMoment: TypeAlias = Moment[Any, Any, Any, Any]
@@ -51,6 +53,9 @@ class ServerInput(NamedTuple):
 class TimedServers(ABC):
     """Deterministic servers, and the way in which they use timers."""
 
+    features: frozenset[str] = frozenset()
+    """Those of a core. Other servers are never asked to change their members."""
+
     def __init__(
         self,
         node: Node[Any, Any, Any, Any],
@@ -74,6 +79,10 @@ class TimedServers(ABC):
     @abstractmethod
     def resets_timer(self, moment: TimedMoment) -> bool:
         """Whether a step resets the election timer of its server."""
+
+    def members(self, server: NodeId, state: NodeState) -> Members:
+        """The members in force at a server."""
+        return Members.all_voting(range(1, self.node.count + 1))
 
     def timer_event(self, server: NodeId, state: int, timer: ExtensionTimer) -> Hashable | None:
         """The event by which ``timer`` fires at a server; None if it has no such timer."""
@@ -124,11 +133,18 @@ class TimedServers(ABC):
 def bounds_with(servers: int, features: Iterable[str]) -> Bounds:
     """Bounds that configure the core with these features."""
     switches: dict[str, Any] = dict.fromkeys(features, True)
+    single, joint = (
+        switches.pop(each, False) for each in ("single_server_changes", "joint_consensus")
+    )
+    if single or joint:
+        switches["membership"] = "both" if single and joint else "single" if single else "joint"
+    if switches.pop("members_on_apply", False):
+        switches["effective"] = "apply"
     return Bounds(servers=servers, **switches)
 
 
 class TimedCore(TimedServers):
-    """The core with some of `ELECTION_FEATURES`, or a mutant of it."""
+    """The core with some of `ELECTION_FEATURES` and of membership, or a mutant of it."""
 
     def __init__(self, servers: int, features: Iterable[str], mutant: Mutant | None = None) -> None:
         bounds = bounds_with(servers, features)
@@ -143,6 +159,12 @@ class TimedCore(TimedServers):
         super().__init__(
             node, filter(timers.get, timers), has_term_quotient=is_plain and not bounds.noop
         )
+        self.features = bounds.features
+        self._configs = Memo(bounds.config)
+
+    def members(self, server: NodeId, state: NodeState) -> Members:
+        """By its log."""
+        return members(self._configs[server], state)
 
     def resets_timer(self, moment: TimedMoment) -> bool:
         """The core says so by an output."""

@@ -9,7 +9,7 @@ is one of these, with all the messages that follow from it:
     their quorum and abandon transfers.
 ``timeout``
     One expired election timer fires. Randomised timeouts are assumed to keep two apart.
-``request``, ``transfer``
+``request``, ``transfer``, ``reconfigure``
     A client or an operator asks a leader.
 ``change``
     The links change, once in a run.
@@ -18,13 +18,16 @@ is one of these, with all the messages that follow from it:
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Literal, NamedTuple, TypeAlias, assert_never
 
 from model_check.kernel.interning import Memo
 from model_check.raft.liveness.assumptions import Assumptions
+from model_check.raft.liveness.reconfigurations import Reconfigurations
 from model_check.raft.liveness.servers import OutsideModel, ServerInput, TimedServers
 from model_check.raft.liveness.topology import DirectedLink
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     ContactLost,
     ElectionTimeout,
@@ -37,7 +40,7 @@ from raft_ref import (
     TransferTimeout,
 )
 
-StimulusKind: TypeAlias = Literal["tick", "timeout", "request", "transfer", "change"]
+StimulusKind: TypeAlias = Literal["tick", "timeout", "request", "transfer", "reconfigure", "change"]
 
 MOST_MESSAGES = 2_000
 """A step with more messages is taken to have no end."""
@@ -53,7 +56,8 @@ class Stimulus(NamedTuple):
 
     kind: StimulusKind
     server: NodeId | None = None
-    target: NodeId | None = None
+    target: int | None = None
+    """The server that is to take over, or the number of a change of the members."""
 
 
 class QuietState(NamedTuple):
@@ -92,10 +96,16 @@ class TimingNetwork:
         """Likewise: the term of each server."""
         self.committing = Memo(self._committing)
         """Likewise: the leader that would commit a request over the reliable links, if any."""
+        self.operator = Reconfigurations(assumptions.configurations, servers.features)
+        self.is_stuck = Memo(self._is_stuck)
+        """Likewise: whether that leader would not complete the next change of the members, although
+        it reaches all the new members."""
 
     def initial(self) -> QuietState:
         """All servers have started, and their timers have expired."""
-        states = map(self.servers.node.initial, self.topology.ids)
+        states = [*map(self.servers.node.initial, self.topology.ids)]
+        for first in self.operator.configurations[:1]:
+            states = [each.with_log(replace(each.log, snapshot_members=first)) for each in states]
         limits = self.assumptions.max_losses, self.assumptions.max_transfers
         return QuietState(tuple(map(self.servers.states.number, states)), self._all, False, *limits)
 
@@ -113,8 +123,11 @@ class TimingNetwork:
                 yield Stimulus("timeout", server)
         for leader in self.leaders[state.nodes]:
             log = self.servers.states[state.nodes[leader - 1]].log
-            if log.last_index < self.assumptions.max_log:
+            changes = self.operator.count and sum(each.members is not None for each in log.entries)
+            if log.last_index - changes < self.assumptions.max_log:
                 yield Stimulus("request", leader)
+            for number in self.operator.askable(log):
+                yield Stimulus("reconfigure", leader, number)
             for target in self.topology.ids:
                 is_wanted = state.transfers_left or target == self.assumptions.transfer_to
                 if is_wanted and target != leader:
@@ -122,7 +135,7 @@ class TimingNetwork:
 
     def take(self, state: QuietState, stimulus: Stimulus) -> dict[QuietState, Trail]:
         """The states in which a step may end, each with one way to it."""
-        event: ElectionTimeout | ClientRequest | TransferRequest
+        event: ElectionTimeout | ClientRequest | TransferRequest | ChangeRequest
         match stimulus.kind:
             case "change":
                 return {state._replace(has_changed=True, losses_left=0): ()}
@@ -137,6 +150,12 @@ class TimingNetwork:
                 event = TransferRequest(stimulus.target)
                 if stimulus.target != self.assumptions.transfer_to:
                     state = state._replace(transfers_left=state.transfers_left - 1)
+            case "reconfigure":
+                assert stimulus.server is not None
+                assert stimulus.target is not None
+                log = self.servers.states[state.nodes[stimulus.server - 1]].log
+                is_repeated = stimulus.target == self.operator.done(log, log.last_index)
+                event = self.operator.request(stimulus.target, is_repeated=is_repeated)
             case _:
                 assert_never(stimulus.kind)
         assert stimulus.server is not None
@@ -234,17 +253,44 @@ class TimingNetwork:
         return tuple(state.current_term for state in self.states(nodes))
 
     def _committing(self, nodes: tuple[int, ...]) -> NodeId | None:
-        """Try a request on a copy of the cluster, so that the logs of the run do not grow."""
         for leader in self.leaders[nodes]:
-            state = QuietState(nodes, 0, True, 0, 0)
-            last_index = self.servers.states[nodes[leader - 1]].log.last_index
-            for event in (_REQUEST, *[HeartbeatTimeout()] * PROBE_HEARTBEATS):
-                state = self._in_order(
-                    state, [self.servers.events[leader, event]], self.reliable.dead
-                )
-                after = self.servers.states[state.nodes[leader - 1]]
-                if not isinstance(after.role, Leader):
-                    break
-                if after.commit_index > last_index:
+            before = self.servers.states[nodes[leader - 1]]
+            for after in self._probe(nodes, leader, _REQUEST):
+                # It may commit its own removal with the request, and step down in its term.
+                is_own = isinstance(after.role, Leader) or after.current_term == before.current_term
+                if is_own and after.commit_index > before.log.last_index:
                     return leader
         return None
+
+    def _is_stuck(self, nodes: tuple[int, ...]) -> bool:
+        leader, operator = self.committing[nodes], self.operator
+        if leader is None or not operator.count:
+            return False
+        before = self.servers.states[nodes[leader - 1]]
+        number = operator.done(before.log, before.commit_index) + 1
+        reached = self.reliable.neighbours(leader)
+        if number > operator.count or not operator.configurations[number].servers <= reached:
+            return False
+        # A request first: the leader may need a commit in its term.
+        for after in self._probe(nodes, leader, _REQUEST, operator.request(number)):
+            if (
+                not isinstance(after.role, Leader)
+                or operator.done(after.log, after.commit_index) >= number
+            ):
+                return False
+        return True
+
+    def _probe(
+        self, nodes: tuple[int, ...], leader: NodeId, *requests: ClientRequest | ChangeRequest
+    ) -> Iterator[NodeState]:
+        """Try requests, each followed by heartbeats, on a copy of the cluster, so that the logs of
+        the run do not grow. Yields the leader's states, up to the one in which it steps down."""
+        state = QuietState(nodes, 0, True, 0, 0)
+        for request in requests:
+            for event in (request, *[HeartbeatTimeout()] * PROBE_HEARTBEATS):
+                inputs = [self.servers.events[leader, event]]
+                state = self._in_order(state, inputs, self.reliable.dead)
+                after = self.servers.states[state.nodes[leader - 1]]
+                yield after
+                if not isinstance(after.role, Leader):
+                    return

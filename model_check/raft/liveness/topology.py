@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import combinations, permutations, product
 from random import Random
@@ -72,15 +72,20 @@ class Topology:
         """Whether messages from ``sender`` reach ``receiver``."""
         return (sender, receiver) not in self.dead
 
-    def reaches_quorum(self, server: NodeId) -> bool:
-        """Whether ``server`` can exchange messages with a quorum, which includes itself."""
-        both_ways = (self.works(server, each) and self.works(each, server) for each in self.ids)
-        return sum(both_ways) >= self.majority
+    def neighbours(self, server: NodeId) -> frozenset[NodeId]:
+        """The servers with which ``server`` can exchange messages, including itself."""
+        return frozenset(
+            each for each in self.ids if self.works(server, each) and self.works(each, server)
+        )
 
     @property
     def has_connected_quorum(self) -> bool:
         """Whether all links within some quorum work."""
-        quorums = combinations(self.ids, self.majority)
+        return self.connects_majority_of(self.ids)
+
+    def connects_majority_of(self, voters: Collection[NodeId]) -> bool:
+        """Whether all links within some majority of ``voters`` work."""
+        quorums = combinations(voters, len(voters) // 2 + 1)
         return any(self.dead.isdisjoint(permutations(each, 2)) for each in quorums)
 
     def renamings(self) -> Iterator[frozenset[DirectedLink]]:

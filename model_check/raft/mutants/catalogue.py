@@ -17,6 +17,7 @@ from model_check.raft.mutants import (
     extensions,
     leases,
     liveness,
+    membership_liveness,
     pairs,
     persistence,
     quorums,
@@ -57,7 +58,15 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
 """The mutants by which checks of safety are measured, by id, in the order of their definitions."""
 
 ALL_MUTANTS: Mapping[str, Mutant] = MappingProxyType(
-    {**MUTANTS, **{each.id: each for each in vars(liveness).values() if isinstance(each, Mutant)}}
+    {
+        **MUTANTS,
+        **{
+            each.id: each
+            for module in (liveness, membership_liveness)
+            for each in vars(module).values()
+            if isinstance(each, Mutant)
+        },
+    }
 )
 """Those, and the mutants of features that serve only liveness."""
 

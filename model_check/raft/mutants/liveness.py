@@ -281,7 +281,7 @@ def transfer_to_non_voter(config: Config, state: NodeState, target: NodeId) -> b
 
     That server cannot be elected, and the leader refuses clients until the transfer times out.
     """
-    return target != config.id
+    return target in members(config, state).peers(config.id)
 
 
 # --- snapshots -----------------------------------------------------------------------------------

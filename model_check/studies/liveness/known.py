@@ -1,4 +1,4 @@
-"""Known failures of liveness, each beside the features that cure it. Clients are idle."""
+"""Known failures of liveness, each beside the features that cure it."""
 
 from __future__ import annotations
 
@@ -37,6 +37,11 @@ CHAIN = Assumptions(dead="1-3", max_log=0)
 DEAF_SERVER = Assumptions(dead="2>1,3>1", max_log=0)
 TWO_LEAVES = Assumptions(servers=5, dead="1-4,1-5,2-5,3-4,4-5", max_log=0)
 HALF_DEAF = Assumptions(servers=5, dead="3>1,4>1,5>1", max_log=0)
+REMOVAL = Assumptions(members="1+2+3,1+2")
+SILENT_LEARNER = Assumptions(
+    servers=4, dead="3,4", dead_before="4", members="1+2+3,1+2+3+L4,1+2+3+4"
+)
+LAST_BUT_ONE = Assumptions(servers=2, members="1+2,2", max_losses=4)
 
 _CASES = (
     KnownCase(
@@ -119,6 +124,43 @@ _CASES = (
         "count a quorum, and not just any answer.",
     ),
     KnownCase("half-deaf-all", HALF_DEAF, "all"),
+    KnownCase(
+        "removed",
+        REMOVAL,
+        "single",
+        ("livelock",),
+        "A removed server deposes every leader",
+        "All links work. The leader stops sending to S3 when it appends the removal, so S3 never "
+        "learns of it. S3 cannot win, but each of its elections raises the term. Stickiness cures "
+        "this, and so does a pre-vote that servers refuse while they have a leader.",
+    ),
+    KnownCase("removed-sticky", REMOVAL, "sticky,single"),
+    KnownCase("removed-pre-vote", REMOVAL, "pre-vote,single"),
+    KnownCase("removed-joint-all", REMOVAL, "all,joint"),
+    KnownCase("removed-on-apply-all", REMOVAL, "all,single,on-apply"),
+    KnownCase(
+        "learner-promoted",
+        SILENT_LEARNER,
+        "all,single",
+        ("starvation",),
+        "A learner that never catches up gets a vote",
+        "Nothing ever reaches S4. Once it is a voter, a quorum needs all three others, and the "
+        "cluster no longer survives the loss of S3. The core refuses the promotion, and goes on "
+        "with S1 and S2.",
+        mutant="learner-promoted-too-early",
+    ),
+    KnownCase("learner-refused", SILENT_LEARNER, "all,single"),
+    KnownCase(
+        "leader-leaves-on-apply",
+        LAST_BUT_ONE,
+        "all,single,on-apply",
+        ("starvation",),
+        "On apply, a leader that removes itself can leave nobody to elect",
+        "S1 commits its removal and steps down, and its last messages are lost. S2 does not know "
+        "of the commit, so it still needs the vote of S1, whose log is longer. S1 no longer "
+        "stands. If configurations take effect on append, S2 elects itself.",
+    ),
+    KnownCase("leader-leaves-on-append", replace(LAST_BUT_ONE, max_log=2), "all,single"),
 )
 
 KNOWN_CASES = {each.id: each for each in _CASES}

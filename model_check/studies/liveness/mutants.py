@@ -19,7 +19,14 @@ from model_check.raft.liveness.search import LivenessFailure
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.own_core import mutant_named
-from model_check.studies.liveness.known import CHAIN, HALF_DEAF, TWO_LEAVES
+from model_check.studies.liveness.known import (
+    CHAIN,
+    HALF_DEAF,
+    LAST_BUT_ONE,
+    REMOVAL,
+    SILENT_LEARNER,
+    TWO_LEAVES,
+)
 from model_check.studies.liveness.table import (
     LivenessCell,
     LivenessColumn,
@@ -59,6 +66,8 @@ class LivenessBug:
 _HEALTHY = Assumptions(max_log=0)
 _CRASH = Assumptions(dead="3")
 _FLAKY = Assumptions(flaky="1-3", max_log=0)
+_REPLACEMENT = Assumptions(servers=2, members="1,1+2,2")
+_ONE_LOSS = replace(LAST_BUT_ONE, max_log=0, max_losses=1)
 _CONTACT = "check-quorum,sticky"
 
 _BUGS = (
@@ -99,6 +108,30 @@ _BUGS = (
         replace(_CRASH, max_transfers=1),
         "stalled leader",
     ),
+    LivenessBug(
+        "learner-refuses-vote",
+        "all,single",
+        Assumptions(servers=4, dead="1", members="1+2+3+L4,1+2+3+4", max_losses=1),
+        "starvation",
+    ),
+    LivenessBug(
+        "non-voter-campaigns",
+        "single",
+        Assumptions(dead="1>3,2>3", members="1+2+L3", max_log=0),
+        "livelock",
+    ),
+    LivenessBug("learner-promoted-too-early", "all,single", SILENT_LEARNER, "starvation"),
+    LivenessBug("removed-node-disrupts", "sticky,single", REMOVAL, "livelock"),
+    LivenessBug("premature-retirement", "all,single,on-apply", _ONE_LOSS, "starvation"),
+    LivenessBug("removed-leader-stays", "all,single", _REPLACEMENT, "stalled leader"),
+    LivenessBug(
+        "joint-config-never-left", "all,joint", replace(_ONE_LOSS, max_losses=2), "stuck change"
+    ),
+    LivenessBug("duplicate-add-blocks-changes", "all,single", _REPLACEMENT, "stuck change"),
+    LivenessBug("follower-ignores-appended-members", "all,single", _REPLACEMENT, "starvation"),
+    LivenessBug(
+        "follower-ignores-applied-members", "all,single,on-apply", _REPLACEMENT, "starvation"
+    ),
 )
 
 LIVENESS_BUGS: Mapping[str, LivenessBug] = {each.id: each for each in _BUGS}
@@ -114,6 +147,11 @@ NEEDED_FOR_LIVENESS: Mapping[str, LivenessBug] = {
     "REJOIN": LIVENESS_BUGS["stale-leader-not-answered"],
     "TRANSFER-TARGET": LIVENESS_BUGS["transfer-blocks-forever"],
     "TRANSFER-STANDS": LIVENESS_BUGS["transfer-uses-prevote"],
+    "MEMBERS-LATEST": LIVENESS_BUGS["follower-ignores-appended-members"],
+    "MEMBERS-APPLIED": LIVENESS_BUGS["follower-ignores-applied-members"],
+    "CAMPAIGN-MEMBER": LIVENESS_BUGS["non-voter-campaigns"],
+    "VOTE-STRANGER": LIVENESS_BUGS["learner-refuses-vote"],
+    "REMOVED-LEADER": LIVENESS_BUGS["removed-leader-stays"],
 }
 """By rule: a mutant with a lasso that breaks this rule, and no other."""
 

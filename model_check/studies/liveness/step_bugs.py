@@ -1,7 +1,6 @@
 """Reported bugs of liveness that are killed by a single step instead of a fair cycle.
 
-Most only delay the cluster. Others need a joint configuration, a learner or a snapshot, which the
-core cannot bring about; their clusters have one from the start.
+Most only delay the cluster. One needs a snapshot and a restart, which the timing network lacks.
 
 A mutant is killed if a step breaks a rule or a progress property (`spec.properties.progress`), and
 no step of the unchanged core does so in the same cluster and bounds.
@@ -18,15 +17,12 @@ from model_check.kernel.network import Replayable
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, RaftReplay, explore_system, replayed
 from model_check.raft.monitored import RuleProperty, StepChecker, monitored_system
-from model_check.raft.mutants.mutant import Substitution
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.own_core import mutant_named
 from model_check.raft.system import RaftNetwork, RaftSystem
 from model_check.studies.liveness.mutants import LivenessBugVerdict
 from raft_ref import Message
 from raft_ref.disk import ServerEvent
-from raft_ref.members import initial_members
-from raft_ref.types import Members
 from spec.properties.progress import PROGRESS
 
 
@@ -37,23 +33,22 @@ class StepBug:
     id: str
     breaks: str
     bounds: Bounds
-    members: Members | None = None
-    """The members of the cluster, unless all servers are plain voters."""
 
     def system(self, *, with_bug: bool) -> RaftSystem:
         """The cluster, with all its rules and the progress properties."""
         mutant, checker = mutant_named(self.id), self.bounds.checker
         changes = mutant.substitutions if with_bug else ()
-        if self.members is not None:
-            changes += (Substitution(initial_members, lambda _: self.members),)
         node = MutantNode(self.bounds, replace(mutant, substitutions=changes))
-        steps = StepChecker(self.bounds.servers, checker, self.members)
+        steps = StepChecker(self.bounds.servers, checker)
         properties = (*(RuleProperty(rule, steps) for rule in checker.rules), *PROGRESS)
         return monitored_system(node, cast(RaftNetwork, Replayable()), properties, checker)
 
 
 _TWO_TERMS = Bounds(servers=2, max_term=2, values=1)
 _ONE_CANDIDATE = Bounds(max_log=0, only_timeout=(1,))
+_SHRINKING = Bounds(
+    servers=2, values=1, only_timeout=(1,), membership="joint", configurations=("1",)
+)
 
 _BUGS = (
     StepBug("vote-reply-of-higher-term-ignored", "ReplyTermAdopted", _TWO_TERMS),
@@ -73,17 +68,16 @@ _BUGS = (
     StepBug(
         "snapshot-written-log-not-truncated", "RESTART-LOG", replace(_TWO_TERMS, restarts=True)
     ),
-    StepBug(
-        "checkquorum-any-config",
-        "QUORUM-CHECK",
-        replace(_ONE_CANDIDATE, check_quorum=True),
-        Members(voters=frozenset({1}), outgoing=frozenset({1, 2, 3})),
-    ),
+    StepBug("checkquorum-any-config", "QUORUM-CHECK", replace(_SHRINKING, check_quorum=True)),
     StepBug(
         "transfer-to-non-voter",
         "TRANSFER-TARGET",
-        replace(_ONE_CANDIDATE, max_term=2, transfer=True),
-        Members(voters=frozenset({1, 2}), learners=frozenset({3})),
+        replace(_SHRINKING, max_term=2, voters=1, learners=True, transfer=True),
+    ),
+    StepBug(
+        "commit-not-reevaluated-after-removal",
+        "ReplicatedEntryCommitted",
+        replace(_SHRINKING, max_log=2, membership="single", effective="apply"),
     ),
 )
 

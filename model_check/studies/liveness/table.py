@@ -21,6 +21,9 @@ _WORDS = {
     "none": (),
     "all": ("pre_vote", "sticky", "check_quorum"),
     **{name.replace("_", "-"): (name,) for name in ELECTION_FEATURES},
+    "single": ("single_server_changes",),
+    "joint": ("joint_consensus", "auto_leave"),
+    "on-apply": ("members_on_apply",),
 }
 
 
