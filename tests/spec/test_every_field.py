@@ -146,7 +146,7 @@ def test_what_holds_a_server_or_a_command_is_renamed_and_nothing_else(kind: type
         assert rename(renamed, SWAPPED) == sample
         if kind is Config:
             continue  # it has all servers, whatever they are called
-        for field in fields(kind):
+        for field in (each for each in fields(kind) if getattr(sample, each.name) is not None):
             is_renamed = getattr(renamed, field.name) != getattr(sample, field.name)
             words = (*SERVERS, *COMMANDS, *NESTED)
             assert is_renamed == any(word in str(field.type) for word in words), field.name
@@ -168,6 +168,7 @@ EVIDENCE_OF_ALL = Evidence(
     sent_timeout_now=True,
     transfer_abandoned=True,
     highest_commit=3,
+    effective_index=2,
     reads=ReadEvidence(answered=IndexMap(((1, 2),))),
     lease=LeaseEvidence(expired=1),
     replaced_log=PERSISTENT.log,
@@ -196,11 +197,11 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
-            | {"highest_commit"}
+            | {"highest_commit", "effective_index"}
         )
         == EVIDENCE_OF_ALL
     )
-    assert EVIDENCE_OF_ALL.only(frozenset()) == Evidence()
+    assert EVIDENCE_OF_ALL.only(frozenset()) == Evidence(effective_index=2)  # the members
 
 
 # --- in words, and in traces ---------------------------------------------------------------------

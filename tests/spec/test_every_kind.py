@@ -62,16 +62,15 @@ REFUSED = "what refuses lets its receiver do nothing that it may not do anyway"
 MEMBERS = "members do not change; SNAPSHOT-TRUTHFUL checks them at the sender"
 
 LEFT_OUT: Mapping[str, Reasons] = {
-    "drawing": {"*.source": ARROW, "*.destination": ARROW, "*.members": MEMBERS},
+    "drawing": {"*.source": ARROW, "*.destination": ARROW},
     "generated": {"*.destination": ONE_SERVER, "*.committed": DEPARTURE},
     "malformed": {
-        "*.members": MEMBERS,
         "RequestVote.by_transfer": EITHER,
         "*.vote_granted": EITHER,
         "AppendEntriesReply.success": EITHER,
     },
     "monitor": {
-        "*.members": MEMBERS,
+        "*.members": "they are in the log after the step, where SNAPSHOT-MEMBERS compares them",
         "*.committed": DEPARTURE,
         "RequestVote": "that a server asks for votes says nothing of who has given one",
         "PreVote": "rules read it only in the step in which it arrives",
@@ -94,7 +93,6 @@ LEFT_OUT: Mapping[str, Reasons] = {
     },
     "tla": {"*.committed": DEPARTURE, "*.members": MEMBERS},
     "wellformed": {
-        "*.members": MEMBERS,
         "*.vote_granted": EITHER,
         "RequestVote.by_transfer": EITHER,
     },
@@ -136,6 +134,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         *EXPIRING_EVIDENCE,
         *READ_EVIDENCE,
         "highest_commit",
+        "effective_index",
         "replaced_log",
         "unknown_messages",
     } == {field.name for field in fields(Evidence)}

@@ -37,11 +37,16 @@ class ClusterRun:
     """A cluster without bounds, on a network that loses, repeats, reorders and partitions."""
 
     def __init__(
-        self, servers: int, max_entries: int, features: Iterable[str] = (), reads: ReadKind = "none"
+        self,
+        servers: int,
+        max_entries: int,
+        features: Iterable[str] = (),
+        reads: ReadKind = "none",
+        **others: Any,
     ) -> None:
-        on: dict[str, Any] = dict.fromkeys(features, True)
+        on: dict[str, Any] = dict.fromkeys(features, True) | others
         self.servers = range(1, servers + 1)
-        bounds = Bounds(
+        self.bounds = bounds = Bounds(
             servers=servers,
             max_term=UNBOUNDED,
             max_log=UNBOUNDED,
@@ -56,6 +61,7 @@ class ClusterRun:
         self.state = self.system.initial()
         self.has_leases = reads == "lease"
         self.actions: list[RaftAction] = []
+        self.reached: set[str] = set()
         self.sent: list[Message] = []
         self.arrived: set[Message] = set()
         self.island: frozenset[NodeId] = frozenset()
@@ -137,7 +143,8 @@ class ClusterRun:
             return  # a timer that the assumption about clocks does not let fire yet
         assert taken is not None, f"{action} is not enabled"
         known = set(self.sent)
-        self.state, violation, _ = taken
+        self.state, violation, reached = taken
+        self.reached.update(reached)
         self.sent += [
             message
             for in_flight in self.state.in_flight

@@ -82,6 +82,8 @@ EXTENDED = replace(
     transfer=True,
     snapshots=True,
     lease_reads=True,
+    single_server_changes=True,
+    joint_consensus=True,
 )
 STATE = NodeState(PERSISTENT)
 

@@ -16,6 +16,8 @@ from raft_ref import (
     AppendEntriesReply,
     Apply,
     Candidate,
+    ChangeRefused,
+    ChangeRequest,
     ClientRequest,
     CommitClaim,
     Compact,
@@ -119,6 +121,7 @@ EVENTS: Mapping[type, tuple[Any, ...]] = {
     Compact: (Compact(1),),
     ReadRequest: (ReadRequest(1),),
     LeaseExpired: (LeaseExpired(1),),
+    ChangeRequest: (ChangeRequest(MEMBERS),),
 }
 OUTPUTS: Mapping[type, tuple[Any, ...]] = {
     Send: tuple(Send(each) for kind in MESSAGES.values() for each in kind),
@@ -129,15 +132,18 @@ OUTPUTS: Mapping[type, tuple[Any, ...]] = {
     Restore: (Restore(2, 2),),
     ReadReady: (ReadReady(1, 2),),
     ReadLost: (ReadLost(1),),
+    ChangeRefused: (ChangeRefused("change_pending"),),
 }
 STATES: Mapping[type, tuple[Any, ...]] = {
-    Entry: (ENTRY,),
+    Entry: (ENTRY, Entry(2, None, MEMBERS)),
     CommitClaim: (CLAIM,),
     ConflictHint: (ConflictHint(2, 2),),
-    Log: (Log((ENTRY,), 1, 1),),
+    Log: (Log((ENTRY,), 1, 1, MEMBERS),),
     PersistentState: (PERSISTENT,),
     NodeState: tuple(NodeState(PERSISTENT, each, 1, 1) for kind in ROLES.values() for each in kind),
-    Config: (Config(id=1, servers=frozenset({1, 2, 3}), pipelining=Window(2)),),
+    Config: (
+        Config(id=1, servers=frozenset({1, 2, 3}), pipelining=Window(2), joint_consensus=True),
+    ),
     Members: (MEMBERS,),
     Reads: (READS,),
     WaitingRead: READS.waiting,

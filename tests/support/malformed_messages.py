@@ -16,6 +16,7 @@ from raft_ref import (
     ConflictHint,
     Entry,
     InstallSnapshot,
+    Members,
     Message,
     PreVote,
     PreVoteReply,
@@ -61,9 +62,11 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
         faults.append({"committed": st.sampled_from(claims)})
     if isinstance(message, AppendEntries | AppendEntriesReply):
         faults.append({"round": _NEGATIVE})
+    strangers = outsiders.map(lambda each: Members.all_voting({each}))
     match message:
         case InstallSnapshot(term=term):
             faults += _bad_positions("last_included", term)
+            faults.append({"members": strangers})
             faults.append({"last_included_index": st.just(0), "last_included_term": st.just(0)})
         case RequestVote(term=term) | PreVote(term=term):
             faults += _bad_positions("last_log", term)
@@ -73,6 +76,7 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
             faults += _bad_positions("prev_log", term)
             faults.append({"entries": bad.map(lambda entry: (entry, *good))})
             faults.append({"entries": bad.map(lambda entry: (*good, entry))})
+            faults.append({"entries": strangers.map(lambda each: (Entry(term, None, each),))})
             faults.append({"leader_commit": _NEGATIVE})
         case AppendEntriesReply(success=True, term=term):
             hints = st.builds(ConflictHint, st.integers(1, MAX_LENGTH), st.integers(1, term))

@@ -32,7 +32,7 @@ from raft_ref import (
     Send,
     Transition,
 )
-from raft_ref.types import Reads
+from raft_ref.types import Members, Reads
 
 # --- situations ------------------------------------------------------------------------------
 
@@ -135,12 +135,12 @@ def clauses(config: Config, state: NodeState) -> Iterator[tuple[str, bool]]:
             yield "no leader in term 0", term > 0 or leader is None
         case PreCandidate(votes):
             yield "a pre-candidate has its own pre-vote", {config.id} <= votes <= config.servers
-            yield "its pre-votes are no majority", 2 * len(votes) <= len(config.servers)
+            yield "its pre-votes are no majority", not _is_quorum(config, state, votes)
         case Candidate(votes):
             yield "a candidate has its own vote", vote == config.id and config.id in votes
             yield "nobody has led a candidate's term", log.last_term < term
             yield "a candidate's votes are of servers", votes <= config.servers
-            yield "a candidate's votes are no majority", 2 * len(votes) <= len(config.servers)
+            yield "a candidate's votes are no majority", not _is_quorum(config, state, votes)
         case Leader(next_index, match_index, reads=reads):
             yield from _clauses_of_reads(config, state, reads)
             yield "a leader has its own vote", vote == config.id
@@ -156,23 +156,38 @@ def clauses(config: Config, state: NodeState) -> Iterator[tuple[str, bool]]:
                 "a leader has committed what it counts as held by a majority, and no more of its "
                 "term",
                 all(
-                    (index <= state.commit_index)
-                    == (
-                        2 * sum(match >= index for match in [index, *match_index.values()])
-                        > len(config.servers)
-                    )
+                    _is_counted_right(config, state, index)
                     for index, entry_term in enumerate(terms, start=log.snapshot_index + 1)
                     if entry_term == term
                 ),
             )
 
 
+def _is_quorum(config: Config, state: NodeState, servers: Collection[int]) -> bool:
+    log = state.log
+    last = state.last_applied if config.members_on_apply else log.last_index
+    named = [
+        log.snapshot_members,
+        *(each.members for each in log.between(log.snapshot_index, last)),
+    ]
+    *_, latest = Members(config.servers), *filter(None, named)
+    halves = filter(None, (latest.voters, latest.outgoing))
+    return all(2 * len(half.intersection(servers)) > len(half) for half in halves)
+
+
+def _is_counted_right(config: Config, state: NodeState, index: int) -> bool:
+    holders = [peer for peer, match in leader_of(state).match_index.items() if match >= index]
+    is_held = _is_quorum(config, state, [config.id, *holders])
+    return (is_held or config.changes_members) if index <= state.commit_index else not is_held
+
+
 def _clauses_of_reads(config: Config, state: NodeState, reads: Reads) -> Iterator[tuple[str, bool]]:
     waited_for = [each.round for each in reads.waiting]
-    rounds = reads.confirmed, reads.expired, *reads.answered.values(), *waited_for
+    rounds = reads.confirmed, reads.expired, reads.revoked, *reads.answered.values(), *waited_for
     yield "a leader knows only rounds that it has begun", max(rounds) <= reads.round
-    later = sum(each > reads.confirmed for each in (reads.round, *reads.answered.values()))
-    yield "a round that a majority has answered is confirmed", 2 * later <= len(config.servers)
+    answered = {**reads.answered, config.id: reads.round}
+    later = [each for each in answered if answered[each] > reads.confirmed]
+    yield "a round that a majority has answered is confirmed", not _is_quorum(config, state, later)
     yield (
         "no read waits that can be answered",
         state.log.term_at(state.commit_index) != state.current_term

@@ -28,6 +28,10 @@ A state is *consistent* if a server can reach it, as far as its own state shows:
   No quorum has answered a later one, and no read waits that it could answer.
 - ``last_applied == commit_index``, which is between the log's base and its last index.
 
+If the members can change, a majority is a quorum of the members in force, and a leader may have
+committed more than it knows these to hold: earlier members have counted. In the logs of
+`node_states`, each configuration is adjacent to the one before it.
+
 `step` keeps a state consistent for all events of `events_at`, but not for all of `events`: some of
 these contradict entries that the server has committed, which cannot happen in a real cluster.
 """
@@ -39,6 +43,7 @@ except ImportError as error:
         "model_check.raft.strategies needs hypothesis: in your clone, pip install '.[strategies]'"
     ) from error
 
+from model_check.raft.strategies.members import memberships, memberships_after
 from model_check.raft.strategies.states import (
     MAX_LENGTH,
     MAX_ROUND,
@@ -79,6 +84,8 @@ __all__ = [
     "events_at",
     "index_maps",
     "logs",
+    "memberships",
+    "memberships_after",
     "messages",
     "messages_to",
     "node_states",

@@ -9,9 +9,12 @@ from typing import TypeAlias
 
 from hypothesis import strategies as st
 
+from model_check.raft.strategies.members import with_changing_members
 from raft_ref import (
     NOOP,
     Candidate,
+    ChangeRefused,
+    ChangeRequest,
     Command,
     Compact,
     Config,
@@ -56,14 +59,22 @@ ROLE_TYPES: tuple[RoleType, ...] = (Follower, Candidate, Leader, PreCandidate)
 
 @st.composite
 def configs(
-    draw: st.DrawFn, *, min_servers: int = 1, max_servers: int = 5, extensions: bool = False
+    draw: st.DrawFn,
+    *,
+    min_servers: int = 1,
+    max_servers: int = 5,
+    extensions: bool = False,
+    membership: bool | None = None,
 ) -> Config:
     """Configurations with ``min_servers`` to ``max_servers`` servers. Numbers start at 0 and may
-    have gaps. With ``extensions``, any of the features may be on."""
+    have gaps. With ``extensions``, any of the features may be on. ``membership`` says whether the
+    members can change; by default, that is a feature like the others."""
     numbers = st.sampled_from(range(2 * max_servers))
     servers = draw(st.frozensets(numbers, min_size=min_servers, max_size=max_servers))
     is_on = st.booleans() if extensions else st.just(False)
     has_reads, has_leases = draw(is_on), draw(is_on)
+    changes = draw(is_on) if membership is None else membership
+    is_joint = changes and draw(st.booleans())
     return Config(
         id=draw(st.sampled_from(sorted(servers))),
         servers=servers,
@@ -76,6 +87,10 @@ def configs(
         snapshots=draw(is_on),
         read_index=has_reads and not has_leases,
         lease_reads=has_reads and has_leases,
+        single_server_changes=changes and (not is_joint or draw(st.booleans())),
+        joint_consensus=is_joint,
+        auto_leave=is_joint and draw(st.booleans()),
+        members_on_apply=changes and draw(st.booleans()),
     )
 
 
@@ -132,6 +147,7 @@ def is_used(config: Config, kind: type) -> bool:
         **dict.fromkeys((PreVote, PreVoteReply), config.pre_vote),
         **dict.fromkeys((TimeoutNow, TransferRequest, TransferTimeout), config.transfer),
         **dict.fromkeys((InstallSnapshot, Compact, Restore), config.snapshots),
+        **dict.fromkeys((ChangeRequest, ChangeRefused), config.changes_members),
         **dict.fromkeys(
             (ReadRequest, ReadReady, ReadLost), config.read_index or config.lease_reads
         ),
@@ -213,6 +229,7 @@ def _reads(draw: st.DrawFn, config: Config, persistent: PersistentState, leader:
     first = confirmed + 1 if persistent.log.term_at(committed) == persistent.current_term else 1
     rounds = draw(st.lists(st.integers(first, last), max_size=2)) if first <= last else []
     has_transferred = config.transfer and (leader.transferee is not None or draw(st.booleans()))
+    may_revoke = config.lease_reads and config.changes_members
     return Reads(
         waiting=tuple(WaitingRead(*each) for each in enumerate(sorted(rounds), start=1)),
         round=last,
@@ -220,6 +237,7 @@ def _reads(draw: st.DrawFn, config: Config, persistent: PersistentState, leader:
         answered=IndexMap(tuple(sorted(answered.items()))),
         expired=draw(st.integers(0, last)) if config.lease_reads else 0,
         has_transferred=config.lease_reads and has_transferred,
+        revoked=draw(st.integers(0, confirmed)) if may_revoke else 0,
     )
 
 
@@ -241,7 +259,8 @@ def node_states(
     persistent = draw(persistent_states(config, kind))
     role = draw(_roles(config, persistent, kind))
     committed = draw(st.integers(*_committable(persistent, role)))
-    return NodeState(persistent, role, commit_index=committed, last_applied=committed)
+    state = NodeState(persistent, role, commit_index=committed, last_applied=committed)
+    return draw(with_changing_members(config, state)) if config.changes_members else state
 
 
 def _committable(persistent: PersistentState, role: Role) -> tuple[Index, Index]:

@@ -9,6 +9,7 @@ from typing import assert_never
 
 from hypothesis import strategies as st
 
+from model_check.raft.strategies.members import memberships, memberships_after, with_configurations
 from model_check.raft.strategies.states import (
     MAX_LENGTH,
     MAX_ROUND,
@@ -28,6 +29,8 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
+    ChangeRefused,
+    ChangeRequest,
     ClientRequest,
     Compact,
     Config,
@@ -118,11 +121,12 @@ def _messages(
     if kind is TimeoutNow:
         return TimeoutNow(**common)
     if kind is InstallSnapshot:
+        fixed = st.sampled_from([None, Members.all_voting(config.servers)])
         return InstallSnapshot(
             **common,
             last_included_index=draw(st.integers(1, 2 * MAX_LENGTH)),
             last_included_term=draw(st.integers(1, term)),
-            members=draw(st.sampled_from([None, Members.all_voting(config.servers)])),
+            members=draw(memberships(config) if config.changes_members else fixed),
         )
     if kind in (AppendEntries, AppendEntriesReply) and is_used(config, ReadRequest):
         common["round"] = draw(st.integers(0, MAX_ROUND))
@@ -143,11 +147,12 @@ def _messages(
         )
     if kind is PreVote:
         return PreVote(**common, last_log_index=index, last_log_term=index_term)
+    some = draw(with_noops(config, draw(runs_of_entries(index_term, term))))
     return AppendEntries(
         **common,
         prev_log_index=index,
         prev_log_term=index_term,
-        entries=draw(with_noops(config, draw(runs_of_entries(index_term, term)))),
+        entries=draw(with_configurations(config, some)),
         leader_commit=draw(_INDEXES),
     )
 
@@ -200,9 +205,9 @@ def _messages_to(
         case AppendEntriesReply(success=True):
             return replace(message, match_index=draw(st.integers(0, last_index + 1)))
         case AppendEntries(term=term) if term >= state.current_term:
-            return draw(_appends_from_a_log_like(state, message))
+            return draw(_appends_from_a_log_like(config, state, message))
         case InstallSnapshot(term=term) if term >= state.current_term:
-            _, sender = draw(_logs_like(state, term))
+            _, sender = draw(_logs_like(config, state, term))
             index = draw(st.integers(1, sender.last_index + 1))
             index_term = sender.term_at(index) or term
             return replace(message, last_included_index=index, last_included_term=index_term)
@@ -220,7 +225,7 @@ def _messages_to(
 
 
 @st.composite
-def _logs_like(draw: st.DrawFn, state: NodeState, term: Term) -> tuple[Index, Log]:
+def _logs_like(draw: st.DrawFn, config: Config, state: NodeState, term: Term) -> tuple[Index, Log]:
     """An index from the commit index on, and a log of the leader of ``term`` that equals the log of
     ``state`` up to there."""
     log = state.log
@@ -237,15 +242,16 @@ def _logs_like(draw: st.DrawFn, state: NodeState, term: Term) -> tuple[Index, Lo
     # conflict.
     own = st.tuples(entries(min_term=term, max_term=term))
     after = kept[-1].term if kept else log.snapshot_term
-    return held, Log(covered + kept + draw(own | runs_of_entries(after, term)))
+    new = draw(own | runs_of_entries(after, term))
+    return held, Log(covered + kept + draw(with_configurations(config, new, log.members_at(held))))
 
 
 @st.composite
 def _appends_from_a_log_like(
-    draw: st.DrawFn, state: NodeState, message: AppendEntries
+    draw: st.DrawFn, config: Config, state: NodeState, message: AppendEntries
 ) -> AppendEntries:
     """``message`` with entries from a log that has all entries committed in ``state``."""
-    held, sender = draw(_logs_like(state, message.term))
+    held, sender = draw(_logs_like(config, state, message.term))
     prev_log_index = draw(st.just(held) | st.integers(0, sender.last_index))
     until = draw(st.just(sender.last_index) | st.integers(prev_log_index, sender.last_index))
     return replace(
@@ -262,18 +268,25 @@ def _appends_from_a_log_like(
 
 def events(config: Config) -> st.SearchStrategy[Event]:
     """Events with the messages of `messages`."""
-    return _events(config, messages(config))
+    return _events(config, messages(config), memberships(config))
 
 
 def events_at(config: Config, state: NodeState) -> st.SearchStrategy[Event]:
     """Events that are relevant to a consistent ``state``, and keep it consistent; see
     `messages_to`."""
-    return _events(config, messages_to(config, state))
+    latest = state.log.members_at(state.log.last_index) or Members(config.servers)
+    changes = memberships_after(config, latest) | memberships(config)
+    return _events(config, messages_to(config, state), changes)
 
 
 @st.composite
-def _events(draw: st.DrawFn, config: Config, received: st.SearchStrategy[Message]) -> Event:
-    added: dict[type, tuple[st.SearchStrategy[int], ...]] = {
+def _events(
+    draw: st.DrawFn,
+    config: Config,
+    received: st.SearchStrategy[Message],
+    changes: st.SearchStrategy[Members],
+) -> Event:
+    added: dict[type, tuple[st.SearchStrategy[object], ...]] = {
         ContactLost: (),
         QuorumCheck: (),
         TransferTimeout: (),
@@ -281,6 +294,7 @@ def _events(draw: st.DrawFn, config: Config, received: st.SearchStrategy[Message
         Compact: (_INDEXES,),
         ReadRequest: (st.integers(1, MAX_ROUND),),
         LeaseExpired: (st.integers(1, MAX_ROUND),),
+        ChangeRequest: (changes,),
     }
     used = [kind for kind in added if is_used(config, kind)]
     if used and draw(st.integers(0, 3)) == 3:
@@ -319,6 +333,9 @@ def outputs(config: Config) -> st.SearchStrategy[Output]:
     if is_used(config, ReadReady):
         reads = st.integers(1, MAX_ROUND)
         choices += [st.builds(ReadReady, reads, _INDEXES), st.builds(ReadLost, reads)]
+    if is_used(config, ChangeRefused):
+        reasons = st.sampled_from(["change_pending", "not_adjacent", "no_commit_in_term"])
+        choices.append(st.builds(ChangeRefused, reasons))
     if config.peers:
         peers = st.sampled_from(config.peers)
         choices.append(st.builds(Send, _messages(config, st.just(config.id), peers, _TERMS)))
