@@ -23,16 +23,20 @@ const (
 	crash        = 13
 )
 
-// disk is the state that survives a crash. It stores the voters itself, so the log needs no
-// configuration entries and starts empty, as in the paper.
+// disk is the state that survives a crash. It stores the initial voters itself, so the log starts
+// empty, as in the paper.
 type disk struct {
 	*raft.MemoryStorage
 	voters []uint64
+	// base has the members as of the last discarded entry.
+	base *members
 }
 
 func (d *disk) InitialState() (raftpb.HardState, raftpb.ConfState, error) {
 	hard, conf, err := d.MemoryStorage.InitialState()
-	conf.Voters = d.voters
+	if len(conf.Voters) == 0 { // there is no snapshot
+		conf.Voters = d.voters
+	}
 	return hard, conf, err
 }
 
@@ -48,20 +52,22 @@ type server struct {
 
 // cluster is the whole state of the adapter.
 type cluster struct {
-	ids     []uint64
-	config  raft.Config
-	servers map[uint64]*server
-	lags    bool
-	early   string
+	ids, voters []uint64
+	config      raft.Config
+	servers     map[uint64]*server
+	lags        bool
+	early       string
 	// These say whether the environment may ask for transfers, compactions and reads.
 	transfers, compacts, hasReads bool
-	// defersCampaign stops the election timer while a snapshot is unwritten; see README.md.
+	// These say whether the members change, and by which kinds of entries.
+	changes, autoLeaves, usesV1 bool
+	// defersCampaign prevents the elections that later versions refuse; see README.md.
 	defersCampaign bool
 }
 
 // reset puts a server back into its initial state, including its disk.
 func (c *cluster) reset(id uint64) error {
-	s := &server{id: id, disk: &disk{raft.NewMemoryStorage(), c.ids}}
+	s := &server{id: id, disk: &disk{raft.NewMemoryStorage(), c.voters, &members{Voters: c.voters}}}
 	c.servers[id] = s
 	return c.start(s)
 }
@@ -105,7 +111,7 @@ func (c *cluster) do(s *server, r request, out *outputs) error {
 func (c *cluster) step(s *server, r request, received raftpb.Message) error {
 	switch r.Type {
 	case "election_timeout":
-		if c.defersCampaign && !raft.IsEmptySnap(s.unwrittenSnapshot()) {
+		if c.defersCampaign && s.mustNotCampaign() {
 			return nil
 		}
 		return s.node.Campaign()
@@ -129,6 +135,8 @@ func (c *cluster) step(s *server, r request, received raftpb.Message) error {
 		return s.node.Step(received)
 	case "compact":
 		return s.compact(r.Index)
+	case "change":
+		return c.change(s, r.Members)
 	case "read":
 		c.read(s, r.Read)
 		return nil
@@ -181,6 +189,9 @@ func (c *cluster) init(r request) (interface{}, error) {
 		return nil, err
 	}
 	c.ids, c.servers = r.Nodes, map[uint64]*server{}
+	if c.voters = r.Voters; c.voters == nil {
+		c.voters = c.ids
+	}
 	states := []initialState{}
 	for _, id := range c.ids {
 		if err := c.reset(id); err != nil {
@@ -211,6 +222,13 @@ func (c *cluster) init(r request) (interface{}, error) {
 	if c.hasReads {
 		features, reports = append(features, "read_index"), append(reports, "read")
 	}
+	if c.changes {
+		features = append(features, "single_server_changes", "joint_consensus", "members_on_apply")
+		reports = append(reports, "change", "members")
+	}
+	if c.autoLeaves {
+		features = append(features, "auto_leave")
+	}
 	return initOk{"init_ok", r.MsgID, "etcd raft 3.4", []string{}, []string{}, reports, features, states}, nil
 }
 
@@ -238,6 +256,12 @@ func (c *cluster) configure(options map[string]string) error {
 			c.compacts, err = strconv.ParseBool(value)
 		case "read_index":
 			c.hasReads, err = strconv.ParseBool(value)
+		case "membership":
+			c.changes, err = strconv.ParseBool(value)
+		case "auto_leave":
+			c.autoLeaves, err = strconv.ParseBool(value)
+		case "conf_change_v1":
+			c.usesV1, err = strconv.ParseBool(value)
 		case "forwarding":
 			var forwards bool
 			forwards, err = strconv.ParseBool(value)
@@ -254,7 +278,7 @@ func (c *cluster) configure(options map[string]string) error {
 				err = fmt.Errorf("early: no type of message %s; try MsgAppResp", value)
 			}
 		default:
-			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, snapshots, read_index, forwarding, max_size_per_msg, async_disk, defer_campaign, early", name)
+			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, snapshots, read_index, membership, auto_leave, conf_change_v1, forwarding, max_size_per_msg, async_disk, defer_campaign, early", name)
 		}
 		if err != nil {
 			return unsupported{err.Error()}

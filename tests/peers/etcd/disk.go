@@ -27,6 +27,7 @@ func (s *server) complete(out *outputs) error {
 		if err := s.disk.ApplySnapshot(ready.Snapshot); err != nil {
 			return err
 		}
+		s.disk.base = membersOf(ready.Snapshot.Metadata.ConfState)
 	}
 	if err := s.disk.Append(ready.Entries); err != nil {
 		return err
@@ -38,7 +39,9 @@ func (s *server) complete(out *outputs) error {
 	}
 	out.sent = append(out.sent, ready.Messages...)
 	out.applied = append(out.applied, ready.CommittedEntries...)
+	s.applyChanges(ready.CommittedEntries)
 	s.node.Advance(ready)
+	s.stampAutoLeave()
 	s.answerReads(ready.ReadStates, out)
 	s.writing = nil
 	return nil
@@ -92,16 +95,16 @@ func distinct(messages []raftpb.Message) (found []raftpb.Message) {
 }
 
 // observeDisk describes the disk of a server whose persistent state in memory is given.
-func (s *server) observeDisk(inMemory stored) *diskState {
+func (c *cluster) observeDisk(s *server, inMemory stored) *diskState {
 	hard, _, _ := s.disk.InitialState()
-	observed := &diskState{encodeStored(hard, s.logWith(raftpb.Snapshot{}, nil)), []outstanding{}}
+	observed := &diskState{c.encodeStored(hard, s.logWith(raftpb.Snapshot{}, nil)), []outstanding{}}
 	if s.writing == nil {
 		return observed
 	}
 	if !raft.IsEmptyHardState(s.writing.HardState) {
 		hard = s.writing.HardState
 	}
-	oldest := encodeStored(hard, s.logWith(s.writing.Snapshot, s.writing.Entries))
+	oldest := c.encodeStored(hard, s.logWith(s.writing.Snapshot, s.writing.Entries))
 	observed.Writes = append(observed.Writes, outstanding{oldest, encodeMessages(s.writing.Messages)})
 	later := distinct(s.unsent())
 	if len(later) > 0 || !reflect.DeepEqual(oldest, inMemory) {
@@ -111,11 +114,11 @@ func (s *server) observeDisk(inMemory stored) *diskState {
 }
 
 // logWith returns the log on the disk, as it would be with this snapshot and these entries written.
-// Its first element is the base: the index and term of the last discarded entry.
+// Its first element is the base: the index, term and members as of the last discarded entry.
 func (s *server) logWith(snapshot raftpb.Snapshot, entries []raftpb.Entry) []raftpb.Entry {
 	if !raft.IsEmptySnap(snapshot) {
 		base := raftpb.Entry{Index: snapshot.Metadata.Index, Term: snapshot.Metadata.Term}
-		return append([]raftpb.Entry{base}, entries...)
+		return append([]raftpb.Entry{membersOf(snapshot.Metadata.ConfState).stamped(base)}, entries...)
 	}
 	first, _ := s.disk.FirstIndex()
 	last, _ := s.disk.LastIndex()
@@ -124,7 +127,18 @@ func (s *server) logWith(snapshot raftpb.Snapshot, entries []raftpb.Entry) []raf
 	}
 	term, _ := s.disk.Term(first - 1)
 	kept, _ := s.disk.Entries(first, last+1, 1<<62) // the only error is that there are none
-	return append(append([]raftpb.Entry{{Index: first - 1, Term: term}}, kept...), entries...)
+	base := s.disk.base.stamped(raftpb.Entry{Index: first - 1, Term: term})
+	return append(append([]raftpb.Entry{base}, kept...), entries...)
+}
+
+// log returns the log in memory, in the same form.
+func (s *server) log() []raftpb.Entry {
+	return s.logWith(s.unwrittenSnapshot(), s.unstable())
+}
+
+// unstable returns the entries that are not written yet.
+func (s *server) unstable() []raftpb.Entry {
+	return s.private("raftLog", "unstable", "entries").([]raftpb.Entry)
 }
 
 // unsent returns the messages for the next Ready.

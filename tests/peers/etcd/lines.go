@@ -13,6 +13,8 @@ type request struct {
 	MsgID   uint64            `json:"msg_id"`
 	Node    uint64            `json:"node"`
 	Nodes   []uint64          `json:"nodes"`
+	Voters  []uint64          `json:"voters"`
+	Members *members          `json:"members"`
 	Options map[string]string `json:"options"`
 	Command string            `json:"command"`
 	Target  uint64            `json:"target"`
@@ -22,8 +24,9 @@ type request struct {
 }
 
 type entry struct {
-	Term    uint64  `json:"term"`
-	Command *string `json:"command"`
+	Term    uint64   `json:"term"`
+	Command *string  `json:"command"`
+	Members *members `json:"members,omitempty"`
 }
 
 type applied struct {
@@ -42,11 +45,12 @@ type readProgress struct {
 }
 
 type stored struct {
-	CurrentTerm   uint64  `json:"current_term"`
-	VotedFor      *uint64 `json:"voted_for"`
-	Log           []entry `json:"log"`
-	SnapshotIndex uint64  `json:"snapshot_index,omitempty"`
-	SnapshotTerm  uint64  `json:"snapshot_term,omitempty"`
+	CurrentTerm     uint64   `json:"current_term"`
+	VotedFor        *uint64  `json:"voted_for"`
+	Log             []entry  `json:"log"`
+	SnapshotIndex   uint64   `json:"snapshot_index,omitempty"`
+	SnapshotTerm    uint64   `json:"snapshot_term,omitempty"`
+	SnapshotMembers *members `json:"snapshot_members,omitempty"`
 }
 
 type outstanding struct {
@@ -66,6 +70,7 @@ type state struct {
 	InContact   *bool           `json:"in_contact,omitempty"`
 	Transferee  json.RawMessage `json:"transferee,omitempty"`
 	Reads       *readProgress   `json:"reads,omitempty"`
+	Members     *members        `json:"members,omitempty"`
 	Disk        *diskState      `json:"disk,omitempty"`
 }
 
@@ -148,9 +153,12 @@ func encodeMessages(messages []raftpb.Message) []message {
 }
 
 // encodeStored takes a log as logWith returns it.
-func encodeStored(hard raftpb.HardState, log []raftpb.Entry) stored {
+func (c *cluster) encodeStored(hard raftpb.HardState, log []raftpb.Entry) stored {
 	encoded := stored{CurrentTerm: hard.Term, Log: encodeEntries(log[1:])}
 	encoded.SnapshotIndex, encoded.SnapshotTerm = log[0].Index, log[0].Term
+	if c.changes {
+		encoded.SnapshotMembers = lastMembers(log[0])
+	}
 	if hard.Vote != 0 {
 		encoded.VotedFor = &hard.Vote
 	}
@@ -178,7 +186,7 @@ func describe(m raftpb.Message) (string, map[string]interface{}) {
 		last := m.Snapshot.Metadata
 		return "raft.InstallSnapshot", fields{
 			"term": m.Term, "last_included_index": last.Index, "last_included_term": last.Term,
-			"members": fields{"voters": last.ConfState.Voters, "outgoing": []uint64{}, "learners": []uint64{}},
+			"members": membersOf(last.ConfState),
 		}
 	case raftpb.MsgVoteResp:
 		return "RequestVoteReply", fields{"term": m.Term, "vote_granted": !m.Reject}
@@ -210,12 +218,12 @@ func describe(m raftpb.Message) (string, map[string]interface{}) {
 	}
 }
 
-// encodeEntry gives a new leader's no-op no command.
+// encodeEntry gives no command to a no-op or a configuration.
 func encodeEntry(e raftpb.Entry) entry {
-	if command := string(e.Data); command != "" {
-		return entry{e.Term, &command}
+	if command := string(e.Data); command != "" && e.Type == raftpb.EntryNormal {
+		return entry{e.Term, &command, nil}
 	}
-	return entry{e.Term, nil}
+	return entry{e.Term, nil, lastMembers(e)}
 }
 
 func encodeEntries(entries []raftpb.Entry) []entry {

@@ -21,8 +21,7 @@ var roles = map[raft.StateType]string{
 // observe returns the state in memory, and that of a disk that lags.
 func (c *cluster) observe(s *server) state {
 	status := s.node.BasicStatus()
-	unstable := s.private("raftLog", "unstable", "entries").([]raftpb.Entry)
-	inMemory := encodeStored(status.HardState, s.logWith(s.unwrittenSnapshot(), unstable))
+	inMemory := c.encodeStored(status.HardState, s.log())
 	observed := state{stored: inMemory, Role: roles[status.RaftState], CommitIndex: status.Commit}
 	if inContact := s.inContact(); c.config.CheckQuorum {
 		observed.InContact = &inContact
@@ -33,8 +32,11 @@ func (c *cluster) observe(s *server) state {
 	if c.hasReads {
 		observed.Reads = s.observeReads()
 	}
+	if c.changes {
+		observed.Members = membersOf(s.confState())
+	}
 	if c.lags {
-		observed.Disk = s.observeDisk(inMemory)
+		observed.Disk = c.observeDisk(s, inMemory)
 	}
 	return observed
 }
@@ -84,7 +86,7 @@ func (s *server) fingerprint(observed state) string {
 		out.WriteByte(' ')
 	}
 	hard, _, _ := s.disk.InitialState()
-	fmt.Fprintf(&out, "disk={%d %d %d %v}", hard.Term, hard.Vote, hard.Commit, s.logWith(raftpb.Snapshot{}, nil))
+	fmt.Fprintf(&out, "disk={%d %d %d %x}", hard.Term, hard.Vote, hard.Commit, s.logWith(raftpb.Snapshot{}, nil))
 	snapshot, _ := s.disk.Snapshot()
 	fmt.Fprintf(&out, " snapshot=%d reads=%v", snapshot.Metadata.Index, s.reads)
 	fmt.Fprintf(&out, " contact=%t", s.inContact())

@@ -24,16 +24,18 @@ func (s *server) compact(index uint64) error {
 	if index > s.applied() {
 		return nil
 	}
-	_, err := s.disk.CreateSnapshot(s.applied(), &raftpb.ConfState{Voters: s.disk.voters}, nil)
+	conf, log := s.confState(), s.log()
+	_, err := s.disk.CreateSnapshot(s.applied(), &conf, nil)
 	if err != nil && err != raft.ErrSnapOutOfDate {
 		return err
 	}
+	s.disk.base = lastMembers(log[:index-log[0].Index+1]...)
 	return s.disk.Compact(index)
 }
 
 // abandonSnapshots reports that all unanswered snapshots were lost, so that they are sent again.
 func (s *server) abandonSnapshots() {
-	for _, peer := range s.disk.voters {
+	for peer := range s.node.Status().Progress {
 		s.node.ReportSnapshot(peer, raft.SnapshotFailure)
 	}
 }
