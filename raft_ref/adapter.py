@@ -24,10 +24,16 @@ _NOT_SUPPORTED, _MALFORMED_REQUEST, _CRASH = 10, 12, 13
 _STATE_FIELDS = ("current_term", "voted_for", "role", "log", "commit_index")
 _EVENTS = ("election_timeout", "heartbeat_timeout", "propose", "restart")
 _TIMERS = ("contact_lost", "quorum_check", "transfer_timeout")
-_ARGUMENTS = {"transfer": "target", "compact": "index", "read": "read", "lease_expired": "round"}
+_ARGUMENTS = {
+    "transfer": "target",
+    "compact": "index",
+    "read": "read",
+    "lease_expired": "round",
+    "change": "members",
+}
 """The events of features that have an argument, and its field in the request."""
 _REPORTS = ("applied", "redirect", *_ARGUMENTS, *_TIMERS)
-_OPTIONAL_FIELDS = ("disk", "in_contact", "transferee")
+_OPTIONAL_FIELDS = ("disk", "in_contact", "transferee", "members")
 
 
 class Unsupported(Exception):
@@ -57,8 +63,9 @@ class AdapterServer(ABC):
     def state(self) -> Json:
         """Those of ``current_term``, ``voted_for``, ``role``, ``log`` and ``commit_index`` that can
         be observed; ``disk``, if the server goes on while it writes; ``snapshot_index`` and
-        ``snapshot_term``, if it has discarded entries; ``reads``, if it has `read`; and,
-        optionally, ``in_contact`` and ``transferee``."""
+        ``snapshot_term``, if it has discarded entries; ``reads``, if it has `read`;
+        ``snapshot_members``, if the members can change; and, optionally, ``in_contact``,
+        ``transferee`` and ``members``."""
 
     @abstractmethod
     def fingerprint(self) -> str:
@@ -118,8 +125,16 @@ class AdapterServer(ABC):
         """Let the lease time pass since the leader first sent the round with this number."""
         raise Unsupported("the adapter has no method lease_expired")
 
+    def change(self, members: Json) -> list[Json]:
+        """Ask a leader to append a configuration: ``voters``, ``outgoing`` and ``learners``."""
+        raise Unsupported("the adapter has no method change")
+
+    def bootstrap(self, voters: list[int]) -> None:
+        """Begin with only these voters. Called on each new instance, unless all servers vote."""
+        raise Unsupported("only some servers are voters, but the adapter has no method bootstrap")
+
     def applied(self) -> list[Json]:
-        """The entries applied since the last call, each with ``index``, ``term``, ``command``."""
+        """The entries applied since the last call, each as in ``log``, and with its ``index``."""
         raise Unsupported("the adapter has no method applied")
 
     def redirect(self) -> int | None:
@@ -167,7 +182,8 @@ class _AdapterHost:
     def __init__(self, name: str, start: StartServer) -> None:
         self._name, self._start = name, start
         self._servers: dict[int, AdapterServer] = {}
-        self._options: dict[str, str] = {}
+        self._settings: Json = {}
+        """The request ``init``."""
 
     def reply(self, request: Json) -> str:
         kind = request["type"]
@@ -189,8 +205,8 @@ class _AdapterHost:
     def _init(self, request: Json) -> Json:
         if request["protocol_version"] != 1:
             raise Unsupported(f"version {request['protocol_version']} of the protocol")
-        nodes, self._options = request["nodes"], request["options"]
-        self._servers = {each: self._start(each, [*nodes], {**self._options}) for each in nodes}
+        nodes, self._settings = request["nodes"], request
+        self._servers = {each: self._new(each) for each in nodes}
         states: list[Json] = [{"node": node, **self._view(node)} for node in nodes]
         server, state = self._servers[nodes[0]], states[0]["state"]
         return {
@@ -205,6 +221,12 @@ class _AdapterHost:
             "states": states,
         }
 
+    def _new(self, node: int) -> AdapterServer:
+        server = self._start(node, [*self._settings["nodes"]], {**self._settings["options"]})
+        if "voters" in self._settings:
+            server.bootstrap([*self._settings["voters"]])
+        return server
+
     def _event(self, request: Json) -> Json:
         kind, node = request["type"], request["node"]
         server = self._servers[node]
@@ -213,7 +235,7 @@ class _AdapterHost:
                 return {}
             case "reset":
                 server.close()
-                self._servers[node] = self._start(node, [*self._servers], {**self._options})
+                self._servers[node] = self._new(node)
                 return {"messages": []}
             case "propose":
                 messages = server.propose(request["command"])

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import shlex
+from dataclasses import replace
 from pathlib import Path
 
 import click
 
 from model_check.cli.adapter_options import adapter_from, adapter_options
-from model_check.cli.options import json_option, options_from
+from model_check.cli.options import bounds_from, json_option, options_from
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.oracle.self_test.checks import SelfTestVerdict, self_test
 from model_check.oracle.self_test.visibility import visibility
@@ -63,7 +64,7 @@ def new_command(*, lang: str, directory: Path) -> None:
 
 
 @adapter_command.command("test")
-@options_from(Bounds, "servers")
+@options_from(Bounds, "servers", "voters")
 @adapter_options
 @json_option
 @click.pass_context
@@ -80,7 +81,7 @@ def self_test_command(
     elected, nothing was committed, or a server failed.
     """
     require_writable(json_path)
-    result = self_test(adapter_from(context, servers))
+    result = self_test(replace(adapter_from(context, servers), voters=bounds_from(context).voters))
     init = result.init
     visible = visibility(init.provided, init.features) if init and not result.failure else None
     if write_json(self_test_report(result, visible), json_path):

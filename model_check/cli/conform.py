@@ -127,10 +127,11 @@ def _finding_options(command: _F) -> _F:
     "runs with many changes of leader, so that logs diverge. elections: random runs in which "
     "leaders time out, followers get commands, and the declared features are used. snapshots: "
     "followers fall behind a leader that compacts. reads: clients read at new and deposed leaders. "
-    "The last three are added to other random runs if the adapter declares such a feature.",
+    "membership: the members change, and leaders are cut off meanwhile. "
+    "The last four are added to other random runs if the adapter declares such a feature.",
 )
 @options_from(Plan)
-@options_from(Bounds, "servers")
+@options_from(Bounds, "servers", "voters")
 @options_from(Setup, "network", "max_in_flight", "loss")
 @max_seconds_option
 @_finding_options
@@ -179,13 +180,14 @@ def conform_command(context: click.Context, /, *, workers: int | None, **_: obje
     budget of two minutes: runs are played, then small spaces are explored (see raft-ref check rungs
     --of adapter). Every violated property and rule is shown with a run to it.
 
-    With --schedules, --walks, --seed, --servers, --property or --no-rules, this is raft-ref conform
-    play instead.
+    With --schedules, --walks, --seed, --servers, --voters, --property or --no-rules, this is
+    raft-ref conform play instead.
 
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
-    if not is_ladder(context, ("schedules", "walks", "seed", "servers", "properties", "rules")):
+    of_play = ("schedules", "walks", "seed", "servers", "voters", "properties", "rules")
+    if not is_ladder(context, of_play):
         assert conform_play_command.callback is not None
         return int(conform_play_command.callback(**context.params))
     sinks, setup, deadline = sinks_from(context), foreign_setup(context), ladder_deadline(context)

@@ -70,7 +70,7 @@ def schedule_command(
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
     options = schedule.core | dict(setup.adapter.options) | ({"mutant": mutant} if mutant else {})
     try:
-        mutant_adapter.configured(schedule.servers, options)
+        mutant_adapter.configured(schedule.servers, options, schedule.voters)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
     core = replace(setup.adapter, command=mutant_adapter.COMMAND)
@@ -149,7 +149,7 @@ def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> F
         ),
         space=replace(
             named.space,
-            bounds=Bounds(servers=schedule.servers),
+            bounds=Bounds(servers=schedule.servers, voters=schedule.voters),
             network=network.name,
             max_in_flight=network.max_in_flight,
             loss=network.loss,

@@ -46,7 +46,7 @@ def on_core(
     """
     schedule = replace(schedule, options=schedule.core | ({"mutant": mutant} if mutant else {}))
     try:
-        _, bounds = mutant_adapter.configured(schedule.servers, schedule.options)
+        _, bounds = mutant_adapter.configured(schedule.servers, schedule.options, schedule.voters)
     except ValueError as error:
         raise AddressError(str(error)) from None
     setup = setup_for(schedule, mutant_adapter.COMMAND, PAPER)

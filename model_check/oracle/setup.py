@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal, TypeAlias, get_args
 
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.configurations import last_members
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.protocol import FeatureName
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, unexercised
+from raft_ref import NodeState
+from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED
+from spec.membership_milestones import LEARNER_PROMOTED
 from spec.milestones import LOST_WRITE, OUTSTANDING_WRITE, RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
@@ -37,7 +41,8 @@ class ForeignSetup:
     adapter: Adapter
     space: Setup
     """``max_entries`` of its bounds has no effect: the implementation decides how many entries a
-    message has. Their features are those of the adapter; see `declaring`."""
+    message has. Their features are those of the adapter; see `declaring`. Their voters replace
+    those of the adapter."""
     profile: Profile = PAPER
     escalates: bool = True
     """Whether to look for a run in which a broken rule also violates a property."""
@@ -50,6 +55,7 @@ class ForeignSetup:
         )
         names = tuple(name for name in self.space.properties if name not in as_rules)
         object.__setattr__(self, "space", replace(self.space, properties=names))
+        object.__setattr__(self, "adapter", replace(self.adapter, voters=self.space.bounds.voters))
 
     def declaring(self, features: Collection[str]) -> ForeignSetup:
         """The setup once the adapter has started, and has declared these features."""
@@ -86,6 +92,11 @@ def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
     """``bounds`` with exactly these of the features that an adapter can declare."""
     switches: dict[str, Any] = {name: name in features for name in get_args(FeatureName)}
     by_index, by_lease = switches.pop("read_index"), switches.pop("lease_reads")
+    single, joint = switches.pop("single_server_changes"), switches.pop("joint_consensus")
+    switches["membership"] = (
+        ("both" if joint else "single") if single else "joint" if joint else "none"
+    )
+    switches["effective"] = "apply" if switches.pop("members_on_apply") else "append"
     return replace(
         bounds, reads="index" if by_index else "lease" if by_lease else "none", **switches
     )
@@ -96,6 +107,7 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     space, violation = setup.space, run.violation
     return Schedule(
         servers=len(run.initial),
+        voters=voters_at_start(run.initial),
         options=dict(setup.adapter.options),
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
@@ -103,9 +115,20 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     )
 
 
+def voters_at_start(initial: Sequence[NodeState]) -> int | None:
+    """The number of voters in these initial states; None if all servers vote."""
+    voters = len(last_members(initial[0].log).voters)
+    return voters if 0 < voters < len(initial) else None
+
+
 def foreign_milestones(features: Collection[str], *, has_disk: bool) -> tuple[RaftMilestone, ...]:
     """The milestones of an implementation, whose adapter may report an asynchronous disk."""
-    return milestones_of(features) + ((OUTSTANDING_WRITE, LOST_WRITE) if has_disk else ())
+    of_learners = () if MEMBERSHIP.isdisjoint(features) else (LEARNER_PROMOTED,)
+    return (
+        milestones_of(features)
+        + of_learners
+        + ((OUTSTANDING_WRITE, LOST_WRITE) if has_disk else ())
+    )
 
 
 def judgeable(

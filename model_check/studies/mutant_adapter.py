@@ -12,7 +12,7 @@ import json
 import sys
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import Any, get_args, get_type_hints
+from typing import Any, cast, get_args, get_type_hints
 
 import msgspec
 
@@ -26,6 +26,7 @@ from model_check.raft.own_core import mutant_named
 from model_check.raft.system import RaftNode
 from raft_ref import (
     Apply,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -34,6 +35,7 @@ from raft_ref import (
     HeartbeatTimeout,
     Leader,
     LeaseExpired,
+    Members,
     Message,
     NodeState,
     NotLeader,
@@ -48,6 +50,7 @@ from raft_ref import (
     Restore,
     TransferRequest,
     TransferTimeout,
+    members,
     role_name,
 )
 from raft_ref.codec import decode_message, dumps, encode, parse
@@ -55,14 +58,16 @@ from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.features import events_of
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads
-from spec.observation.disk import disk_of
+from spec.observation.disk import DiskState, disk_of
 
 COMMAND = (sys.executable, "-m", "model_check.studies.mutant_adapter")
 
 _Part = dict[str, Any]
 
 
-def configured(servers: int, options: Mapping[str, str]) -> tuple[Mutant | None, Bounds]:
+def configured(
+    servers: int, options: Mapping[str, str], voters: int | None = None
+) -> tuple[Mutant | None, Bounds]:
     """The mutant and the configuration of the core that ``options`` name.
 
     Raises:
@@ -78,21 +83,26 @@ def configured(servers: int, options: Mapping[str, str]) -> tuple[Mutant | None,
             of_core[name] = msgspec.convert(options[name], kind, strict=False)
         except msgspec.ValidationError as error:
             raise ValueError(f"option {name}: {error}") from None
-    return mutant, Bounds(servers=servers, max_writes=sys.maxsize, **of_core)
+    bounds = Bounds(servers=servers, voters=voters, max_writes=sys.maxsize, **of_core)
+    if not bounds.config(1).changes_members and (voters or servers) < servers:
+        raise ValueError("only some servers are voters, so the core needs the option membership")
+    return mutant, bounds
 
 
 class _Servers:
     """All servers of the adapter."""
 
-    def __init__(self, count: int, options: Mapping[str, str]) -> None:
-        mutant, bounds = configured(count, options)
-        core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
+    def __init__(self, init: _Part) -> None:
+        count = len(init["nodes"])
+        mutant, bounds = configured(count, init["options"], len(init.get("voters", ())) or None)
+        core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
         self._states = {node: self._node.initial(node) for node in range(1, count + 1)}
         reports = {"applied", "redirect", "in_contact", "transferee", *events_of(bounds.features)}
         reports |= {"contact_lost"} if bounds.pre_vote else set()
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"compact"} if bounds.snapshots else set()
+        reports |= {"change", "members"} if bounds.membership != "none" else set()
         self._has_reads = "read" in reports
         self._pending = dict.fromkeys(self._states, frozenset[int]())
         """The reads that clients wait for; a mutant may keep them anywhere, or forget them."""
@@ -124,7 +134,7 @@ class _Servers:
             if isinstance(each, Restore):
                 reply["restored"] = {"index": each.index, "term": each.term}
         reply["applied"] = [
-            {"index": each.index, "term": each.entry.term, "command": each.entry.payload}
+            {"index": each.index, **cast(_Part, encode(each.entry))}
             for each in outcome.outputs
             if isinstance(each, Apply)
         ]
@@ -146,7 +156,15 @@ class _Servers:
         return answers
 
     def _shown(self, node: int) -> _Part:
-        return _view(self._states[node], self._pending[node] if self._has_reads else None)
+        state, pending = self._states[node], self._pending[node] if self._has_reads else None
+        if self._core.bounds.membership == "none":
+            return _view(state, pending, None)
+        config = self._core.bounds.config(node)
+        view = _view(state, pending, Members(config.servers))
+        with self._core.in_force():
+            server = state.server if isinstance(state, DiskState) else state
+            in_force = members.members(config, server)
+        return view | {"state": view["state"] | {"members": encode(in_force)}}
 
 
 _EVENTS: Mapping[str, ServerEvent] = {
@@ -174,6 +192,9 @@ def _event(request: _Part) -> ServerEvent:
             return ReadRequest(request["read"])
         case "lease_expired":
             return LeaseExpired(request["round"])
+        case "change":
+            groups = {name: frozenset(servers) for name, servers in request["members"].items()}
+            return ChangeRequest(Members(**groups))
         case kind:
             return _EVENTS[kind]
 
@@ -189,17 +210,21 @@ def _message(message: Message) -> _Part:
 
 
 @lru_cache(maxsize=1 << 14)
-def _view(state: NodeState, pending: frozenset[int] | None) -> _Part:
-    shown = _stored(state.persistent)
+def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | None) -> _Part:
+    """``everyone`` stands in for members that a snapshot lacks; None if they cannot change."""
+    shown = _stored(state.persistent, everyone)
     shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
     shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact
     shown["transferee"] = state.role.transferee if isinstance(state.role, Leader) else None
     if (disk := disk_of(state)) is not None:
         writes = [
-            {"durable": _stored(each.persistent), "messages": list(map(_message, each.messages))}
+            {
+                "durable": _stored(each.persistent, everyone),
+                "messages": list(map(_message, each.messages)),
+            }
             for each in disk.writes
         ]
-        shown["disk"] = {"durable": _stored(disk.durable), "writes": writes}
+        shown["disk"] = {"durable": _stored(disk.durable, everyone), "writes": writes}
     if pending is not None:
         reads = state.role.reads if isinstance(state.role, Leader) else Reads()
         shown["reads"] = {
@@ -210,9 +235,14 @@ def _view(state: NodeState, pending: frozenset[int] | None) -> _Part:
     return {"state": shown, "fingerprint": f"{state!r} {sorted(pending or ())}"}
 
 
-def _stored(state: PersistentState) -> _Part:
+def _stored(state: PersistentState, everyone: Members | None) -> _Part:
     log = [encode(entry) for entry in state.log.entries]
-    base = {"snapshot_index": state.log.snapshot_index, "snapshot_term": state.log.snapshot_term}
+    base: _Part = {
+        "snapshot_index": state.log.snapshot_index,
+        "snapshot_term": state.log.snapshot_term,
+    }
+    if everyone is not None:
+        base["snapshot_members"] = encode(state.log.snapshot_members or everyone)
     return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log} | base
 
 
@@ -221,7 +251,7 @@ def main() -> None:
     servers = None
     for request in map(json.loads, sys.stdin):
         try:
-            servers = servers or _Servers(len(request["nodes"]), request["options"])
+            servers = servers or _Servers(request)
             fields = servers.init if request["type"] == "init" else servers.answer(request)
         except Exception as error:  # some bugs make the core raise
             fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}

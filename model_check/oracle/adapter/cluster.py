@@ -10,6 +10,9 @@ from itertools import count
 from pathlib import Path
 from typing import assert_never
 
+from msgspec import UNSET
+
+from model_check.oracle.adapter.configurations import configuration_part
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.protocol import (
@@ -21,6 +24,7 @@ from model_check.oracle.adapter.protocol import (
 )
 from model_check.oracle.adapter.requests import (
     AnyRequest,
+    BeginChangeRequest,
     BeginReadRequest,
     BeginTransferRequest,
     CompactRequest,
@@ -39,6 +43,7 @@ from model_check.oracle.adapter.requests import (
     TransferTimeoutRequest,
 )
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -54,6 +59,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import ExtensionEvent
+from raft_ref.features import MEMBERSHIP
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,6 +71,13 @@ class Adapter:
     options: tuple[tuple[str, str], ...] = ()
     step_timeout: float
     """Seconds within which each request must be answered."""
+    voters: int | None = None
+    """How many of the servers are members at the start; by default, all."""
+
+    @property
+    def initial_voters(self) -> frozenset[NodeId]:
+        """The voters at the start."""
+        return frozenset(range(1, (self.voters or self.servers) + 1))
 
     def start(self) -> Cluster:
         """Start a new process.
@@ -87,6 +100,7 @@ class Adapter:
             "command": " ".join(self.command),
             "contents": " ".join(digests),
             "servers": str(self.servers),
+            "voters": str(len(self.initial_voters)),
             "options": " ".join(f"{name}={value}" for name, value in sorted(self.options)),
         }
 
@@ -147,12 +161,13 @@ class Cluster(AdapterProcess):
     def __init__(self, adapter: Adapter) -> None:
         super().__init__(adapter.command, adapter.step_timeout)
         self._msg_ids = count(1)
-        nodes = list(range(1, adapter.servers + 1))
+        nodes, voters = list(range(1, adapter.servers + 1)), sorted(adapter.initial_voters)
         init = InitRequest(
             msg_id=next(self._msg_ids),
             protocol_version=PROTOCOL_VERSION,
             nodes=nodes,
             options=dict(adapter.options),
+            voters=UNSET if voters == nodes else voters,
         )
         try:
             self.init = self._start_servers(init)
@@ -172,6 +187,9 @@ class Cluster(AdapterProcess):
         assert isinstance(reply, InitOk)
         if [each.node for each in reply.states] != init.nodes:
             raise self.failed(f"init_ok must give the states of {init.nodes}, in this order", reply)
+        if init.voters is not UNSET and MEMBERSHIP.isdisjoint(reply.features):
+            needed = " or ".join(sorted(MEMBERSHIP))
+            raise self.failed(f"only some servers are voters, so init_ok must list {needed}", reply)
         return reply
 
     def perform(
@@ -259,5 +277,7 @@ def _feature_request(msg_id: int, node: NodeId, event: ExtensionEvent) -> AnyReq
             return BeginReadRequest(msg_id=msg_id, node=node, read=read)
         case LeaseExpired(number):
             return LeaseExpiredRequest(msg_id=msg_id, node=node, round=number)
+        case ChangeRequest(members):
+            return BeginChangeRequest(msg_id=msg_id, node=node, members=configuration_part(members))
         case _:
             assert_never(event)

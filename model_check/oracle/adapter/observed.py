@@ -16,12 +16,12 @@ from msgspec import UNSET, Struct, UnsetType
 
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
+from model_check.oracle.adapter.configurations import optional_members
 from model_check.oracle.adapter.protocol import (
     BASIC_NAMES,
     MESSAGE_FIELDS,
     MESSAGE_TYPES,
     AdapterProtocolError,
-    AppliedPart,
     EntryPart,
     EventReply,
     MessagePart,
@@ -36,6 +36,7 @@ from model_check.raft.json_parts import value_of
 from raft_ref import (
     AppendEntries,
     Apply,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -140,6 +141,7 @@ EVENT_TYPES: dict[str, type[EnvironmentEvent]] = {
     "compact": Compact,
     "read": ReadRequest,
     "lease_expired": LeaseExpired,
+    "change": ChangeRequest,
 }
 """The events that an adapter may provide, by name."""
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
@@ -164,6 +166,7 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
         reads=_value_or(part.reads, NO_READS),
+        members=optional_members(part.members),
     )
     if isinstance(part.disk, UnsetType):
         return state
@@ -192,7 +195,12 @@ def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> Persis
     return PersistentState(
         current_term=_value_or(part.current_term, 0),
         voted_for=_value_or(part.voted_for, None),
-        log=Log(entries, part.snapshot_index, part.snapshot_term),
+        log=Log(
+            entries,
+            part.snapshot_index,
+            part.snapshot_term,
+            optional_members(part.snapshot_members),
+        ),
     )
 
 
@@ -266,6 +274,11 @@ def _require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> N
         is_given = getattr(part, field) is not UNSET
         declared = "read" if field == "reads" else field
         if is_given != (declared in provided):
+            if field == "snapshot_members":
+                raise AdapterProtocolError(
+                    f"{name} must have the field {field!r} if, and only if, init_ok lists "
+                    "single_server_changes or joint_consensus"
+                )
             is_basic = field in BASIC_NAMES
             raise AdapterProtocolError(
                 f"{name} {'has' if is_given else 'lacks'} the field {field!r}, which init_ok "
@@ -282,8 +295,8 @@ def _declarable_fields(part_type: type[Struct]) -> tuple[str, ...]:
     return tuple(sorted(field.name for field in fields if field.default is UNSET))
 
 
-def _entry(part: EntryPart | AppliedPart) -> Entry:
-    return Entry(part.term, part.command)
+def _entry(part: EntryPart) -> Entry:
+    return Entry(part.term, part.command, optional_members(part.members))
 
 
 def _value_or(value: T | UnsetType, default: T) -> T:

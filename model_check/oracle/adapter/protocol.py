@@ -13,8 +13,10 @@ from typing import Annotated, ClassVar, Literal, TypeAlias, TypeVar, get_args
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from model_check.oracle.adapter.declarations import check_features
 from model_check.raft.json_parts import Format
-from raft_ref import Entry, Message, RoleName
+from raft_ref import Entry, Members, Message, RoleName
+from raft_ref.features import MEMBERSHIP
 from raft_ref.messages import BasicMessage
 from raft_ref.schema import members_of
 from raft_ref.tracing import kind_name
@@ -53,6 +55,10 @@ FeatureName: TypeAlias = Literal[
     "snapshots",
     "read_index",
     "lease_reads",
+    "single_server_changes",
+    "joint_consensus",
+    "auto_leave",
+    "members_on_apply",
 ]
 """The features (`raft_ref.features`) that an adapter may declare, so that their rules bind it."""
 FeatureReport: TypeAlias = Literal[
@@ -65,6 +71,8 @@ FeatureReport: TypeAlias = Literal[
     "compact",
     "read",
     "lease_expired",
+    "change",
+    "members",
 ]
 """As `OptionalName`: the events and fields of features. Nothing is missing without the feature.
 
@@ -78,13 +86,6 @@ _KNOWN_NAMES = {
     "reports": (*get_args(OptionalName), *get_args(FeatureReport)),
     "features": get_args(FeatureName),
 }
-_FEATURES_OF = {
-    "compact": ("snapshots",),
-    "read": ("read_index", "lease_reads"),
-    "lease_expired": ("lease_reads",),
-}
-"""Without one of these features, no property would check the effects of the event."""
-_FOR_CLOCKS = frozenset({"current_term", "role", "read", "lease_expired"})
 _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(StateField)})]
 _UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": get_args(EventName)})]
 _ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
@@ -98,19 +99,26 @@ class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     """A part of a reply, or of a message."""
 
 
+class ConfigurationPart(ProtocolPart, frozen=True, kw_only=True):
+    """The members of a cluster. Only a joint configuration has ``outgoing`` voters."""
+
+    voters: tuple[NodeNumber, ...]
+    outgoing: tuple[NodeNumber, ...] = ()
+    learners: tuple[NodeNumber, ...] = ()
+
+
 class EntryPart(ProtocolPart, frozen=True, kw_only=True):
-    """An entry of a log. The command of a no-op may be null."""
+    """An entry of a log. The command of a no-op or a configuration may be null."""
 
     term: Natural
     command: str | None
+    members: ConfigurationPart | None = None
 
 
-class AppliedPart(ProtocolPart, frozen=True, kw_only=True):
+class AppliedPart(EntryPart, frozen=True, kw_only=True):
     """An entry that a server has passed to its state machine."""
 
     index: Natural
-    term: Natural
-    command: str | None
 
 
 class RestoredPart(ProtocolPart, frozen=True, kw_only=True):
@@ -162,6 +170,7 @@ class StoredPart(ProtocolPart, frozen=True, kw_only=True):
     log: list[EntryPart] | UnsetType = UNSET
     snapshot_index: Natural = 0
     snapshot_term: Natural = 0
+    snapshot_members: ConfigurationPart | UnsetType = UNSET
 
 
 class WritePart(ProtocolPart, frozen=True, kw_only=True):
@@ -191,10 +200,14 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     in_contact: bool | UnsetType = UNSET
     transferee: NodeNumber | UnsetType | None = UNSET
     reads: ReadProgress | UnsetType = UNSET
+    members: ConfigurationPart | UnsetType = UNSET
 
 
 FORMAT = Format(
-    record=ProtocolPart, member=ProtocolPart, known={Entry: EntryPart}, null_may_be_missing=True
+    record=ProtocolPart,
+    member=ProtocolPart,
+    known={Entry: EntryPart, Members: ConfigurationPart},
+    null_may_be_missing=True,
 )
 
 
@@ -249,26 +262,13 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
                         f"only {', '.join(known)} there: correct the name, leave it out, or use a "
                         f"newer raft-ref"
                     )
-        self._check_features()
-
-    def _check_features(self) -> None:
-        if {"read_index", "lease_reads"} <= {*self.features}:
-            raise ValueError("init_ok lists both read_index and lease_reads: choose one")
-        for event, features in _FEATURES_OF.items():
-            if event in self.reports and {*features}.isdisjoint(self.features):
-                raise ValueError(
-                    f"init_ok lists {event!r} in reports: add {' or '.join(features)} to features"
-                )
-        if "lease_reads" in self.features and (missing := _FOR_CLOCKS - self.provided):
-            raise ValueError(
-                f"init_ok lists 'lease_reads', but does not provide {', '.join(sorted(missing))}: "
-                "leases are safe only if their timers can be fired in time"
-            )
+        check_features(frozenset(self.features), self.provided)
 
     @property
     def provided(self) -> frozenset[str]:
         """The names of all fields that the adapter gives and all events that it can cause."""
-        return (BASIC_NAMES - {*self.unobservable, *self.unsupported}) | {*self.reports}
+        implied = () if MEMBERSHIP.isdisjoint(self.features) else ("snapshot_members",)
+        return (BASIC_NAMES - {*self.unobservable, *self.unsupported}) | {*self.reports, *implied}
 
 
 class EventReply(AdapterReply, frozen=True, kw_only=True):
@@ -346,6 +346,10 @@ class LeaseExpiredOk(EventReply, frozen=True, kw_only=True, tag="lease_expired_o
     """The lease time has passed."""
 
 
+class BeginChangeOk(EventReply, frozen=True, kw_only=True, tag="change_ok"):
+    """The server has received the request for a change, and may have refused it."""
+
+
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     """The request failed."""
 
@@ -371,6 +375,7 @@ AnyEventReply: TypeAlias = (
     | CompactOk
     | BeginReadOk
     | LeaseExpiredOk
+    | BeginChangeOk
 )
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 

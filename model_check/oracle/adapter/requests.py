@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import Literal, TypeAlias
 
 import msgspec
-from msgspec import Struct
+from msgspec import UNSET, Struct, UnsetType
 
 from model_check.oracle.adapter.protocol import (
     AdapterProtocolError,
     AdapterReply,
     AnyReply,
+    ConfigurationPart,
     Natural,
     NodeNumber,
     decode_strictly,
@@ -31,6 +32,8 @@ class InitRequest(AdapterRequest, frozen=True, kw_only=True, tag="init"):
     protocol_version: Literal[1]
     nodes: list[NodeNumber]
     options: dict[str, str]
+    voters: list[NodeNumber] | UnsetType = UNSET
+    """The initial voters, unless all servers are."""
 
 
 class NodeRequest(AdapterRequest, frozen=True, kw_only=True):
@@ -114,6 +117,12 @@ class LeaseExpiredRequest(NodeRequest, frozen=True, kw_only=True, tag="lease_exp
     round: Natural
 
 
+class BeginChangeRequest(NodeRequest, frozen=True, kw_only=True, tag="change"):
+    """Ask a leader to append this configuration."""
+
+    members: ConfigurationPart
+
+
 AnyRequest: TypeAlias = (
     InitRequest
     | ResetRequest
@@ -131,6 +140,7 @@ AnyRequest: TypeAlias = (
     | CompactRequest
     | BeginReadRequest
     | LeaseExpiredRequest
+    | BeginChangeRequest
 )
 
 _ENCODER = msgspec.json.Encoder()

@@ -10,9 +10,10 @@ from dataclasses import dataclass
 from typing import Annotated, Literal, TypeAlias, assert_never
 
 import msgspec
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
+from model_check.oracle.adapter.configurations import configuration_part, is_requestable, members_in
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
@@ -21,12 +22,14 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.protocol import (
     AdapterProtocolError,
+    ConfigurationPart,
     MessagePart,
     Natural,
     NodeNumber,
     decode_strictly,
 )
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -125,6 +128,12 @@ class LeaseExpiredPart(EventPart, frozen=True, kw_only=True, tag="lease_expired"
     round: Natural
 
 
+class BeginChangePart(EventPart, frozen=True, kw_only=True, tag="change"):
+    """A leader is asked to append a configuration."""
+
+    members: ConfigurationPart
+
+
 class ScheduledDelivery(
     ScheduleValue, frozen=True, kw_only=True, tag_field="action", tag="deliver"
 ):
@@ -147,6 +156,7 @@ _FeatureEventPart: TypeAlias = (
     | CompactPart
     | BeginReadPart
     | LeaseExpiredPart
+    | BeginChangePart
 )
 ScheduledEvent: TypeAlias = (
     ElectionTimeoutPart
@@ -172,6 +182,7 @@ class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
 
     schema_version: Literal[1] = 1
     servers: Annotated[int, Meta(ge=1, le=1000)]
+    voters: NodeNumber | UnsetType = UNSET
     options: dict[str, str]
     network: NetworkPart
     finding: str = ""
@@ -228,6 +239,8 @@ def _feature_part(node: int, event: ExtensionEvent) -> ScheduledEvent:
             return BeginReadPart(node=node, read=read)
         case LeaseExpired(number):
             return LeaseExpiredPart(node=node, round=number)
+        case ChangeRequest(members):
+            return BeginChangePart(node=node, members=configuration_part(members))
         case _:
             assert_never(event)
 
@@ -291,6 +304,11 @@ def _decode_feature_event(part: _FeatureEventPart, servers: int) -> ExtensionEve
             return ReadRequest(read)
         case LeaseExpiredPart(round=number):
             return LeaseExpired(number)
+        case BeginChangePart():
+            if not is_requestable(members := members_in(part.members)):
+                raise AdapterProtocolError("a change needs voters, none of which is a learner")
+            _require_server(max(members.servers), servers)
+            return ChangeRequest(members)
 
 
 def _decode_message(part: MessagePart, servers: int) -> ForeignMessage:
@@ -333,12 +351,14 @@ class Schedule:
     network: NetworkPart
     finding: str
     actions: tuple[ForeignAction, ...]
+    voters: int | None = None
 
 
 def write_schedule(schedule: Schedule) -> str:
     """``schedule`` as JSON text."""
     part = SchedulePart(
         servers=schedule.servers,
+        voters=schedule.voters or UNSET,
         options=schedule.options,
         network=schedule.network,
         finding=schedule.finding,
@@ -357,4 +377,6 @@ def parse_schedule(text: bytes) -> Schedule:
     if not part.actions:
         raise AdapterProtocolError("$.actions: empty, so there is nothing to play")
     actions = tuple(decode_action(action, part.servers) for action in part.actions)
-    return Schedule(part.servers, part.options, part.network, part.finding, actions)
+    voters = None if part.voters is UNSET else part.voters
+    _require_server(voters or 1, part.servers)
+    return Schedule(part.servers, part.options, part.network, part.finding, actions, voters)

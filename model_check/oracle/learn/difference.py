@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import zip_longest
-from typing import get_args
+from typing import Any, get_args
 
 import msgspec
 
@@ -14,7 +14,7 @@ from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, O
 from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.describe import describe_action
 from model_check.oracle.learn.table import LearntStep, kind_of_failure, learnt_from
-from raft_ref import Follower, Leader, PersistentState, role_name
+from raft_ref import Entry, Follower, Leader, PersistentState, role_name
 
 MOST_PATHS = 3
 """How many differences are described; the others are only counted."""
@@ -68,10 +68,7 @@ def _as_reply(step: LearntStep) -> dict[str, object]:
             }
             for message in step.messages
         ],
-        "applied": [
-            {"index": each.index, "term": each.entry.term, "command": each.entry.payload}
-            for each in step.applied
-        ],
+        "applied": [{"index": each.index, **_as_entry(each.entry)} for each in step.applied],
         "redirect": step.redirect,
         "restored": msgspec.to_builtins(step.restored),
         "read_ready": [{"read": each.id, "index": each.index} for each in step.answers],
@@ -90,7 +87,8 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         volatile["in_contact"] = True
     if isinstance(state.role, Leader) and state.role.transferee is not None:
         volatile["transferee"] = state.role.transferee
-    volatile["reads"] = msgspec.to_builtins(state.reads, order="deterministic")
+    volatile["reads"] = _as_data(state.reads)
+    volatile["members"] = _as_data(state.members)
     in_order = dict.fromkeys(get_args(StateField))
     return {**in_order, **_as_stored(state.persistent), **volatile}
 
@@ -100,10 +98,20 @@ def _as_stored(state: PersistentState) -> dict[str, object]:
     return {
         "current_term": state.current_term,
         "voted_for": state.voted_for,
-        "log": [{"term": entry.term, "command": entry.payload} for entry in log.entries],
+        "log": [_as_entry(entry) for entry in log.entries],
         "snapshot_index": log.snapshot_index,
         "snapshot_term": log.snapshot_term,
+        "snapshot_members": _as_data(log.snapshot_members),
     }
+
+
+def _as_entry(entry: Entry) -> dict[str, object]:
+    members = {"members": _as_data(entry.members)} if entry.members else {}
+    return {"term": entry.term, "command": entry.payload, **members}
+
+
+def _as_data(value: object) -> Any:
+    return msgspec.to_builtins(value, order="deterministic")
 
 
 _NOTHING = object()

@@ -37,7 +37,7 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import breaking
 from model_check.raft.scripts import scripted
 from model_check.raft.system import RaftAction
-from raft_ref import NodeId, NodeState, Restart
+from raft_ref import ChangeRequest, NodeId, NodeState, Restart
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, READ_EVIDENCE
 from spec.property_forms import Property, Step
@@ -88,7 +88,8 @@ class _ObeyingOtherRules(MonitoredForeignNode):
         ]
         self._checker = StepChecker(node.count, checker)
         server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
-        evidence = MESSAGE_EVIDENCE | APPLY_EVIDENCE | (checker.evidence & READ_EVIDENCE)
+        on_demand = checker.evidence & (READ_EVIDENCE | {"effective_index"})
+        evidence = MESSAGE_EVIDENCE | APPLY_EVIDENCE | on_demand
         super().__init__(server, observed_event, evidence)
 
     def outcomes(
@@ -117,9 +118,12 @@ def _scripts(rule: Rule, given: Bounds) -> Iterator[Bounds]:
     for name in breaking(rule):
         run, bounds = recorded_runs().get(name), MUTANTS[name].bounds
         is_possible = bounds.snapshots <= given.snapshots and bounds.reads in ("none", given.reads)
-        if run is not None and bounds.servers == given.servers and is_possible:
+        if run is not None and is_possible and _fits_members(bounds, given):
             scripted_bounds = Bounds(
                 servers=given.servers,
+                voters=given.voters,
+                configurations=_requested_voters(run),
+                learners=bounds.learners,
                 max_rounds=bounds.max_rounds if bounds.reads != "none" else given.max_rounds,
                 clocks=given.clocks,
                 max_term=UNBOUNDED,
@@ -130,6 +134,21 @@ def _scripts(rule: Rule, given: Bounds) -> Iterator[Bounds]:
                 script=(*_environment(run), "heartbeats"),
             )
             yield with_features(scripted_bounds, given.features)
+
+
+def _fits_members(bounds: Bounds, given: Bounds) -> bool:
+    """Whether the ``given`` cluster starts with the same members, and can change them likewise."""
+    is_alike = (
+        given.membership in (bounds.membership, "both") and given.effective == bounds.effective
+    )
+    has_servers = bounds.servers <= given.servers and bounds.initial_voters == given.initial_voters
+    return has_servers and (bounds.membership == "none" or is_alike)
+
+
+def _requested_voters(run: Iterable[RaftAction]) -> tuple[str, ...]:
+    events = (each.event for each in run if isinstance(each, Occur))
+    asked = (each.members.voters for each in events if isinstance(each, ChangeRequest))
+    return tuple(dict.fromkeys("+".join(map(str, sorted(each))) for each in asked))
 
 
 def _environment(run: Iterable[RaftAction]) -> Iterator[str]:

@@ -37,9 +37,10 @@ from model_check.oracle.learn.table import LearntStep, LocalEvent, Table, kind_o
 from model_check.oracle.setup import foreign_milestones
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.raft.system import environment_events
+from model_check.raft.system import change_requests, environment_events
 from raft_ref import (
     Apply,
+    ChangeRequest,
     Compact,
     ContactLost,
     Follower,
@@ -115,6 +116,7 @@ class ForeignNode(ForeignServers):
         self._most_writes: float = bounds.max_writes
         self._most_entries = bounds.max_log if bounds.redirects else inf
         self._most_rounds: float = bounds.max_rounds
+        self._skips_refusals = True
         self.failing: str | None = None
         """The kind of failure that counts as a violation. Steps that fail otherwise have no effect.
         """
@@ -138,6 +140,9 @@ class ForeignNode(ForeignServers):
         if not isinstance(role, Leader):
             return
         yield QuorumCheck()
+        if "change" in self._provided and self._bounds.max_changes != 0:
+            changes = change_requests(self._bounds, state)
+            yield from (each for each in changes if can_occur(each, state))
         if role.transferee is not None or "transferee" not in self._provided:
             yield TransferTimeout()
         if role.transferee is None and state.current_term < self._bounds.max_term:
@@ -164,8 +169,10 @@ class ForeignNode(ForeignServers):
     ) -> tuple[ForeignOutcome, ...]:
         """A step that submits a write is not enabled once the bound on writes is reached, nor a
         forwarded command once the leader's log is full, nor a read or heartbeat that begins a round
-        too many."""
+        too many. Nor is a refused change, which would only use up a limit."""
         outcome = self.step(node, state, event)
+        if self._skips_refusals and isinstance(event, ChangeRequest) and outcome == Outcome(state):
+            return ()
         is_extra_round = self._most_rounds <= state.reads.round < outcome.state.reads.round
         if is_extra_round and isinstance(event, ReadRequest | HeartbeatTimeout):
             return ()
@@ -190,7 +197,12 @@ class ForeignNode(ForeignServers):
 
 def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
     """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
-    entry of the log compacted, only a leader's lease expire; and a read needs a free number."""
+    entry of the log compacted, only a leader's lease expire; and a read needs a free number.
+
+    With an asynchronous disk, a change must leave two voters: one alone may commit in memory.
+    """
+    if isinstance(event, ChangeRequest):
+        return state.disk is None or len(event.members.voters) > 1
     if isinstance(event, Compact):
         return state.log.snapshot_index < event.index <= state.log.last_index
     if isinstance(event, ReadRequest):
@@ -258,6 +270,7 @@ class ScheduledNode(ForeignNode):
     ) -> None:
         super().__init__(learner, bounds)
         self._most_writes = self._most_entries = self._most_rounds = inf
+        self._skips_refusals = False
         self._events = {
             (action.node, action.event)
             for action in actions

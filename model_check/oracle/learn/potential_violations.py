@@ -33,7 +33,6 @@ from model_check.oracle.learn.table import Table
 from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
 from raft_ref import NodeId, NodeState, Output
 from spec.monitor.checker import RuleChecker
-from spec.monitor.profiles import Profile
 from spec.property_forms import Step
 from spec.rules.rule import Mismatch, NotDecidable, Rule
 
@@ -68,10 +67,11 @@ class MonitoredForeignNode(MonitoredNode[ForeignEvent, ForeignOutput, ForeignMes
 
 
 def monitored_node(
-    node: ForeignNode, rules: Iterable[Rule], profile: Profile
+    node: ForeignNode, rules: Iterable[Rule], checker: RuleChecker
 ) -> MonitoredForeignNode:
     """The servers behind an adapter, with the evidence that ``rules`` need in their states."""
-    evidence = frozenset(name for rule in rules for name in profile.evidence_for(rule))
+    evidence = frozenset(name for rule in rules for name in checker.profile.evidence_for(rule))
+    evidence |= checker.evidence & {"effective_index"}  # it decides the members, for every rule
     server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
     return MonitoredForeignNode(server, observed_event, evidence)
 
@@ -121,7 +121,7 @@ def _check_rules(
 
     broken_rules: set[Rule] = set()
     of_steps = StepChecker(node.count, checker)
-    for move in relaxation(monitored_node(node, rules, checker.profile), is_known):
+    for move in relaxation(monitored_node(node, rules, checker), is_known):
         deadline.check()
         if move.outcome.failure is not None:
             continue

@@ -15,6 +15,7 @@ from typing import TypeAlias, get_args
 import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
+from model_check.oracle.adapter.configurations import require_initial_voters
 from model_check.oracle.adapter.observed import (
     NO_READS,
     ForeignEvent,
@@ -45,9 +46,10 @@ from raft_ref import (
     Restore,
     role_name,
 )
-from raft_ref.features import events_of
+from raft_ref.features import MEMBERSHIP, events_of
+from spec.describe import members_text
 
-TABLE_VERSION = "2"
+TABLE_VERSION = "3"
 
 LocalEvent: TypeAlias = tuple[NodeId, ObservedState, ForeignEvent]
 """An event at a server, with the state of the server before it."""
@@ -136,6 +138,9 @@ class Table:
             TableError: if ``path`` is not a table of this adapter.
         """
         try:
+            if not MEMBERSHIP.isdisjoint(cluster.init.features):
+                logs = [each.log for each in cls(cluster.init, {}).initial]
+                require_initial_voters(logs, adapter.initial_voters)
             return cls(cluster.init, adapter.identity(cluster.init), path)
         except AdapterProtocolError as error:
             cluster.close()
@@ -295,7 +300,8 @@ _INSERT = "INSERT INTO steps (node, origin, event, reply, failure) VALUES (?, ?,
 def _describe(state: ObservedState) -> str:
     role = role_name(state.role)
     reads = "" if state.reads == NO_READS else f", reads {msgspec.to_builtins(state.reads)}"
+    members = "" if state.members is None else f", {members_text(state.members)}"
     return (
         f"{role} of term {state.current_term}, voted for {state.voted_for}, "
-        f"log {describe_log(state.log)}, commit {state.commit_index}{reads}"
+        f"log {describe_log(state.log)}, commit {state.commit_index}{reads}{members}"
     )

@@ -62,7 +62,7 @@ def find_witness(
     as part of the state of each server; that costs more.
     """
     rule = potential.rule
-    monitored = cast(ForeignNode, monitored_node(node, [rule], checker.profile))
+    monitored = cast(ForeignNode, monitored_node(node, [rule], checker))
     for system in (
         foreign_system(node, space, [_StepNotTaken(potential)]),
         foreign_system(monitored, space, [RuleProperty(rule, StepChecker(node.count, checker))]),

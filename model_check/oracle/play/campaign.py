@@ -131,7 +131,7 @@ def run_campaign(
     with closing(first) as player:
         name, hidden = player.table.init.name, player.table.hidden
         setup = setup.declaring(player.table.init.features)
-        plan = plan.for_features(setup.features)
+        plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
         not_observable = unjudged(setup.space, hidden)
         try:
             for done in _in_order(setup, plan, player, deadline):

@@ -3,7 +3,9 @@
 The kinds are: the runs that expose the mutants of the catalogue (`mutants`), runs of the
 core that together take each of its local steps (`cover`), random walks of the core that prefer rare
 steps (`random`), random runs with many changes of leader (`partitions`), and random runs for the
-features of an implementation (`elections`, `snapshots`, `reads`).
+features of an implementation (`elections`, `snapshots`, `reads`, `membership`).
+
+If only some servers are voters at the start, the runs without changes take place among those.
 """
 
 from __future__ import annotations
@@ -15,6 +17,7 @@ from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.play.elections import election_runs
+from model_check.oracle.play.membership import membership_runs
 from model_check.oracle.play.partitions import partitioned_runs
 from model_check.oracle.play.reads import read_runs
 from model_check.oracle.play.snapshots import snapshot_runs
@@ -24,15 +27,17 @@ from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import option
 from model_check.raft.system import RaftAction
+from raft_ref.features import MEMBERSHIP
 
 ScheduleKind: TypeAlias = Literal[
-    "mutants", "cover", "random", "partitions", "elections", "snapshots", "reads"
+    "mutants", "cover", "random", "partitions", "elections", "snapshots", "reads", "membership"
 ]
 SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
 _FOR_FEATURES: dict[ScheduleKind, set[str]] = {
     "elections": {"pre_vote", "sticky", "check_quorum", "transfer"},
     "snapshots": {"snapshots"},
     "reads": {"read_index", "lease_reads"},
+    "membership": {*MEMBERSHIP},
 }
 DEFAULT_KINDS = tuple(each for each in SCHEDULE_KINDS if each not in _FOR_FEATURES)
 _GENERATORS = {
@@ -64,6 +69,8 @@ class Plan:
     """The findings do not depend on it."""
     features: frozenset[str] = frozenset()
     """The features that the implementation declares."""
+    voters: int | None = None
+    """The number of voters at the start; by default, all servers."""
 
     def for_features(self, features: frozenset[str]) -> Plan:
         """The plan for an implementation with these features: random runs also use them."""
@@ -86,6 +93,7 @@ class Job:
     walks: int = 0
     seed: int = 0
     features: frozenset[str] = frozenset()
+    voters: int | None = None
     is_last: bool = False
     """Whether it is the last of its kind."""
 
@@ -100,11 +108,12 @@ def named_runs(plan: Plan, servers: int) -> Iterator[tuple[str, Sequence[RaftAct
 
 
 def _exposing(plan: Plan, servers: int) -> dict[str, tuple[RaftAction, ...]]:
-    """The runs that expose the mutants with this many servers and no other features, by mutant."""
+    """The runs that expose the mutants with these members and no other features, by mutant."""
     return {
         name: run
         for name, run in recorded_runs().items()
-        if MUTANTS[name].bounds.servers == servers
+        if MUTANTS[name].bounds.servers <= servers
+        and len(MUTANTS[name].bounds.initial_voters) == (plan.voters or servers)
         and MUTANTS[name].bounds.needed_features <= plan.features
     }
 
@@ -125,13 +134,18 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
                 from model_check.raft.cover import cover
 
                 with deadline.phase("generating the covering runs"):
-                    covering = cover(plan.cover_bounds(servers), deadline=deadline)
+                    covering = cover(plan.cover_bounds(plan.voters or servers), deadline=deadline)
                 yield from _in_jobs(kind, covering.runs)
-            case "random" | "partitions" | "elections" | "snapshots" | "reads":
+            case "random" | "partitions" | "elections" | "snapshots" | "reads" | "membership":
                 for batch, first in enumerate(range(0, plan.walks, BATCH)):
                     walks = min(BATCH, plan.walks - first)
                     yield Job(
-                        kind, batch=batch, walks=walks, seed=plan.seed, features=plan.features
+                        kind,
+                        batch=batch,
+                        walks=walks,
+                        seed=plan.seed,
+                        features=plan.features,
+                        voters=plan.voters,
                     )
 
 
@@ -139,9 +153,12 @@ def runs_of(job: Job, servers: int) -> Sequence[Sequence[RaftAction]]:
     """The runs of a job; random walks are generated now."""
     if not job.walks:
         return job.runs
+    voters = job.voters or servers
+    if job.kind == "membership":
+        return membership_runs(servers, voters, job.features, job.seed, job.batch)[: job.walks]
     if job.kind == "random":
-        return random_walks(servers, job.seed, job.batch)[: job.walks]
-    return _GENERATORS[job.kind](servers, job.features, job.seed, job.batch)[: job.walks]
+        return random_walks(voters, job.seed, job.batch)[: job.walks]
+    return _GENERATORS[job.kind](voters, job.features, job.seed, job.batch)[: job.walks]
 
 
 def _in_jobs(kind: ScheduleKind, runs: Sequence[tuple[RaftAction, ...]]) -> Iterator[Job]:

@@ -21,6 +21,7 @@ from model_check.oracle.setup import foreign_checker, judgeable, with_features
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     InstallSnapshot,
@@ -177,6 +178,6 @@ class Player:
 def _is_of_election_feature(action: RaftAction) -> bool:
     if isinstance(action, Occur):
         return isinstance(action.event, ExtensionEvent) and not isinstance(
-            action.event, Compact | ReadRequest
+            action.event, Compact | ReadRequest | ChangeRequest
         )
     return not isinstance(action.message, BasicMessage | InstallSnapshot)

@@ -19,11 +19,12 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.learn.finding import Finding
 from model_check.oracle.play.campaign import shortened
+from model_check.oracle.play.membership import random_members
 from model_check.oracle.play.player import Player
 from model_check.oracle.schedules.interpreter import play_on, play_once
 from model_check.oracle.schedules.parser import parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
-from model_check.oracle.schedules.writer import cluster_settings
+from model_check.oracle.schedules.writer import cluster_settings, members_words
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.check import Setup
 
@@ -50,6 +51,8 @@ def _episode(space: Setup, choices: Random, unsupported: Collection[str]) -> Ite
             yield f"deliver all {source} -> {to}"
     if choices.random() < 0.5 and "propose" not in unsupported:
         yield f"request {leader}"
+    if space.bounds.membership != "none" and "change" not in unsupported:
+        yield from _changes(space, choices, leader, unsupported)
     yield from _snapshots_and_reads(space, choices, unsupported)
     for source, to in permutations(servers, 2):
         if choices.random() < 0.8 and space.loss:
@@ -58,6 +61,20 @@ def _episode(space: Setup, choices: Random, unsupported: Collection[str]) -> Ite
         if "heartbeat_timeout" not in unsupported:
             yield f"heartbeat {leader}"
         yield "settle"
+
+
+def _changes(
+    space: Setup, choices: Random, leader: int, unsupported: Collection[str]
+) -> Iterator[str]:
+    """Changes that reach any servers, since a bare majority of all may not be a quorum."""
+    servers = range(1, space.bounds.servers + 1)
+    for _ in range(choices.randint(0, 3)):
+        if choices.random() < 0.7:
+            reached = (each for each in servers if each == leader or choices.random() < 0.8)
+            yield from () if "propose" in unsupported else [f"request {leader}"]
+            yield f"settle {' '.join(map(str, reached))}"
+        goal = random_members(servers, choices, fewest=2)
+        yield f"change {leader} towards {members_words(goal)}"
 
 
 def _snapshots_and_reads(

@@ -22,6 +22,7 @@ from model_check.oracle.learn.difference import first_difference
 from model_check.oracle.learn.finding import cut_after
 from model_check.oracle.learn.foreign_node import can_occur
 from model_check.oracle.learn.replay import ReplayResult
+from model_check.oracle.learn.table import Table
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
@@ -39,6 +40,7 @@ from model_check.oracle.schedules.steps import (
 )
 from model_check.oracle.setup import ForeignSetup, judgeable, unjudged
 from raft_ref import (
+    ChangeRequest,
     ElectionTimeout,
     HeartbeatTimeout,
     Leader,
@@ -108,7 +110,7 @@ def play_on(
     number, reason, skipped = None, "", []
     setup = setup.declaring(player.table.init.features)
     live, hidden = player.begin(before_each), player.table.hidden
-    interpreter = _Interpreter(live, schedule, hidden)
+    interpreter = _Interpreter(live, schedule, player.table)
     for line in schedule.lines:
         if interpreter.is_foreign(line.step):
             skipped.append(line.number)
@@ -145,11 +147,10 @@ def play_on(
 class _Interpreter:
     """Takes the steps of one run, and raises `_EndOfRun` where it cannot go on."""
 
-    def __init__(self, run: LiveRun, schedule: TextSchedule, hidden: frozenset[str]) -> None:
-        self._run, self._manual, self._hidden = run, schedule.manual, hidden
+    def __init__(self, run: LiveRun, schedule: TextSchedule, table: Table) -> None:
+        self._run, self._manual, self._features = run, schedule.manual, table.init.features
         self._mailbox = Mailbox(schedule.network)
-        if run.servers.unsupported(ReadRequest(1)):
-            self._hidden |= {"read"}
+        self._hidden = table.hidden | ({"read", "members"} - table.init.provided)
 
     def is_foreign(self, step: ScheduleStep) -> bool:
         """Whether a step is about something that only another implementation has."""
@@ -181,10 +182,12 @@ class _Interpreter:
             raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
         if isinstance(step.event, WriteCompleted) and not run.nodes[node - 1].outstanding_writes:
             raise _EndOfRun("inconclusive", f"S{node} has no outstanding write")
-        event = step.event_at(run.nodes[node - 1])
+        event = step.event_at(run.nodes[node - 1], self._features)
         if not can_occur(event, run.nodes[node - 1]):
             if isinstance(event, ReadRequest):
                 raise _EndOfRun("inconclusive", f"read {event.id} is still pending at S{node}")
+            if isinstance(event, ChangeRequest):
+                raise _EndOfRun("inconclusive", "asynchronous disks need at least 2 voters")
             return  # no such entry to compact, or no such lease: the event has no effect
         for expiry in () if LEASES in self._manual else run.expiries(Occur(node, event)):
             self._take(expiry)

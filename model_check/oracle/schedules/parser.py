@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import json
 import re
+from functools import partial
 
+from model_check.oracle.adapter.configurations import is_requestable
 from model_check.oracle.adapter.protocol import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     EVENT_WORDS,
+    GROUPS,
     NUMBERED_WORDS,
     OBSERVATIONS,
     WRITES,
@@ -22,7 +25,7 @@ from model_check.oracle.schedules.steps import (
     TextSchedule,
 )
 from model_check.raft.json_parts import MOST
-from raft_ref import ClientRequest, TransferRequest
+from raft_ref import ChangeRequest, ClientRequest, Members, TransferRequest
 from spec.observation.observed_step import BARE_ROLES
 
 MOST_SERVERS = 1000
@@ -30,8 +33,10 @@ MOST_TIMES = 100_000
 """The most repetitions of a step, and the capacity of a link unless the schedule gives one."""
 
 _WORD = re.compile(r'#.*|"(?:\\.|[^"\\])*"|->|[=<>"]|(?:(?!->)[^\s"#=<>])+')
+_CHANGE = re.compile(r"(towards )?voters ([\d ]+)(?:outgoing ([\d ]+))?(?:learners ([\d ]+))?")
 _SETTINGS = {
     "servers": "3",
+    "voters": "3",
     "network": "replayable|once|fifo [CAPACITY] [lossless]",
     "option": "NAME=VALUE",
     "core": "NAME=VALUE",
@@ -47,9 +52,10 @@ _FORMS = {
     "compact": "SERVER [INDEX]",
     "read": "SERVER [NUMBER]",
     "lease-expired": "SERVER [ROUND]",
+    "change": "SERVER [towards] voters SERVER... [outgoing SERVER...] [learners SERVER...]",
     "settle": "[SERVER]...",
     "expect": "leader|candidate|pre_candidate|follower SERVER, or "
-    "term|vote|commit|last|log|snapshot|reads SERVER = VALUE",
+    "term|vote|commit|last|log|snapshot|reads|voters|outgoing|learners SERVER = VALUE",
     **_SETTINGS,
 }
 """By first word, the rest of a line, for error messages."""
@@ -76,6 +82,8 @@ def parse_text_schedule(text: str) -> TextSchedule:
                 raise ScheduleError(f"line {number}: {error}") from None
     if not schedule.lines:
         raise ScheduleError("it has no steps, so there is nothing to play")
+    if (schedule.voters or 0) > schedule.servers:
+        raise ScheduleError(f"it has {schedule.voters} voters, but only {schedule.servers} servers")
     return schedule
 
 
@@ -100,6 +108,8 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
     match words:
         case ["servers", count]:
             schedule.servers = _number(count, "servers", MOST_SERVERS)
+        case ["voters", count]:
+            schedule.voters = _number(count, "voters", MOST_SERVERS)
         case ["network", "replayable" | "once" as name]:
             schedule.network = NetworkPart(name=name)
         case ["network", "fifo", *rest] if rest[1:] in ([], ["lossless"]):
@@ -120,10 +130,8 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
             raise _wrong_form(words)
 
 
-def _step(words: list[str], servers: int) -> ScheduleStep:
-    def server(word: str) -> int:
-        return _number(word, "a server", servers)
-
+def _event_step(words: list[str], servers: int) -> EventStep:
+    server = partial(_server, servers)
     match words:
         case [word, node] if word in EVENT_WORDS:
             return EventStep(server(node), EVENT_WORDS[word])
@@ -134,6 +142,15 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
             return EventStep(server(node), ClientRequest(_text(command)))
         case ["transfer", node, "->", target]:
             return EventStep(server(node), TransferRequest(server(target)))
+        case ["change", node, *rest]:
+            return EventStep(server(node), _change(words, servers), is_goal="towards" in rest)
+        case _:
+            raise _wrong_form(words)
+
+
+def _step(words: list[str], servers: int) -> ScheduleStep:
+    server = partial(_server, servers)
+    match words:
         case ["settle", *nodes]:
             return SettleStep(frozenset(map(server, nodes) if nodes else range(1, servers + 1)))
         case ["expect", _, node, *_]:
@@ -146,8 +163,21 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
                 link = server(rest[arrow - 1]), server(rest[arrow + 1])
                 return MessageStep(verb, position, kind, *link, _tests(rest[arrow + 2 :], kind))
         case _:
-            pass
+            return _event_step(words, servers)
     raise _wrong_form(words)
+
+
+def _change(words: list[str], servers: int) -> ChangeRequest:
+    found = _CHANGE.fullmatch(" ".join(words[2:]))
+    if found is None:
+        raise _wrong_form(words)
+    towards, *groups = (each.split() for each in found.groups(""))
+    members = Members(*(frozenset(_server(servers, word) for word in each) for each in groups))
+    if not is_requestable(members):
+        raise ValueError("a server cannot be both a voter and a learner")
+    if towards and members.outgoing:
+        raise ValueError("towards chooses the outgoing voters: leave them out")
+    return ChangeRequest(members)
 
 
 def _expectation(words: list[str]) -> FieldTest:
@@ -156,10 +186,12 @@ def _expectation(words: list[str]) -> FieldTest:
             return FieldTest("role", "=", role)
         case ["expect", "log", _, "=", *terms] if all(map(str.isdecimal, terms)):
             return FieldTest("log", "=", [*map(int, terms)])
+        case ["expect", name, _, "=", *nodes] if name in GROUPS and all(map(str.isdecimal, nodes)):
+            return FieldTest(name, "=", sorted(map(int, nodes)))
         case ["expect", "vote", _, "=", "none"]:
             return FieldTest("vote", "=", None)
         case ["expect", name, _, "=" | "<" | ">" as operator, value] if (
-            name in OBSERVATIONS.keys() - {"role", "log"} and value.isdecimal()
+            name in OBSERVATIONS.keys() - {"role", "log", *GROUPS} and value.isdecimal()
         ):
             return FieldTest(name, operator, int(value))
         case _:
@@ -195,6 +227,10 @@ def _value(word: str) -> object:
 
 def _text(word: str) -> str:
     return str(_value(word)).encode().decode() if word.startswith('"') else word
+
+
+def _server(servers: int, word: str) -> int:
+    return _number(word, "a server", servers)
 
 
 def _number(word: str, what: str, most: int) -> int:

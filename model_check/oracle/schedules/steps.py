@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.oracle.adapter.configurations import change_towards
 from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage, ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -46,6 +49,13 @@ LEASES = "leases"
 """In the setting ``manual``: leases expire only where the schedule says so, even too late."""
 WRITES = "writes"
 """In the setting ``manual``: writes are completed only where the schedule says so."""
+GROUPS = ("voters", "outgoing", "learners")
+"""The fields of `Members`, as the words of ``change`` and ``expect``."""
+
+
+def _group(name: str, state: ObservedState) -> list[NodeId]:
+    return sorted(getattr(state.members, name))
+
 
 OBSERVATIONS: Mapping[str, tuple[str, Callable[[ObservedState], object]]] = {
     "role": ("role", lambda state: role_name(state.role)),
@@ -56,6 +66,7 @@ OBSERVATIONS: Mapping[str, tuple[str, Callable[[ObservedState], object]]] = {
     "snapshot": ("log", lambda state: state.log.snapshot_index),
     "reads": ("read", lambda state: len(state.reads.pending)),
     "log": ("log", lambda state: [entry.term for entry in state.log.entries]),
+    **{name: ("members", partial(_group, name)) for name in GROUPS},
 }
 """By the word after ``expect``: the field that must be observable, and the value."""
 
@@ -97,10 +108,14 @@ class EventStep:
 
     node: NodeId
     event: EnvironmentEvent
+    is_goal: bool = False
+    """Whether a change names the members to move towards, not the next configuration."""
 
-    def event_at(self, state: ObservedState) -> EnvironmentEvent:
+    def event_at(self, state: ObservedState, features: Collection[str]) -> EnvironmentEvent:
         """The event, with the default in ``state`` for a number that the line does not give."""
         match self.event:
+            case ChangeRequest(goal) if self.is_goal:
+                return change_towards(goal, state.log, features)
             case Compact(0):
                 return Compact(state.commit_index)
             case ReadRequest(0):
@@ -165,6 +180,7 @@ class TextSchedule:
     """The settings and the steps of a schedule."""
 
     servers: int = 3
+    voters: int | None = None
     network: NetworkPart = field(default_factory=lambda: NetworkPart(name="replayable"))
     options: dict[str, str] = field(default_factory=dict)
     """For an adapter."""

@@ -20,6 +20,7 @@ from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
     EVENT_WORDS,
+    GROUPS,
     LEASES,
     NUMBERED_WORDS,
     WRITES,
@@ -27,10 +28,10 @@ from model_check.oracle.schedules.steps import (
     MessageStep,
     fields_of,
 )
-from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.setup import ForeignSetup, voters_at_start
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
-from raft_ref import ClientRequest, Message, TransferRequest
+from raft_ref import ChangeRequest, ClientRequest, Members, Message, TransferRequest
 from raft_ref.tracing import message_part
 from spec.observation.disk import disk_of
 
@@ -48,11 +49,18 @@ def core_schedule_text(setup: Setup, run: RaftReplay) -> str:
     return _text(setup, (f"core {name}={str(values[name]).lower()}" for name in changed), run)
 
 
-def cluster_settings(space: Setup) -> tuple[str, str]:
-    """The lines for the servers and the network."""
+def cluster_settings(space: Setup) -> tuple[str, ...]:
+    """The lines for the servers, the voters and the network."""
     of_fifo = f"fifo {space.max_in_flight}{'' if space.loss else ' lossless'}"
     network = of_fifo if space.network == "fifo" else space.network
-    return f"servers {space.bounds.servers}", f"network {network}"
+    voters = [f"voters {space.bounds.voters}"] if space.bounds.voters else []
+    return f"servers {space.bounds.servers}", *voters, f"network {network}"
+
+
+def members_words(members: Members) -> str:
+    """``members`` as in a line ``change``."""
+    groups = {name: " ".join(map(str, sorted(getattr(members, name)))) for name in GROUPS}
+    return " ".join(f"{name} {servers}" for name, servers in groups.items() if servers)
 
 
 def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay) -> str:
@@ -65,7 +73,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         mailbox.record(action, sent)
         manual |= {each.kind for each in sent if each.kind not in FIGURE_2_KINDS}
     # The rungs of a ladder differ in their servers.
-    space = replace(space, bounds=Bounds(servers=len(run.initial)))
+    space = replace(
+        space, bounds=Bounds(servers=len(run.initial), voters=voters_at_start(run.initial))
+    )
     lines = [*cluster_settings(space), *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
         finding = json.dumps(f"{run.violation.property}: {run.violation.explanation}")
@@ -105,6 +115,8 @@ def _line(action: ForeignAction, mailbox: Mailbox) -> str:
             return f"request {action.node} {_word(action.event.command)}"
         if isinstance(action.event, TransferRequest):
             return f"transfer {action.node} -> {action.event.target}"
+        if isinstance(action.event, ChangeRequest):
+            return f"change {action.node} {members_words(action.event.members)}"
         for word, kind in NUMBERED_WORDS.items():
             if isinstance(action.event, kind):
                 return f"{word} {action.node} {astuple(action.event)[0]}"

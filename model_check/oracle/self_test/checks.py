@@ -15,6 +15,7 @@ from typing import Literal, TypeAlias
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.configurations import last_members
 from model_check.oracle.adapter.observed import (
     EVENT_TYPES,
     Arrival,
@@ -28,7 +29,14 @@ from model_check.oracle.describe import describe_event
 from model_check.oracle.learn.difference import difference
 from model_check.oracle.learn.table import LearntStep, Table
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
-from raft_ref import AppendEntriesReply, HeartbeatTimeout, Leader, NodeId, Restart
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    HeartbeatTimeout,
+    Leader,
+    NodeId,
+    Restart,
+)
 from raft_ref.disk import WriteCompleted
 
 AdapterCheck: TypeAlias = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
@@ -131,6 +139,7 @@ def _record(
     runs: list[list[RecordedStep]] = []
     plans: list[Callable[[RunRecorder], Iterator[RecordedStep]]] = [RunRecorder.orderly]
     plans += [RunRecorder.lagging] if "snapshots" in cluster.init.features else []
+    plans += [RunRecorder.changing] if "change" in cluster.init.provided else []
     plans += [partial(RunRecorder.random, seed=seed + 1) for seed in range(RANDOM_RUNS)]
     try:
         for plan in plans:
@@ -167,6 +176,24 @@ def _shortfalls(result: SelfTest) -> Iterator[str]:
         ):
             yield "the adapter declares transfer, but no leader sent a raft.TimeoutNow"
         yield from _idle_events(result)
+        yield from _invisible_changes(result) if "change" in result.events else ()
+
+
+def _invisible_changes(result: SelfTest) -> Iterator[str]:
+    """The places in which configurations never appeared. The rules would count wrong quorums."""
+    steps = [each.result for each in result.steps]
+    sent = (understood(each) for step in steps for each in step.messages)
+    carried = [entry for each in sent if isinstance(each, AppendEntries) for entry in each.entries]
+    applied = [each.entry for step in steps for each in step.applied]
+    if all(
+        last_members(each.before.log) == last_members(each.result.state.log)
+        for each in result.steps
+    ):
+        yield "the adapter provides change, but no log got an entry with other members"
+        return
+    for place, entries in (("an AppendEntries", carried), ("applied", applied)):
+        if entries and not any(each.members for each in entries):
+            yield f"the members changed, but no entry in {place} had members"
 
 
 def _idle_events(result: SelfTest) -> Iterator[str]:

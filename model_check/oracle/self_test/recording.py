@@ -10,6 +10,7 @@ from random import Random
 from typing import NamedTuple
 
 from model_check.oracle.adapter.cluster import Cluster
+from model_check.oracle.adapter.configurations import change_towards, last_members
 from model_check.oracle.adapter.observed import (
     Arrival,
     EnvironmentEvent,
@@ -31,6 +32,7 @@ from raft_ref import (
     HeartbeatTimeout,
     Leader,
     LeaseExpired,
+    Members,
     NodeId,
     QuorumCheck,
     ReadRequest,
@@ -120,10 +122,30 @@ class RunRecorder:
             yield from self._cause(1, name)
             yield from self._settle(without=last)
         yield from self._cause(last, "restart")
-        for name in ("propose", *["heartbeat_timeout"] * 3):
+        yield from self._in_turn("propose", *["heartbeat_timeout"] * 3)
+        yield from self._cause(last, "restart")
+
+    def changing(self) -> Iterator[RecordedStep]:
+        """The last server leaves, becomes a learner, and gets a vote; then all servers restart."""
+        everyone, last = frozenset(self._states), frozenset({len(self._states)})
+        others = everyone - last
+        yield from self._in_turn("election_timeout", "propose", "heartbeat_timeout")
+        for goal in (Members(others), Members(others, learners=last), Members(everyone)):
+            for _ in everyone:  # enough for one voter at a time, or for a joint configuration
+                state = self._states[1]
+                request = change_towards(goal, state.log, self._cluster.init.features)
+                if others and last_members(state.log) != goal and can_occur(request, state):
+                    yield self._take(1, request)
+                    yield from self._in_turn(*["heartbeat_timeout"] * 2)
+            yield from self._in_turn("compact")
+        for each in self._states:
+            yield from self._cause(each, "restart")
+
+    def _in_turn(self, *names: str) -> Iterator[RecordedStep]:
+        """Events at the first server, each followed by all messages."""
+        for name in names:
             yield from self._cause(1, name)
             yield from self._settle()
-        yield from self._cause(last, "restart")
 
     def _settle(self, without: NodeId | None = None) -> Iterator[RecordedStep]:
         for _ in range(MOST_DELIVERIES):

@@ -62,6 +62,7 @@ def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
         "compact": bounds.snapshots,
         "read": bounds.reads != "none",
         "lease_expired": bounds.reads == "lease",
+        "change": bounds.membership != "none",
     }
     if any(needs.get(name) for name in lacking):
         return False

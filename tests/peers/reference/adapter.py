@@ -3,10 +3,11 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, cast
 
 from raft_ref import (
     Apply,
+    ChangeRequest,
     ClientRequest,
     Compact,
     Config,
@@ -17,6 +18,8 @@ from raft_ref import (
     HeartbeatTimeout,
     Leader,
     LeaseExpired,
+    Log,
+    Members,
     NodeState,
     NotLeader,
     QuorumCheck,
@@ -35,11 +38,13 @@ from raft_ref import (
 from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 from raft_ref.codec import decode_message, dumps, encode, parse
 from raft_ref.features import events_of, features_of
+from raft_ref.members import members
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads
 
 ELECTION_SWITCHES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
-SWITCHES = (*ELECTION_SWITCHES, "snapshots", "read_index", "lease_reads")
+CHANGE_SWITCHES = ("single_server_changes", "joint_consensus", "auto_leave", "members_on_apply")
+SWITCHES = (*ELECTION_SWITCHES, "snapshots", "read_index", "lease_reads", *CHANGE_SWITCHES)
 
 
 class ReferenceServer(AdapterServer):
@@ -62,6 +67,11 @@ class ReferenceServer(AdapterServer):
         self._redirect: int | None = None
         self._restored: Json | None = None
         self._answers: list[Json] = []
+        self.bootstrap(nodes)
+
+    def bootstrap(self, voters: list[int]) -> None:
+        if self._config.changes_members:
+            self._state = NodeState().with_log(Log(snapshot_members=Members.all_voting(voters)))
 
     def election_timeout(self) -> list[Json]:
         return self._step(ElectionTimeout())
@@ -99,10 +109,16 @@ class ReferenceServer(AdapterServer):
     def lease_expired(self, number: int) -> list[Json]:
         return self._step(LeaseExpired(number))
 
+    def change(self, members: Json) -> list[Json]:
+        groups = {name: frozenset(servers) for name, servers in members.items()}
+        return self._step(ChangeRequest(Members(**groups)))
+
     def features(self) -> list[str]:
         return features_of(self._config)
 
     def provides(self, method: str) -> bool:
+        if method == "change":
+            return self._config.changes_members
         if method == "compact":
             return self._config.snapshots
         if method not in events_of(SWITCHES):
@@ -123,6 +139,9 @@ class ReferenceServer(AdapterServer):
             "in_contact": isinstance(state.role, Follower) and state.role.in_contact,
             "transferee": state.role.transferee if isinstance(state.role, Leader) else None,
         }
+        if self._config.changes_members and state.log.snapshot_members:
+            shown["snapshot_members"] = encode(state.log.snapshot_members)
+            shown["members"] = encode(members(self._config, state))
         if self.provides("read"):
             reads = state.role.reads if isinstance(state.role, Leader) else Reads()
             pending = [each.id for each in reads.waiting]
@@ -157,7 +176,7 @@ class ReferenceServer(AdapterServer):
         messages = []
         for output in transition.outputs:
             if isinstance(output, Apply):
-                entry = {"term": output.entry.term, "command": output.entry.payload}
+                entry = cast(Json, encode(output.entry))
                 self._applied.append({"index": output.index, **entry})
             if isinstance(output, Restore):
                 self._restored = {"index": output.index, "term": output.term}
