@@ -13,6 +13,8 @@ from raft_ref.codec import encode
 from raft_ref.events import (
     Appended,
     Apply,
+    ChangeRefused,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -96,21 +98,24 @@ def event_line(server: NodeId, event: Event, state: TracePart) -> TracePart:
 
 
 def _extension_line(server: NodeId, event: ExtensionEvent, state: TracePart) -> TracePart:
+    line = {"server": server, "state": state}
     match event:
         case ContactLost():
-            return {"event": "contact_lost", "server": server, "state": state}
+            return {"event": "contact_lost", **line}
         case QuorumCheck():
-            return {"event": "quorum_check", "server": server, "state": state}
+            return {"event": "quorum_check", **line}
         case TransferRequest(target):
-            return {"event": "transfer", "server": server, "state": state, "target": target}
+            return {"event": "transfer", **line, "target": target}
         case TransferTimeout():
-            return {"event": "transfer_timeout", "server": server, "state": state}
+            return {"event": "transfer_timeout", **line}
         case Compact():
-            return {"event": "compact", "server": server, "state": state}
+            return {"event": "compact", **line}
         case ReadRequest(read):
-            return {"event": "read", "server": server, "state": state, "read": read}
+            return {"event": "read", **line, "read": read}
         case LeaseExpired(number):
-            return {"event": "lease_expired", "server": server, "state": state, "round": number}
+            return {"event": "lease_expired", **line, "round": number}
+        case ChangeRequest(members):
+            return {"event": "change", **line, "members": encode(members)}
         case _:
             assert_never(event)
 
@@ -136,7 +141,7 @@ def output_lines(server: NodeId, output: Output) -> Iterator[TracePart]:
             yield {"event": "read_lost", "server": server, "read": read}
         case Restore():
             pass  # the new base of the log shows it
-        case Appended() | ResetElectionTimer():
+        case Appended() | ChangeRefused() | ResetElectionTimer():
             pass  # no rule refers to them
         case _:
             assert_never(output)
@@ -150,12 +155,13 @@ def send_line(server: NodeId, message: TracePart) -> TracePart:
 def state_part(state: NodeState, *, start: Index, has_base: bool = False) -> TracePart:
     """A state after a step, with the entries of its log from index ``start`` on.
 
-    Before ``start``, the log has not changed. The base is shown if there is a snapshot, or with
-    ``has_base``.
+    Before ``start``, the log has not changed. The base is shown if there is a snapshot, if it
+    names members, or with ``has_base``.
     """
     log = state.log
     start = max(start, log.snapshot_index + 1)
     base = {"snapshot_index": log.snapshot_index, "snapshot_term": log.snapshot_term}
+    named = {"snapshot_members": encode(log.snapshot_members)} if log.snapshot_members else {}
     return {
         "current_term": state.current_term,
         "voted_for": state.voted_for,
@@ -165,7 +171,8 @@ def state_part(state: NodeState, *, start: Index, has_base: bool = False) -> Tra
             "from": start,
             "entries": [encode(each) for each in log.between(start - 1, log.last_index)],
         },
-        **(base if has_base or log.snapshot_index else {}),
+        **(base if has_base or log.snapshot_index or named else {}),
+        **named,
     }
 
 

@@ -120,17 +120,12 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
     yield _headline(verdict)
     last = "" if verdict.last is None else f", up to {verdict.last}"
     rows = [
-        ("servers", _describe_servers(trace, trace.servers)),
+        *_server_rows(trace),
         ("allowed", f"{verdict.matched:,} of {len(trace.steps):,} steps{last}"),
         ("profile", verdict.profile.name + describe_departures(verdict.profile)),
     ]
     if trace.features:
         rows.append(("features", ", ".join(sorted(trace.features))))
-    if trace.unlisted:
-        others = _describe_servers(trace, trace.unlisted)
-        rows.insert(1, ("unlisted", f"{others} (no vote: not among the servers)"))
-    if trace.learners:
-        rows.insert(1, ("learners", f"{_describe_servers(trace, trace.learners)} (no vote)"))
     if partly := _describe_gaps(trace):
         rows.append(("not shown", partly))
     if verdict.potential_violations:
@@ -143,9 +138,21 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
         yield f"note: {place} is cut off in the middle, and was left out"
     if verdict.potential_violations:
         claims = trace.claims_of(verdict.potential_violations[0].step.server)
-        yield f"note: {_how_to_settle(claims)}; see spec/formats/trace_format.md"
+        yield f"note: {_how_to_settle(trace, claims)}; see spec/formats/trace_format.md"
     if violation is not None:
         yield from _details(violation)
+
+
+def _server_rows(trace: Trace) -> Iterator[tuple[str, str]]:
+    no_vote = "no vote at first" if trace.changes_members else "no vote"
+    for name, servers, note in (
+        ("servers", trace.servers, ""),
+        ("learners", trace.learners, f" ({no_vote})"),
+        ("joining", trace.joining, f" ({no_vote})"),
+        ("unlisted", trace.unlisted, f" ({no_vote}: not among the servers)"),
+    ):
+        if servers:
+            yield name, _describe_servers(trace, servers) + note
 
 
 def _describe_potential(violations: Sequence[TraceViolation]) -> str:
@@ -155,8 +162,10 @@ def _describe_potential(violations: Sequence[TraceViolation]) -> str:
     return f"{steps}: " + ", ".join(f"{name} ({count:,})" for name, count in times)
 
 
-def _how_to_settle(claims: Claims) -> str:
+def _how_to_settle(trace: Trace, claims: Claims) -> str:
     """The claim in the first line that turns a potential violation into a violation."""
+    if claims.has_all_steps and (lacking := ", ".join(trace.lacking_for_members)):
+        return f"other members in force may explain this, since the trace lacks {lacking}"
     if not claims.has_all_steps:
         excuse, condition, claim = "a missing line", "none is missing", "complete"
     else:

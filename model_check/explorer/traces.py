@@ -70,7 +70,7 @@ def traced_run(trace: Trace, profile: Profile) -> TracedRun:
     verdict = judge_trace(trace, profile)
     found = (*verdict.potential_violations, *filter(None, [verdict.violation]))
     by_place = {each.step.place: each for each in found}
-    states = [NodeState()] * max(trace.servers | trace.learners)
+    states = [NodeState()] * max(trace.listed)
     positions, headings, first_shown = [RunPosition(servers=tuple(states))], {}, 0
     for number, step in enumerate(in_order(trace), start=1):
         before = states[step.server - 1]
@@ -124,15 +124,16 @@ def _log_after(log: Log, seen: ObservedFields) -> Log:
     if isinstance(seen.base, LogBase) and seen.base.index > log.snapshot_index:
         index, term = seen.base.index, seen.base.term
         log = log.compacted(index) if log.term_at(index) == term else Log((), index, term)
+    if isinstance(seen.base, LogBase) and seen.base.members and log.base[0] == seen.base.index:
+        log = replace(log, snapshot_members=seen.base.members)
     if not isinstance(seen.log, LogChange):
         return log
     kept = seen.log.start - 1
     if not log.snapshot_index <= kept <= log.last_index:
         log = Log((), kept, 0)
     entries = log.entries[: kept - log.snapshot_index] + seen.log.entries
-    cut = max(len(entries) - MOST_CELLS, 0)
-    term = entries[cut - 1].term if cut else log.snapshot_term
-    return Log(entries[cut:], log.snapshot_index + cut, term)
+    log = replace(log, entries=entries)
+    return log.compacted(max(log.last_index - MOST_CELLS, log.snapshot_index))
 
 
 def _moment(step: TraceStep, before: NodeState, state: NodeState, servers: int) -> SubjectMoment:

@@ -245,7 +245,7 @@ def test_a_leader_without_a_vote_is_inconclusive(head: Json, term: int) -> None:
     assert found.inconclusive is not None
     assert found.inconclusive.step.place.number == len(lines) + 1
     assert found.inconclusive.reason == (
-        f"S4, which has no vote, leads term {term}; the rules do not cover membership changes"
+        f'S4, which has no vote, leads term {term}; if the members can change, say so in "features"'
     )
 
 

@@ -10,6 +10,7 @@ from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from raft_ref import NodeState
+from raft_ref.features import MEMBERSHIP
 from spec.monitor.run import MonitoredStep
 from tests.support.trace_writer import recorded
 
@@ -18,7 +19,10 @@ from tests.support.trace_writer import recorded
 def lines_of(name: str) -> tuple[bytes, ...]:
     """The trace of the recorded run of a mutant."""
     initial, steps = run_of(name)
-    features = sorted(MUTANTS[name].bounds.features & {"read_index", "lease_reads"})
+    features = sorted(
+        MUTANTS[name].bounds.features
+        & {"read_index", "lease_reads", "members_on_apply", *MEMBERSHIP}
+    )
     return tuple(recorded(initial, steps, features=features))  # type: ignore[arg-type] # no message is unknown here
 
 

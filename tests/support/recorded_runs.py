@@ -14,6 +14,7 @@ from typing import Any
 
 from model_check.oracle.traces.steps import Place
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     Config,
@@ -23,6 +24,7 @@ from raft_ref import (
     HeartbeatTimeout,
     Leader,
     LeaseExpired,
+    Log,
     Message,
     NodeId,
     NodeState,
@@ -33,6 +35,8 @@ from raft_ref import (
     Send,
     step,
 )
+from raft_ref.features import MEMBERSHIP
+from raft_ref.types import Members
 from spec.property_forms import Step
 from tests.support.trace_writer import recorded
 
@@ -46,6 +50,13 @@ class Weather:
 
 
 STORMY, CALM = Weather(), Weather(restarts=0, elections=0.01)
+
+
+def first_state(servers: int, features: Iterable[str]) -> NodeState:
+    """The first state of all servers. If the members can change, the last one is none."""
+    if MEMBERSHIP.isdisjoint(features):
+        return NodeState()
+    return NodeState().with_log(Log(snapshot_members=Members.all_voting(range(1, servers))))
 
 
 def random_run(
@@ -63,7 +74,7 @@ def random_run(
     chance = random.Random(seed)  # noqa: S311
     everyone = frozenset(range(1, servers + 1))
     configs = {server: Config(id=server, servers=everyone, **options) for server in everyone}
-    states = {server: NodeState() for server in everyone}
+    states = {server: first_state(servers, options) for server in everyone}
     in_flight: deque[Message] = deque(maxlen=100)
     for number in range(steps):
         server, event = _next(chance, states, in_flight, weather, number)
@@ -96,7 +107,7 @@ def placed(lines: Iterable[bytes]) -> Iterator[tuple[Place, bytes]]:
 def _feature_events(
     chance: random.Random, config: Config, state: NodeState, number: int
 ) -> Iterator[Event]:
-    """Some events of snapshots, reads and leases that may happen now. Clocks are arbitrary."""
+    """Some events of features that may happen now. Clocks are arbitrary."""
     if config.snapshots and state.log.snapshot_index < state.last_applied:
         yield Compact(chance.randint(state.log.snapshot_index + 1, state.last_applied))
     if config.read_index or config.lease_reads:
@@ -104,6 +115,18 @@ def _feature_events(
     if config.lease_reads:
         role = state.role
         yield LeaseExpired(role.reads.round) if isinstance(role, Leader) else ContactLost()
+    old = state.log.members_at(state.log.last_index)
+    if config.changes_members and old and isinstance(state.role, Leader):
+        yield ChangeRequest(_next_members(chance, config, old))
+
+
+def _next_members(chance: random.Random, config: Config, old: Members) -> Members:
+    if old.outgoing:
+        return Members(old.voters, learners=old.learners)
+    is_joint = config.joint_consensus and chance.random() < 0.7
+    voters = old.voters ^ set(chance.sample(sorted(config.servers), 1 + is_joint)) or old.voters
+    learners = frozenset(each for each in config.servers - voters if chance.random() < 0.5)
+    return Members(voters, old.voters if is_joint else frozenset(), learners)
 
 
 def _next(

@@ -1,4 +1,4 @@
-"""Traces of random runs with snapshots and reads, as loggers of several kinds would write them."""
+"""Traces of random runs with features, as loggers of several kinds would write them."""
 
 from __future__ import annotations
 
@@ -6,8 +6,7 @@ import json
 import random
 from collections.abc import Callable
 
-from raft_ref import NodeState
-from tests.support.recorded_runs import Weather, random_run
+from tests.support.recorded_runs import Weather, first_state, random_run
 from tests.support.sparse import sparse
 from tests.support.trace_lines import Json, changed, encoded, verdict_on
 from tests.support.trace_writer import recorded
@@ -18,7 +17,7 @@ def feature_trace(servers: int, steps: int, seed: int, *features: str) -> list[b
     does not claim to be chronological."""
     weather = Weather(restarts=2, elections=2)
     run = random_run(servers, steps, seed, weather, (), **dict.fromkeys(features, True))
-    lines = list(recorded((NodeState(),) * servers, run, features=features))
+    lines = list(recorded((first_state(servers, features),) * servers, run, features=features))
     return claiming(lines, chronological="lease_reads" not in features)
 
 

@@ -23,6 +23,7 @@ from raft_ref import (
     NodeState,
     Output,
 )
+from raft_ref.codec import encode
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import events_of
 from raft_ref.tracing import (
@@ -36,6 +37,7 @@ from raft_ref.tracing import (
     start_line,
     state_part,
 )
+from spec.observation.disk import reported_members
 from spec.observation.shared_log import differences
 from spec.property_forms import Step
 
@@ -76,6 +78,8 @@ def _lines(
     for step in steps:
         start = _first_change(step.before.log, step.after.log)
         shown = state_part(step.after, start=start, has_base=step.before.log.snapshot_index > 0)
+        if (reported := reported_members(step.after)) is not None:
+            shown = {**shown, "members": encode(reported)}
         yield _event_line(step.node, step.event, _without(shown, unobservable))
         for output in step.outputs:
             if isinstance(output, ForeignSend):

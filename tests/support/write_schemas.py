@@ -25,7 +25,13 @@ from model_check.linearizability.format import AnyOperationLine
 from model_check.oracle.adapter.protocol import MESSAGE_FIELDS, AnyReply
 from model_check.oracle.adapter.requests import AnyRequest
 from model_check.oracle.adapter.schedule import SchedulePart
-from model_check.oracle.traces.native.lines import AnyTraceLine, ElidedEntriesFields, Header
+from model_check.oracle.traces.native.lines import (
+    NAMED_REQUEST_FIELDS,
+    AnyTraceLine,
+    ElidedEntriesFields,
+    Header,
+    NamedSnapshotFields,
+)
 from model_check.oracle.vectors.format import VectorFile
 from model_check.present.json.bench import BenchReport
 from model_check.present.json.bench_cluster import ClusterBenchReport
@@ -70,6 +76,13 @@ DIRECTORY = Path(formats.__file__).parent / "schemas"
 WIDTH = 100
 """Columns of the files, where descriptions are not longer."""
 
+_TRACED_FIELDS = {
+    **MESSAGE_FIELDS,
+    "AppendEntries": NAMED_REQUEST_FIELDS,
+    "raft.InstallSnapshot": NamedSnapshotFields,
+}
+"""In a trace, members have names."""
+
 
 class Schema(NamedTuple):
     """A schema to generate."""
@@ -106,7 +119,7 @@ SCHEMAS: Mapping[str, Schema] = {
             Annotated[Header, Meta(title="The first line")],
             Annotated[AnyTraceLine, Meta(title="Any other")],
         ),
-        (*MESSAGE_FIELDS.values(), ElidedEntriesFields),
+        (*_TRACED_FIELDS.values(), ElidedEntriesFields),
         f"Explained in spec/formats/trace_format.md. {_FIELDS}",
     ),
     "vectors": Schema(

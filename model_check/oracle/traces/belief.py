@@ -18,6 +18,8 @@ from raft_ref import (
     RoleName,
     Term,
 )
+from raft_ref.types import Members
+from spec.observation.disk import ReportedState
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import NO_EVIDENCE, Evidence
 from spec.observation.observed_step import BARE_ROLES
@@ -65,6 +67,15 @@ class Belief:
             role=BARE_ROLES[self.role],
             commit_index=self.commit_index,
             last_applied=self.commit_index,
+        )
+
+    def reporting(self, members: Members | None) -> NodeState:
+        """The state with the members that the server reports. One that joins may know none yet."""
+        state = self.state
+        if members is None or (not members.voters and self.role == "follower"):
+            return state
+        return ReportedState(
+            state.persistent, state.role, state.commit_index, state.last_applied, members=members
         )
 
 

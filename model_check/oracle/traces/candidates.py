@@ -22,11 +22,17 @@ from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.lookahead import Upcoming, log_ends, log_hints
-from model_check.oracle.traces.shown_logs import changed_log, holds_entry, rebased_log
+from model_check.oracle.traces.shown_logs import (
+    changed_log,
+    holds_entry,
+    rebased_log,
+    with_base_members,
+)
 from model_check.oracle.traces.steps import LogBase, LogChange, TraceStep, term_of
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -129,7 +135,7 @@ def _terms(context: StepContext, before: Belief) -> Iterator[Term]:
             WriteCompleted() | ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout()
         ):
             pass
-        case Compact() | ReadRequest() | LeaseExpired():
+        case Compact() | ReadRequest() | LeaseExpired() | ChangeRequest():
             pass
     yield from (term for term in named if term > before.current_term)
 
@@ -191,7 +197,8 @@ def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> I
         sources = sources if hides else (before.log, *_installed(context, before.log))
     logs = [changed_log(each, seen.log, chains) for each in sources]
     if base is not None:
-        logs = [each for each in logs if each and holds_entry(each, base)]
+        held = (each for each in logs if each and holds_entry(each, base))
+        logs = [with_base_members(each, base, chains) for each in held]
         logs = logs or [rebased_log(before.log, base, seen.log, chains)]
     for log in dict.fromkeys(filter(None, logs)):
         ends = ((seen.last_log_index, log.last_index), (seen.last_log_term, log.last_term))
@@ -219,8 +226,11 @@ def _installed(context: StepContext, log: Chain) -> Iterator[Chain]:
     """The log that consists of the snapshot which arrives, if one does."""
     if isinstance(context.received, InstallSnapshot):
         base = _base_in(context.received)
-        is_held = holds_entry(log, base)
-        yield log.until(base.index) if is_held else context.chains.beginning(base.index, base.term)
+        if holds_entry(log, base):
+            yield log.until(base.index)
+        else:  # a log names members only if they can change
+            members = log.members and context.received.members
+            yield context.chains.beginning(base.index, base.term, members)
 
 
 def _base_in(request: InstallSnapshot) -> LogBase:
@@ -276,7 +286,7 @@ def _growths(context: StepContext, before: Belief, term: Term) -> Iterator[int]:
     ends = [*log_ends(context.step), *log_hints(context.step), upcoming.next_log_start]
     if upcoming.may_end_leadership(term):
         ends += [*upcoming.log_ends, *upcoming.log_hints]
-    if isinstance(context.event, ClientRequest):
+    if isinstance(context.event, ClientRequest | ChangeRequest):
         ends.append(before.log.last_index + 1)
     for growth in dict.fromkeys(end - before.log.last_index for end in ends):
         if 0 < growth <= MAX_GROWTH:
@@ -289,4 +299,5 @@ def _new_entries(context: StepContext, log: Chain, count: int, term: Term) -> It
     for number in range(count):
         index = log.last_index + 1 + number
         command = event.command if isinstance(event, ClientRequest) and number == 0 else ""
-        yield context.entry(index, term) or Entry(term, command)
+        members = event.members if isinstance(event, ChangeRequest) and number == 0 else None
+        yield context.entry(index, term) or Entry(term, command, members)

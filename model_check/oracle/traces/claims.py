@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
 from raft_ref.features import events_of
-from spec.rules import rules_of
+from spec.rules import membership, rules_of
 from spec.rules.commit import commit_claimed, commit_confirmed
 from spec.rules.election import elect_candidate
 from spec.rules.log import (
@@ -47,8 +47,11 @@ ClaimedEvent: TypeAlias = Literal[
     "compact",
     "read",
     "lease_expired",
+    "configurations",
 ]
-"""An event of which a trace may claim that no line is missing. ``start`` means restarts, too."""
+"""An event of which a trace may claim that no line is missing. ``start`` means restarts, too,
+and ``propose`` requests for changes. ``configurations`` says that each configuration entry shows in
+the step in which a leader appends it, and, if it takes effect on apply, where it is applied."""
 
 EVENT_NAMES: tuple[ClaimedEvent, ...] = get_args(ClaimedEvent)
 STEP_NAMES = frozenset({"start", "election_timeout", "heartbeat_timeout", "propose", "receive"})
@@ -79,10 +82,20 @@ WHOLE_STEP_RULES: frozenset[Rule] = frozenset(
         read_round,
         read_applied,
         lease_transfer,
+        membership.members_candidate,
+        membership.snapshot_members,
     }
 )
 """The rules that relate a change of state to the event that caused it, or one field to another. If
 the parts of a step show one by one, a correct server may seem to break them."""
+
+_STRICTER_WITH_COMMITS = (
+    membership.campaign_applied,
+    membership.campaign_member,
+    membership.removed_leader,
+)
+"""The rules that forbid more if the commit index is higher, so that it must not be estimated."""
+EVERY_COMMIT_INDEX = "commit_index in every step"
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +105,10 @@ class Claims:
     complete: frozenset[str] = frozenset()
     """The events (`ClaimedEvent`) of which no line is missing."""
     is_synchronous: bool = False
+    shows_commits: bool = False
+    """Whether every step shows the commit index."""
+    applies_only_configurations: bool = False
+    """Whether the format has no lines for other applied entries, so that gaps mean nothing."""
 
     @property
     def has_all_sends(self) -> bool:
@@ -114,6 +131,13 @@ class Claims:
         """Whether every event that begins a step has a line."""
         return self.complete >= STEP_NAMES
 
+    def lacking_for_members(self, features: frozenset[str]) -> list[str]:
+        """The claims that it lacks for the members in force to be known at each step."""
+        needed = {'"configurations" in "complete"': "configurations" in self.complete}
+        if "members_on_apply" in features:
+            needed |= {'"synchronous"': self.is_synchronous, EVERY_COMMIT_INDEX: self.shows_commits}
+        return [name for name, is_met in needed.items() if not is_met]
+
     def unjudged(self, features: frozenset[str]) -> dict[str, tuple[str, ...]]:
         """The rules that cannot be checked with ``features``, each with the claims that it lacks.
 
@@ -129,11 +153,13 @@ class Claims:
             names = [event for event in needed if event not in self.complete]
             if (rule.serves_liveness or rule is lease_kept) and not self.is_synchronous:
                 names.append("synchronous")
+            if rule in _STRICTER_WITH_COMMITS and not self.shows_commits:
+                names.append(EVERY_COMMIT_INDEX)
             if names:
                 lacking[rule.id] = tuple(names)
         return lacking
 
 
 NO_CLAIMS = Claims()
-ALL_CLAIMS = Claims(frozenset(EVENT_NAMES) - {"persist"}, is_synchronous=True)
+ALL_CLAIMS = Claims(frozenset(EVENT_NAMES) - {"persist"}, is_synchronous=True, shows_commits=True)
 """The claims of a trace that shows everything, in steps as they are in Figure 2."""

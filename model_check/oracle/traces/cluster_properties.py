@@ -328,6 +328,8 @@ def _committed_in(seen: ObservedFields) -> Iterator[tuple[Index, Entry]]:
 
 def _difference(one: LogPosition, other: LogPosition) -> str | None:
     """How two logs differ that have entries of the same index and term."""
+    if one.entry.members != other.entry.members:
+        return f"it is {entry_text(one.entry)} in one and {entry_text(other.entry)} in the other"
     if one.entry != other.entry:
         return f"it is {one.entry.payload!r} in one and {other.entry.payload!r} in the other"
     if one.previous != other.previous and None not in (one.previous, other.previous):

@@ -25,6 +25,7 @@ from model_check.oracle.traces.steps import (
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -46,7 +47,7 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
-from spec.describe import entry_text
+from spec.describe import entry_text, members_text
 from spec.observation.shared_log import Chain
 
 
@@ -83,6 +84,8 @@ def describe_step(step: TraceStep) -> str:
             return describe_event(server, cause)
         case ReadRequest() | LeaseExpired():
             return describe_event(server, cause)
+        case ChangeRequest(members):
+            return f"{server_name(server)} is asked for the configuration {members_text(members)}"
         case Compact():
             return f"{server_name(server)} compacts its log"
         case WriteCompleted():
@@ -132,6 +135,8 @@ def _parts(observed: ObservedFields) -> Iterator[str]:
         yield f"last entry of term {observed.last_log_term}"
     if isinstance(observed.base, LogBase):
         yield f"snapshot up to index {observed.base.index}, of term {observed.base.term}"
+    if observed.members is not None:
+        yield f"members ({members_text(observed.members)})"
 
 
 def describe_belief(belief: Belief) -> str:
@@ -139,6 +144,7 @@ def describe_belief(belief: Belief) -> str:
     end = belief.log.last_index
     log = f"log up to index {end}, of term {belief.log.last_term}" if end else "empty log"
     log += f", snapshot up to index {belief.base}" if belief.base else ""
+    log += f", last configuration ({members_text(named)})" if (named := belief.log.members) else ""
     return (
         f"term {belief.current_term}, {_vote(belief.voted_for)}, {belief.role}, commit index "
         f"{belief.commit_index}, {log}"

@@ -10,6 +10,7 @@ forbids a server nothing, so this excludes no run. Only if no rule can decide wh
 committed, since a message could not be read or arrived before the trace, both cases are considered.
 A read is the exception: it must reflect the commit index. So it is compared only with what lines
 have shown to be committed. The base of a log is chosen like the commit index: the highest.
+Three rules of membership are exceptions, too; `claims` leaves them out.
 """
 
 from __future__ import annotations
@@ -72,7 +73,7 @@ class EstimatedServer:
 
     server: NodeId
     servers: frozenset[NodeId]
-    """The servers that have a vote."""
+    """The servers that have a vote, as long as its log names no others."""
     beliefs: tuple[Belief, ...]
 
     def possible_steps(
@@ -107,7 +108,8 @@ class EstimatedServer:
             for output in outputs_of(context.step, before, after)
             if not (context.has_late_outputs and isinstance(output, Send | NotLeader))
         )
-        observed = observe(known, context.event, after.state, outputs)
+        state = after.reporting(context.step.observed.members)
+        observed = observe(known, context.event, state, outputs)
         broken: list[tuple[Rule, Mismatch]] = []
         undecided: list[tuple[Rule, NotDecidable]] = []
         for rule, verdict in checker.verdicts(observed):
@@ -134,6 +136,12 @@ class EstimatedServer:
         """The server in the state ``belief``, as a monitor knows it."""
         members = Members.all_voting(self.servers)
         return MonitorState(self.server, members, belief.state, belief.evidence)
+
+    @property
+    def may_decide_alone(self) -> bool:
+        """Whether it may be a quorum by itself."""
+        alone = frozenset({self.server})
+        return any(self._known(each).members.is_quorum(alone) for each in self.beliefs)
 
     def having_noted(self, event: ObservedEvent) -> EstimatedServer:
         """The server after an event that has not changed its state yet, but counts as evidence."""
@@ -177,7 +185,7 @@ class EstimatedServer:
         """
         best: dict[Belief, Belief] = {}
         for belief in _with_shared_logs([step.after for step in steps]):
-            alike = replace(belief, commit_index=0, base=0, undecided=None)
+            alike = _without_progress(belief)
             if alike not in best or _rank(best[alike], needed) < _rank(belief, needed):
                 best[alike] = belief
         certain = {key: belief for key, belief in best.items() if not belief.is_commit_guessed}
@@ -191,6 +199,15 @@ class EstimatedServer:
                 )
             ),
         )
+
+
+def _without_progress(belief: Belief) -> Belief:
+    """The belief without the fields of which only the best value is kept."""
+    evidence = belief.evidence
+    if evidence.effective_index:
+        configured = belief.log.until(evidence.effective_index).configuration_index
+        evidence = replace(evidence, effective_index=configured)
+    return replace(belief, commit_index=0, base=0, undecided=None, evidence=evidence)
 
 
 def _commits_unshown(step: ObservedStep, after: Belief) -> bool:

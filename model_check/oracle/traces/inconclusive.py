@@ -11,7 +11,7 @@ from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.candidates import MAX_GROWTH, StepContext
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.lookahead import log_ends
-from model_check.oracle.traces.steps import ElidedEntries, MessageArrival, TraceStep
+from model_check.oracle.traces.steps import ElidedEntries, MessageArrival, Trace, TraceStep
 from model_check.oracle.traces.verdict import InconclusiveStep
 from raft_ref import AppendEntries, InstallSnapshot, NodeId, Receive
 from spec.monitor.checker import RuleChecker
@@ -52,7 +52,7 @@ def _replaces_unknown(belief: Belief, request: AppendEntries | InstallSnapshot) 
     return has_entry and request.entries[number].term != beginning.last_term
 
 
-def leader_without_vote(
+def _leader_without_vote(
     step: TraceStep, servers: frozenset[NodeId], beliefs: Iterable[Belief]
 ) -> str | None:
     """The reason if a request arrives from a leader that has no vote.
@@ -72,8 +72,20 @@ def leader_without_vote(
     if all(request.term < belief.current_term for belief in beliefs):
         return None  # an outdated leader is rejected
     return (
-        f"S{request.source}, which has no vote, leads term {request.term}; the rules do not cover "
-        "membership changes"
+        f"S{request.source}, which has no vote, leads term {request.term}; if the members can "
+        'change, say so in "features"'
+    )
+
+
+def unclear_members(step: TraceStep, trace: Trace, beliefs: Iterable[Belief]) -> str | None:
+    """The reason if it is not known who has a vote at the server."""
+    if not trace.changes_members:
+        return _leader_without_vote(step, trace.servers, beliefs)
+    if all(each.state.log.snapshot_members for each in beliefs):
+        return None
+    return (
+        f"the trace does not show the members in the snapshot of S{step.server}: log them in the "
+        "raft.InstallSnapshot, or as snapshot_members"
     )
 
 

@@ -180,7 +180,7 @@ class _TraceMonitor:
         if step.snapshot is not None:
             server.offered = max(server.offered, step.snapshot.last_included_index)
         beliefs = server.estimated.beliefs
-        reason = inconclusive.leader_without_vote(step, self.trace.servers, beliefs)
+        reason = inconclusive.unclear_members(step, self.trace, beliefs)
         if reason is None:
             violation = self._check_sender(step) or self._check_line(step)
             if violation is not None:
@@ -375,7 +375,9 @@ class _TraceMonitor:
         """Check what a message that arrives says about its sender: a request must be well-formed,
         and the cluster properties must hold."""
         match step.cause:
-            case MessageArrival(message) if source_of(message) in self.trace.servers:
+            case MessageArrival(message) if (
+                source_of(message) in self.trace.servers | self.trace.joining
+            ):
                 return self._check_request(step, message) or _violation(
                     step, next(self.properties.tell(message), None)
                 )

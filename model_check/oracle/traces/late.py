@@ -225,7 +225,7 @@ def may_only_be_late(rule: Rule, step: ObservedStep) -> bool:
         return after.voted_for != step.after.id
     if rule is commit_quorum:
         others = step.holders(after.commit_index) - {step.after.id}
-        return after.commit_index > last and step.after.members.is_quorum(others)
+        return after.commit_index > last and step.committing_members.is_quorum(others)
     return rule is append_truthful and all(
         after.log.term_at(index) == term if index <= last else term == request.term
         for request in step.sent(AppendEntries)
@@ -266,7 +266,7 @@ def _promised(step: TraceStep, taken: CheckedStep) -> Index:
     if observed.commits_as_leader:
         index = taken.after.commit_index
         others = observed.holders(index) - {observed.after.id}
-        if not observed.after.members.is_quorum(others):
+        if not observed.committing_members.is_quorum(others):
             promised.append(index)
     return max(promised)
 

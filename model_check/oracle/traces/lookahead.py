@@ -31,6 +31,7 @@ from model_check.oracle.traces.steps import (
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -103,6 +104,7 @@ class Upcoming:
                 | Compact()
                 | ReadRequest()
                 | LeaseExpired()
+                | ChangeRequest()
                 | UnmodelledEvent()
             ):
                 pass

@@ -68,6 +68,10 @@ def _above_base(message: Message, sender: Belief) -> Message:
         return message
     index, term = sender.state.log.base
     if isinstance(message, InstallSnapshot):
+        if message.members and (held := sender.log.until(request.prev_log_index).members):
+            if message.members != held:
+                return message
+            message = replace(message, members=None)
         return replace(message, last_included_index=index, last_included_term=term)
     entries = message.entries[covered:]
     return replace(message, prev_log_index=index, prev_log_term=term, entries=entries)
@@ -78,7 +82,7 @@ def _above_snapshot(message: Message | ElidedEntries, sender: Belief) -> Message
     log, beginning = sender.log, sender.log.beginning
     if isinstance(message, InstallSnapshot) and message.last_included_index <= sender.unshown:
         message = replace(message, members=None)  # they may have changed before the trace
-    if isinstance(message, InstallSnapshot) and message.members is not None:
+    if isinstance(message, InstallSnapshot) and message.members and not log.members:
         # Learners are not compared: the first line need not name them all.
         message = replace(message, members=replace(message.members, learners=frozenset()))
     match message:
@@ -99,6 +103,7 @@ def _above_snapshot(message: Message | ElidedEntries, sender: Belief) -> Message
             )
         case InstallSnapshot() if reaches_into_snapshot(message, log):
             index, term = beginning.last_index, beginning.last_term
+            message = replace(message, members=None) if log.members else message
             return replace(message, last_included_index=index, last_included_term=term)
     return with_entries(message, log)
 
@@ -121,9 +126,10 @@ def reaches_into_snapshot(message: Message | ElidedEntries, log: Chain) -> bool:
 
 
 def with_entries(message: Message | ElidedEntries, log: Chain) -> Message:
-    """A message sent by a server with this log, with its entries, or the term of its snapshot."""
+    """A message sent by a server with this log, with its entries, or what its snapshot says."""
     if isinstance(message, InstallSnapshot) and is_elided(message):
-        return replace(message, last_included_term=log.until(message.last_included_index).last_term)
+        covered = log.until(message.last_included_index)
+        return replace(message, last_included_term=covered.last_term, members=covered.members)
     if not isinstance(message, ElidedEntries):
         return message
     first = message.request.prev_log_index

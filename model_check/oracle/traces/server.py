@@ -95,17 +95,19 @@ class TracedServer:
         if not claims.is_synchronous:
             profile = replace(profile, departures=(*profile.departures, VOTES_LATER))
         ignored = frozenset(claims.unjudged(trace.features))
-        checker = RuleChecker(
-            profile, incomplete=incomplete, ignored=ignored, features=trace.features
-        )
+        if claims.applies_only_configurations:
+            ignored |= {apply_order.id}
+        features = trace.features | {"snapshots"}
+        checker = RuleChecker(profile, incomplete=incomplete, ignored=ignored, features=features)
         belief = (first_belief if isinstance(step.cause, Start) else belief_amid)(step, chains)
-        belief = recording(belief, checker.evidence, trace.servers)
+        belief = recording(belief, checker.evidence, frozenset(trace.names))
+        # A majority of one may lose a term in which it has led, and lead it again.
+        may_lose_terms = not claims.is_synchronous and len(trace.servers | trace.joining) == 1
         return cls(
             claims,
             checker,
             EstimatedServer(step.server, trace.servers, (belief,)),
-            # A majority of one may lose a term in which it has led, and lead it again.
-            is_certain=claims.has_all_steps and (claims.is_synchronous or len(trace.servers) > 1),
+            is_certain=claims.has_all_steps and not (may_lose_terms or trace.lacking_for_members),
             durable=belief.state.persistent if claims.has_all_writes else None,
             first_base=step.observed.base,
         )
@@ -240,6 +242,8 @@ class TracedServer:
         self._past.add(context, allowed, self.estimated)
         if isinstance(context.event, Restart) and isinstance(context.step.observed.log, UnsetType):
             self.is_certain = False  # it may have lost entries that it had not acknowledged
+        if isinstance(context.event, Restart) and self.estimated.may_decide_alone:
+            self.is_certain = False  # or a term in which it has led
 
     def go_on_from(self, step: TraceStep, event: ObservedEvent, chains: Chains) -> None:
         """Take the server to be in the state that a step shows, however it came there."""

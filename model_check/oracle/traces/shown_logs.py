@@ -31,7 +31,7 @@ def rebased_log(
 ) -> Chain | None:
     """The log that begins at ``base``, with the later entries that ``change`` keeps of ``log`` or
     shows; None if that leaves a gap."""
-    beginning = chains.beginning(base.index, base.term)
+    beginning = chains.beginning(base.index, base.term, base.members)
     if isinstance(change, UnsetType):
         return beginning
     kept = chains.extended(beginning, *log.between(base.index, change.start - 1))
@@ -42,3 +42,11 @@ def rebased_log(
 def holds_entry(log: Chain, base: LogBase) -> bool:
     """Whether ``log`` has the last entry of a snapshot, or begins with it."""
     return log.term_at(base.index) == base.term
+
+
+def with_base_members(log: Chain, base: LogBase, chains: Chains) -> Chain:
+    """``log``, which holds the last entry of a snapshot, with the members that this names."""
+    if base.members in (None, log.until(base.index).members):
+        return log
+    beginning = chains.beginning(base.index, base.term, base.members)
+    return chains.extended(beginning, *log.between(base.index, log.last_index))

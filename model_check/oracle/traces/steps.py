@@ -37,6 +37,8 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import ExtensionEvent
+from raft_ref.features import MEMBERSHIP
+from raft_ref.types import Members
 from spec.rules import rules_of
 from spec.rules.read import read_leader
 from spec.rules.snapshot import snapshot_applied
@@ -184,6 +186,8 @@ class LogBase:
 
     index: Index
     term: Term
+    members: Members | None = field(default=None, compare=False)
+    """The members as of that entry, if they were observed and can change."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,6 +203,8 @@ class ObservedFields:
     last_log_term: Term | UnsetType = UNSET
     base: LogBase | UnsetType = UNSET
     """At a start, it may also stand for entries that are not shown, and not committed."""
+    members: Members | None = None
+    """The members in force, if the server reports them."""
 
 
 NOTHING_OBSERVED = ObservedFields()
@@ -319,7 +325,7 @@ class Trace:
     """A trace that has been read."""
 
     servers: frozenset[NodeId]
-    """The servers that have a vote. A majority is a majority of these."""
+    """The servers that have a vote, as long as a log names no others."""
     steps: TraceSteps
     lines: int
     names: Mapping[NodeId, str]
@@ -334,6 +340,25 @@ class Trace:
     """The features that the servers declare, whose rules bind them."""
     is_chronological: bool = False
     """Whether all lines before a read in its file show what happened before the read began."""
+    joining: frozenset[NodeId] = frozenset()
+    """The servers that have steps in the trace, and are no members at first."""
+
+    @property
+    def listed(self) -> frozenset[NodeId]:
+        """All servers that may have steps."""
+        return self.servers | self.learners | self.joining
+
+    @property
+    def changes_members(self) -> bool:
+        """Whether the members can change."""
+        return bool(self.features & MEMBERSHIP)
+
+    @property
+    def lacking_for_members(self) -> list[str]:
+        """The claims that it lacks for the members in force to be known. Those of all servers
+        count, since the entries of one are inferred from another."""
+        claims = map(self.claims_of, self.steps.by_server if self.changes_members else ())
+        return sorted({name for each in claims for name in each.lacking_for_members(self.features)})
 
     def claims_of(self, server: NodeId) -> Claims:
         """The claims of the trace about a server that has steps in it."""
@@ -358,8 +383,8 @@ class Trace:
 
     @property
     def unlisted(self) -> frozenset[NodeId]:
-        """The addresses of messages that are neither servers nor learners of the trace."""
-        return frozenset(self.names) - self.servers - self.learners
+        """The addresses of messages that are not `listed`."""
+        return frozenset(self.names) - self.listed
 
 
 PlacedLines: TypeAlias = Iterable[tuple[Place, bytes]]

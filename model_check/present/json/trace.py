@@ -104,6 +104,8 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
     """The servers that have a vote: by number, the name in the trace."""
     learners: ServerNames
     """Servers without a vote that the trace has lines of, likewise."""
+    joining: ServerNames
+    """The servers that have steps, and are no members at first."""
     unlisted: ServerNames
     """Other senders and receivers of messages, likewise; they have no vote."""
     lines: Count
@@ -137,6 +139,7 @@ def trace_report(
         unjudged=trace.unjudged,
         servers=_names(trace, trace.servers),
         learners=_names(trace, trace.learners),
+        joining=_names(trace, trace.joining),
         unlisted=_names(trace, trace.unlisted),
         lines=trace.lines,
         torn=[_place(place) for place in trace.torn],

@@ -11,9 +11,10 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from model_check.oracle.adapter.protocol import EntryPart, Natural, ProtocolPart
+from model_check.oracle.adapter.protocol import Natural, ProtocolPart
 from model_check.oracle.traces.claims import ClaimedEvent
-from raft_ref import RoleName
+from model_check.raft.json_parts import Format
+from raft_ref import AppendEntries, Entry, RoleName
 
 Name: TypeAlias = int | str
 """The name of a server in a trace."""
@@ -28,9 +29,12 @@ class Header(ProtocolPart, frozen=True, kw_only=True):
     """The features that the trace uses. A reader that does not know one judges the trace up to the
     first line that it cannot read."""
     servers: Annotated[list[Name], Meta(min_length=1)]
-    """All servers that have a vote, including those without lines in the trace."""
+    """All servers that have a vote, including those without lines in the trace. If the members can
+    change: at the start of each server that shows no ``snapshot_members``."""
     learners: tuple[Name, ...] = ()
     """The servers without a vote that have lines in the trace."""
+    joining: tuple[Name, ...] = ()
+    """The servers that have lines in the trace, and are no members at first."""
     complete: tuple[ClaimedEvent, ...] | dict[str, tuple[ClaimedEvent, ...]] = ()
     """The events of which no line is missing, of all servers or by server. ``start`` stands for
     restarts, too."""
@@ -48,11 +52,30 @@ class VersionOfHeader(Struct, frozen=True):
     version: int = 1
 
 
+class NamedMembers(ProtocolPart, frozen=True, kw_only=True):
+    """A configuration, with the names that servers have in the trace."""
+
+    voters: tuple[Name, ...]
+    """Empty at a server that is joining, and knows no configuration yet."""
+    outgoing: tuple[Name, ...] = ()
+    """In a joint configuration, the old voters."""
+    learners: tuple[Name, ...] = ()
+
+
+class NamedEntry(ProtocolPart, frozen=True, kw_only=True):
+    """An entry of a log. The command of a no-op or a configuration may be null."""
+
+    term: Natural
+    command: str | None
+    members: NamedMembers | None = None
+    """In a configuration entry, the whole new configuration."""
+
+
 class LogPart(ProtocolPart, frozen=True, kw_only=True, rename={"start": "from"}):
     """A log: unchanged before this index, and from there on exactly these entries."""
 
     start: Annotated[int, Meta(ge=1, le=2**53 - 1)]
-    entries: list[EntryPart]
+    entries: list[NamedEntry]
 
 
 class ObservedFieldsPart(ProtocolPart, frozen=True, kw_only=True):
@@ -69,6 +92,10 @@ class ObservedFieldsPart(ProtocolPart, frozen=True, kw_only=True):
     """The index of the last entry that a snapshot has replaced."""
     snapshot_term: Natural | UnsetType = UNSET
     """The term of that entry."""
+    snapshot_members: NamedMembers | None = None
+    """The members as of that entry."""
+    members: NamedMembers | None = None
+    """The members in force, according to the server. They are compared with its log."""
 
 
 class ObservedMessagePart(
@@ -159,6 +186,12 @@ class LeaseExpiredLine(StepLine, frozen=True, kw_only=True, tag="lease_expired")
     round: Natural
 
 
+class ChangeLine(StepLine, frozen=True, kw_only=True, tag="change"):
+    """The server is asked to append a configuration."""
+
+    members: NamedMembers
+
+
 class UnmodelledLine(StepLine, frozen=True, kw_only=True, tag="beyond"):
     """The server does something that the rules do not cover."""
 
@@ -183,7 +216,7 @@ class ApplyLine(TraceLine, frozen=True, kw_only=True, tag="apply"):
     """The last step of the server hands an entry to its state machine."""
 
     index: Annotated[int, Meta(ge=1, le=2**53 - 1)]
-    entry: EntryPart | UnsetType = UNSET
+    entry: NamedEntry | UnsetType = UNSET
 
 
 class RedirectLine(TraceLine, frozen=True, kw_only=True, tag="redirect"):
@@ -216,6 +249,7 @@ FeatureLine: TypeAlias = (
     | CompactLine
     | ReadLine
     | LeaseExpiredLine
+    | ChangeLine
 )
 AnyStepLine: TypeAlias = (
     StartLine
@@ -248,14 +282,6 @@ class ElidedEntriesFields(ProtocolPart, frozen=True, kw_only=True):
     round: Natural = 0
 
 
-class NamedMembers(ProtocolPart, frozen=True, kw_only=True):
-    """The members in a snapshot, by their names in the trace."""
-
-    voters: Annotated[tuple[Name, ...], Meta(min_length=1)]
-    outgoing: tuple[Name, ...] = ()
-    learners: tuple[Name, ...] = ()
-
-
 class NamedSnapshotFields(ProtocolPart, frozen=True, kw_only=True):
     """The fields of a ``raft.InstallSnapshot``."""
 
@@ -263,3 +289,9 @@ class NamedSnapshotFields(ProtocolPart, frozen=True, kw_only=True):
     last_included_index: Natural
     last_included_term: Natural
     members: NamedMembers | None = None
+
+
+NAMED_REQUEST_FIELDS = Format(ProtocolPart, ProtocolPart, {Entry: NamedEntry}).message_fields(
+    AppendEntries
+)
+"""The fields of an ``AppendEntries`` with its entries."""

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Any
 
 import msgspec
 from msgspec import UNSET, UnsetType
 
 from model_check.oracle.adapter.observed import ForeignMessage, understood
-from model_check.oracle.adapter.protocol import AdapterProtocolError, EntryPart, decode_strictly
+from model_check.oracle.adapter.protocol import AdapterProtocolError, decode_strictly
 from model_check.oracle.traces.native.lines import (
+    NAMED_REQUEST_FIELDS,
     AnyStepLine,
+    ChangeLine,
     CompactLine,
     ContactLostLine,
     ElectionTimeoutLine,
@@ -21,6 +24,8 @@ from model_check.oracle.traces.native.lines import (
     LeaseExpiredLine,
     LogPart,
     Name,
+    NamedEntry,
+    NamedMembers,
     NamedSnapshotFields,
     ObservedFieldsPart,
     ObservedMessagePart,
@@ -49,8 +54,10 @@ from model_check.oracle.traces.steps import (
     UnmodelledEvent,
     elided,
 )
+from model_check.raft.json_parts import value_of
 from raft_ref import (
     AppendEntries,
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
@@ -70,6 +77,7 @@ from raft_ref.tracing import kind_name
 from raft_ref.types import Members
 
 _ELIDED = msgspec.json.Decoder(ElidedEntriesFields)
+_REQUEST: msgspec.json.Decoder[Any] = msgspec.json.Decoder(NAMED_REQUEST_FIELDS)
 _SNAPSHOT = msgspec.json.Decoder(NamedSnapshotFields)
 _OBJECT = msgspec.json.Decoder(dict[str, msgspec.Raw])
 
@@ -92,7 +100,9 @@ class Parts:
     """
 
     names: Sequence[Name]
-    """The names of all servers and learners of the first line, in its order."""
+    """The names of all servers of the first line, in its order."""
+    initial: NamedMembers | None = None
+    """The members according to the first line; None if they cannot change."""
     numbers: dict[Name, NodeId] = field(init=False)
     """By name: first those of the first line, then other addresses in the order of their lines."""
 
@@ -107,7 +117,7 @@ class Parts:
             among = ", ".join(map(repr, self.names))
             raise TraceError(
                 f"{place}: the first line does not name server {name!r}, only {among}; add a "
-                'server without a vote to "learners"'
+                'server without a vote to "learners", or to "joining"'
             )
         return number
 
@@ -158,6 +168,8 @@ class Parts:
                 return ReadRequest(read)
             case LeaseExpiredLine(round=number):
                 return LeaseExpired(number)
+            case ChangeLine(members=members):
+                return ChangeRequest(self._configuration(place, members))
 
     def _arrival(self, place: Place, server: NodeId, part: ObservedMessagePart) -> Cause:
         message = self.message(place, part)
@@ -176,6 +188,13 @@ class Parts:
         text = bytes(part.fields)
         if part.kind == "AppendEntries" and "entry_count" in decode_strictly(text, _OBJECT):
             return _elided(source, destination, decode_strictly(text, _ELIDED))
+        if part.kind == "AppendEntries":
+            shown = decode_strictly(text, _REQUEST)
+            entries = tuple(self.entry(place, each) for each in shown.entries)
+            request: AppendEntries = value_of(
+                AppendEntries, shown, source=source, destination=destination, entries=entries
+            )
+            return request
         if part.kind == kind_name(InstallSnapshot):
             return self._snapshot(place, source, destination, decode_strictly(text, _SNAPSHOT))
         try:
@@ -188,25 +207,44 @@ class Parts:
     def _snapshot(
         self, place: Place, source: NodeId, destination: NodeId, fields: NamedSnapshotFields
     ) -> InstallSnapshot:
-        members = None
-        if fields.members is not None:
-            voters, outgoing, learners = (
-                frozenset(self.address(place, name) for name in names)
-                for names in (
-                    fields.members.voters,
-                    fields.members.outgoing,
-                    fields.members.learners,
-                )
-            )
-            members = Members(voters, outgoing, learners)
         return InstallSnapshot(
             source=source,
             destination=destination,
             term=fields.term,
             last_included_index=fields.last_included_index,
             last_included_term=fields.last_included_term,
-            members=members,
+            members=self._members(place, fields.members) if fields.members else None,
         )
+
+    def _members(self, place: Place, part: NamedMembers) -> Members:
+        groups = part.voters, part.outgoing, part.learners
+        return Members(*(frozenset(self.address(place, name) for name in each) for each in groups))
+
+    def _configuration(self, place: Place, part: NamedMembers) -> Members:
+        if self.initial is None:
+            raise TraceError(
+                f"{place}: a configuration, though the members cannot change; add "
+                'single_server_changes or joint_consensus to "features" in the first line'
+            )
+        return self._members(place, part)
+
+    def entry(self, place: Place, part: NamedEntry) -> Entry:
+        """An entry."""
+        members = self._configuration(place, part.members) if part.members else None
+        return Entry(part.term, part.command, members)
+
+    def _log_change(self, place: Place, part: LogPart) -> LogChange:
+        return LogChange(part.start, tuple(self.entry(place, each) for each in part.entries))
+
+    def _shown_base(
+        self, place: Place, part: ObservedFieldsPart, *, is_start: bool
+    ) -> LogBase | UnsetType:
+        """If the members can change, every log starts with a base that names them."""
+        first = self.initial if is_start else None
+        if first is None and UNSET in (part.snapshot_index, part.snapshot_term):
+            return UNSET
+        named = self.initial and (part.snapshot_members or first)
+        return replace(_base(part), members=self._members(place, named) if named else None)
 
     def state(self, place: Place, part: ObservedFieldsPart, *, is_start: bool) -> ObservedFields:
         """The state after a step, as far as it was logged."""
@@ -224,10 +262,11 @@ class Parts:
             voted_for=vote,
             role=part.role,
             commit_index=part.commit_index,
-            log=UNSET if isinstance(part.log, UnsetType) else _log_change(part.log),
+            log=UNSET if isinstance(part.log, UnsetType) else self._log_change(place, part.log),
             last_log_index=part.last_log_index,
             last_log_term=part.last_log_term,
-            base=UNSET if UNSET in (part.snapshot_index, part.snapshot_term) else _base(part),
+            base=self._shown_base(place, part, is_start=is_start),
+            members=self._members(place, part.members) if part.members else None,
         )
 
 
@@ -259,15 +298,6 @@ def _require_base(place: Place, part: ObservedFieldsPart) -> None:
             f"{place}: the log ends at {end}, before snapshot_index {base.index}; a log without "
             "later entries ends with its snapshot"
         )
-
-
-def entry_of(part: EntryPart) -> Entry:
-    """An entry."""
-    return Entry(part.term, part.command)
-
-
-def _log_change(part: LogPart) -> LogChange:
-    return LogChange(part.start, tuple(map(entry_of, part.entries)))
 
 
 def _base(part: ObservedFieldsPart) -> LogBase:

@@ -17,6 +17,7 @@ from model_check.oracle.traces.native.lines import (
     ApplyLine,
     Header,
     Name,
+    NamedMembers,
     OutputLine,
     PersistLine,
     ReadLostLine,
@@ -26,7 +27,7 @@ from model_check.oracle.traces.native.lines import (
     UnknownLine,
     VersionOfHeader,
 )
-from model_check.oracle.traces.native.parts import Parts, entry_of
+from model_check.oracle.traces.native.parts import Parts
 from model_check.oracle.traces.steps import (
     ClientRedirected,
     EntryApplied,
@@ -46,7 +47,7 @@ from model_check.oracle.traces.steps import (
 )
 from raft_ref import HeartbeatTimeout, Index, NodeId, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
-from raft_ref.features import FEATURES
+from raft_ref.features import FEATURES, MEMBERSHIP
 
 T = TypeVar("T")
 
@@ -54,6 +55,8 @@ _VERSION = msgspec.json.Decoder(VersionOfHeader)
 _HEADER = msgspec.json.Decoder(Header)
 _LINE = msgspec.json.Decoder(AnyTraceLine)
 _UNKNOWN_LINE = msgspec.json.Decoder(UnknownLine)
+_DECISIVE = ("log", "commit_index")
+"""The fields of a state on which the members in force depend."""
 
 
 def read(lines: PlacedLines) -> Trace:
@@ -97,7 +100,7 @@ def _header(place: Place, line: bytes) -> Header:
     if version != 1:
         raise TraceError(f"{place}: version {version} of the format is not known, only version 1")
     header = _decoded(place, line, _HEADER)
-    names = [str(name) for name in (*header.servers, *header.learners)]
+    names = [str(name) for name in (*header.servers, *header.learners, *header.joining)]
     if len(set(names)) < len(names):
         twice = next(name for name in names if names.count(name) > 1)
         raise TraceError(
@@ -170,11 +173,17 @@ class _Reader:
     """By server: the last index of its log, if the last step shows it."""
     _offered: dict[NodeId, Index] = field(default_factory=dict)
     """By server: the highest index of a snapshot that has arrived."""
+    _hidden: set[str] = field(default_factory=set)
+    """Those of `_DECISIVE` that some step does not show."""
     _lines: int = 0
 
     def __post_init__(self) -> None:
-        names = [*self.header.servers, *self.header.learners]
-        self._parts = Parts(names)
+        header = self.header
+        initial = NamedMembers(voters=tuple(header.servers), learners=header.learners)
+        self._parts = Parts(
+            [*header.servers, *header.learners, *header.joining],
+            None if MEMBERSHIP.isdisjoint(header.features) else initial,
+        )
         self._claims = {
             number: Claims(_complete(self.header, name), self.header.synchronous)
             for name, number in self._parts.numbers.items()
@@ -212,13 +221,21 @@ class _Reader:
         return Trace(
             servers=frozenset(numbers[name] for name in self.header.servers),
             learners=frozenset(numbers[name] for name in self.header.learners),
+            joining=frozenset(numbers[name] for name in self.header.joining),
             steps=self._steps,
             lines=self._lines,
             names={number: str(name) for name, number in numbers.items()},
-            claims=self._claims,
+            claims={server: self._with_shown(each) for server, each in self._claims.items()},
             features=frozenset(self.header.features).intersection(FEATURES),
             is_chronological=self.header.chronological,
         )
+
+    def _with_shown(self, claims: Claims) -> Claims:
+        """The claims of the first line, and those that follow from what all steps show."""
+        has_effects = claims.has_all_applied or "members_on_apply" not in self.header.features
+        if claims.is_synchronous and has_effects and "log" not in self._hidden:
+            claims = replace(claims, complete=claims.complete | {"configurations"})
+        return replace(claims, shows_commits="commit_index" not in self._hidden)
 
     def _add_step(self, place: Place, server: NodeId, line: AnyStepLine) -> None:
         cause = self._parts.cause(place, server, line)
@@ -232,6 +249,8 @@ class _Reader:
             )
         state = self._parts.state(place, line.state, is_start=isinstance(cause, Start))
         step = TraceStep(place, server, cause, state)
+        if not isinstance(cause, Start):
+            self._hidden.update(each for each in _DECISIVE if getattr(state, each) is UNSET)
         if step.snapshot is not None:
             index = step.snapshot.last_included_index
             self._offered[server] = max(self._offered.get(server, 0), index)
@@ -299,7 +318,11 @@ class _Reader:
                 _require_own(place, line)
                 draft.sent.append(MessageSent(place, self._parts.message(place, line.message)))
             case ApplyLine():
-                entry = UNSET if isinstance(line.entry, UnsetType) else entry_of(line.entry)
+                entry = (
+                    UNSET
+                    if isinstance(line.entry, UnsetType)
+                    else self._parts.entry(place, line.entry)
+                )
                 draft.applied.append(EntryApplied(place, line.index, entry))
             case RedirectLine():
                 leader = self._parts.address(place, line.leader)
