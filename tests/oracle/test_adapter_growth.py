@@ -47,8 +47,8 @@ def toy(directory: Path, declared: str, *changes: tuple[str, str]) -> tuple[str,
     ("declared", "reason"),
     [
         (
-            '"unobservable": [], "unsupported": [], "reports": ["applied", "witnesses"],',
-            "lists 'witnesses' in reports, but this version of raft-ref knows only applied, redirect",
+            '"unobservable": [], "unsupported": [], "reports": ["applied", "zones"],',
+            "lists 'zones' in reports, but this version of raft-ref knows only applied, redirect",
         ),
         (
             '"unobservable": ["votedFor"], "unsupported": [],',
@@ -95,7 +95,7 @@ def test_an_adapter_that_declares_nothing_is_checked_without_optional_fields(
 class GrownState(StatePart, frozen=True, kw_only=True):
     """A state with a field of an extension."""
 
-    witnesses: list[int] | UnsetType = UNSET
+    zones: list[int] | UnsetType = UNSET
 
 
 STATE: dict[str, Any] = {
@@ -121,13 +121,13 @@ def init_ok(*reports: str) -> InitOk:
 
 def test_a_new_field_is_required_only_of_adapters_that_list_it() -> None:
     old = init_ok().provided
-    new = old | {"witnesses"}
-    without, with_witnesses = GrownState(**STATE), GrownState(**STATE, witnesses=[1])
-    assert observed_state(without, "", old) == observed_state(with_witnesses, "", new)
-    with pytest.raises(AdapterProtocolError, match="lacks the field 'witnesses', which init_ok"):
+    new = old | {"zones"}
+    without, with_zones = GrownState(**STATE), GrownState(**STATE, zones=[1])
+    assert observed_state(without, "", old) == observed_state(with_zones, "", new)
+    with pytest.raises(AdapterProtocolError, match="lacks the field 'zones', which init_ok"):
         observed_state(without, "", new)
     with pytest.raises(AdapterProtocolError, match="which init_ok does not list in reports"):
-        observed_state(with_witnesses, "", old)
+        observed_state(with_zones, "", old)
 
 
 class Servers(ForeignServers):
