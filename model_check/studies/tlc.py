@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterable
 from dataclasses import dataclass
 from importlib.resources import files
 from importlib.util import find_spec
@@ -74,7 +75,7 @@ def configuration(setup: Setup) -> str:
     Raises: ValueError: if it has bounds that `raft.tla` does not support.
     """
     bounds = setup.bounds
-    if bounds.limits or bounds.only_timeout or not bounds.heartbeats:
+    if bounds.limits:
         raise ValueError("raft.tla knows nothing of limits on what the environment does")
     if bounds.leader_timeouts:
         raise ValueError("raft.tla has no election timeouts of leaders")
@@ -83,6 +84,10 @@ def configuration(setup: Setup) -> str:
     is_asynchronous = bounds.disk == "async"
     if is_asynchronous and setup.network == "fifo":
         raise ValueError("raft.tla sends at most one message a step on a fifo link: no disk async")
+    core = bounds.config(1)
+    if core.changes_members and setup.network == "fifo":
+        raise ValueError("raft.tla sends at most one message a step on a fifo link: no membership")
+    voter_sets = bounds.voter_sets if core.changes_members else []
     constants = {
         "Servers": str(bounds.servers),
         "MaxTerm": str(bounds.max_term),
@@ -100,7 +105,16 @@ def configuration(setup: Setup) -> str:
         "Reads": f'"{bounds.reads}"',
         "MaxRounds": str(bounds.max_rounds),
         "Clocks": str(bool(bounds.assumptions)).upper(),
+        "SingleServerChanges": str(core.single_server_changes).upper(),
+        "JointConsensus": str(core.joint_consensus).upper(),
+        "AutoLeave": str(core.auto_leave).upper(),
+        "OnApply": str(core.members_on_apply).upper(),
+        "Voters": _set(bounds.initial_voters),
+        "VoterSets": _set(map(_set, voter_sets)),
+        "Learners": str(bounds.learners).upper(),
         "MaxWrites": str(bounds.max_writes if is_asynchronous else 0),
+        "TimingOut": _set(bounds.only_timeout or core.servers),
+        "Heartbeats": str(bounds.heartbeats).upper(),
         "Restarts": str(bounds.restarts).upper(),
         "Network": f'"{setup.network}"',
         "Capacity": str(setup.max_in_flight),
@@ -114,6 +128,10 @@ def configuration(setup: Setup) -> str:
         *(f"    {name}" for name in INVARIANTS),
     ]
     return "\n".join(lines) + "\n"
+
+
+def _set(elements: Iterable[object]) -> str:
+    return "{" + ", ".join(sorted(map(str, elements))) + "}"
 
 
 INVARIANTS = (

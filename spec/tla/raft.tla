@@ -35,7 +35,16 @@ CONSTANTS
     Reads,       \* "none", "index" (dissertation §6.4) or "lease" (§6.4.1)
     MaxRounds,   \* the most rounds of heartbeats of a leader, and the most reads that wait
     Clocks,      \* whether leases expire before the servers on which they depend time out
+    SingleServerChanges, \* whether voters change one at a time (dissertation §4.1)
+    JointConsensus, \* whether voters change through a joint configuration (§6)
+    AutoLeave,   \* whether a leader leaves a committed joint configuration without being asked
+    OnApply,     \* whether a configuration takes effect when it is applied, not when it is appended
+    Voters,      \* the set of voters at the start
+    VoterSets,   \* the sets of voters that changes ask for
+    Learners,    \* whether a configuration may have one learner
     MaxWrites,   \* the most outstanding writes of a server; 0 if each step is durable at once
+    TimingOut,   \* the set of servers whose election timers fire
+    Heartbeats,  \* whether the heartbeat timers of leaders fire
     Restarts,    \* whether any server may crash and restart at any time
     Network,     \* "replayable", "once" or "fifo"
     Capacity,    \* the most messages on a link; for "fifo" only
@@ -61,14 +70,23 @@ Min(a, b) == IF a < b THEN a ELSE b
 Max(a, b) == IF a > b THEN a ELSE b
 Least(S) == CHOOSE x \in S : \A y \in S : x <= y
 Greatest(S) == CHOOSE x \in S : \A y \in S : x >= y
-IsMajority(S) == 2 * Cardinality(S) > Servers
+
+\* A configuration (§6). It is joint if it has outgoing voters.
+Configuration(voters, outgoing, learners) ==
+    [voters |-> voters, outgoing |-> outgoing, learners |-> learners]
+NoMembers == Configuration({}, {}, {})
+IsJoint(c) == c.outgoing # {}
+IsVoter(c, i) == i \in c.voters \cup c.outgoing
+ChangesMembers == SingleServerChanges \/ JointConsensus
+
+Entry(term, value, members) == [term |-> term, value |-> value, members |-> members]
 
 \* Roles are a sum type: only a candidate has votes, and only a leader has indexes.
 Follower(leader) == [kind |-> "follower", leader |-> leader, inContact |-> FALSE]
 PreCandidate(votes) == [kind |-> "pre_candidate", votesGranted |-> votes]
 Candidate(votes) == [kind |-> "candidate", votesGranted |-> votes]
 NoReads(peers) == [waiting |-> <<>>, round |-> 0, confirmed |-> 0, answered |-> [j \in peers |-> 0],
-                   expired |-> 0, hasTransferred |-> FALSE]
+                   expired |-> 0, revoked |-> 0, hasTransferred |-> FALSE]
 Leader(next, match) == [kind |-> "leader", nextIndex |-> next, matchIndex |-> match,
                         active |-> {}, transferee |-> Nil, reads |-> NoReads(DOMAIN next)]
 
@@ -82,11 +100,23 @@ LastTerm(log) == TermAt(log, Len(log))
 Between(log, after, until) == SubSeq(log, after + 1, Min(until, Len(log)))
 
 \* Entries that a snapshot has replaced keep their places. Only the last, the base, keeps its term.
+\* It also holds the members as of that entry.
 Discarded == -1
 Base(log) == Cardinality({k \in 1..Len(log) : log[k].value = Discarded})
-SnapshotUpTo(index, term) ==
-    [k \in 1..index |-> [term |-> IF k = index THEN term ELSE -1, value |-> Discarded]]
-Compacted(log, index) == SnapshotUpTo(index, log[index].term) \o Between(log, index, Len(log))
+SnapshotUpTo(index, term, members) ==
+    [k \in 1..index |-> IF k = index THEN Entry(term, Discarded, members)
+                        ELSE Entry(-1, Discarded, NoMembers)]
+
+\* The last configuration entry up to an index, or else the base; and the members that it names.
+ConfigurationIndex(log, until) ==
+    Greatest({Base(log)} \cup {k \in 1..until : log[k].members # NoMembers})
+LastConfigurationIndex(log) == ConfigurationIndex(log, Len(log))
+MembersAt(log, index) ==
+    LET k == ConfigurationIndex(log, index)
+    IN IF ~ChangesMembers \/ k = 0 THEN Configuration(Voters, {}, {}) ELSE log[k].members
+
+Compacted(log, index) ==
+    SnapshotUpTo(index, log[index].term, MembersAt(log, index)) \o Between(log, index, Len(log))
 
 InitialState == [currentTerm |-> 0, votedFor |-> Nil, log |-> <<>>,
                  role |-> Follower(Nil), commitIndex |-> 0]
@@ -95,10 +125,26 @@ InitialState == [currentTerm |-> 0, votedFor |-> Nil, log |-> <<>>,
 To(state, messages) == [state |-> state, sends |-> messages]
 
 -----------------------------------------------------------------------------
+(* The members in force at a server, which it reads from its log (§6) *)
+
+EffectiveIndex(s) == IF OnApply THEN s.commitIndex ELSE Len(s.log)
+Members(s) == MembersAt(s.log, EffectiveIndex(s))
+OtherMembers(i, s) == LET c == Members(s) IN (c.voters \cup c.outgoing \cup c.learners) \ {i}
+
+IsMajority(S, voters) == 2 * Cardinality(S \cap voters) > Cardinality(voters)
+IsQuorum(s, S) ==
+    LET c == Members(s) IN IsMajority(S, c.voters) /\ (IsJoint(c) => IsMajority(S, c.outgoing))
+
+\* A server may lead until it knows that its removal is committed (dissertation §4.2.2).
+MayLead(i, s) ==
+    LET k == ConfigurationIndex(s.log, EffectiveIndex(s))
+    IN IsVoter(Members(s), i) \/ (k > s.commitIndex /\ IsVoter(MembersAt(s.log, k - 1), i))
+
+-----------------------------------------------------------------------------
 (* Committing (§5.3, §5.4.2) *)
 
 HasMajority(i, s, index) ==
-    IsMajority({i} \cup {j \in Peers(i) : s.role.matchIndex[j] >= index})
+    IsQuorum(s, {i} \cup {j \in Peers(i) : s.role.matchIndex[j] >= index})
 
 \* Fig. 2, Leaders: a majority of matchIndex[i] >= N, and log[N].term == currentTerm.
 LeaderCommitIndex(i, s) ==
@@ -128,7 +174,8 @@ AppendEntriesTo(i, s, j) ==
 MessageTo(i, s, j) ==
     IF s.role.nextIndex[j] > Base(s.log) THEN AppendEntriesTo(i, s, j)
     ELSE [kind |-> "InstallSnapshot", source |-> i, destination |-> j, term |-> s.currentTerm,
-          lastIncludedIndex |-> Base(s.log), lastIncludedTerm |-> TermAt(s.log, Base(s.log))]
+          lastIncludedIndex |-> Base(s.log), lastIncludedTerm |-> TermAt(s.log, Base(s.log)),
+          members |-> MembersAt(s.log, Base(s.log))]
 
 IsSnapshot(m) == m.kind = "InstallSnapshot"
 IsFromLeader(m) == m.kind = "AppendEntries" \/ IsSnapshot(m)
@@ -141,7 +188,7 @@ Heartbeat(i, j, term, prev, prevTerm, round) ==
      prevLogIndex |-> prev, prevLogTerm |-> prevTerm, entries |-> <<>>, leaderCommit |-> prev,
      round |-> round]
 
-ToAll(i, s) == {MessageTo(i, s, j) : j \in Peers(i)}
+ToAll(i, s) == {MessageTo(i, s, j) : j \in OtherMembers(i, s)}
 
 \* With pipelining (dissertation §10.2.1), nextIndex increases when entries are sent.
 CountedAsSent(s, messages) ==
@@ -161,7 +208,7 @@ MissingEntries(i, s, j) ==
        ELSE {m} \cup MissingEntries(i, CountedAsSent(s, {m}), j)
 
 ClientRequest(i, s, value) ==
-    LET appended == [s EXCEPT !.log = Append(@, [term |-> s.currentTerm, value |-> value])]
+    LET appended == [s EXCEPT !.log = Append(@, Entry(s.currentTerm, value, NoMembers))]
         after == Committed(i, appended)
     IN IF s.role.transferee # Nil THEN To(s, {})
        ELSE Send(after, {m \in ToAll(i, after) : HasEntries(m)})
@@ -246,7 +293,7 @@ InstallSnapshot(i, s, m) ==
     LET index == m.lastIncludedIndex
         term == m.lastIncludedTerm
         log == IF TermAt(s.log, index) = term THEN Compacted(s.log, index)
-               ELSE SnapshotUpTo(index, term)
+               ELSE SnapshotUpTo(index, term, m.members)
         after == IF m.term # s.currentTerm \/ Is(s, "leader") \/ index <= s.commitIndex THEN s
                  ELSE [s EXCEPT !.log = log, !.commitIndex = index]
     IN AppendEntries(i, after, Heartbeat(m.source, i, m.term, index, term, 0))
@@ -255,36 +302,37 @@ InstallSnapshot(i, s, m) ==
 (* Reads and leases (dissertation §6.4, §6.4.1). r is a leader's record of reads. *)
 
 Leases == Reads = "lease"
-HoldsLease(r) == Leases /\ ~r.hasTransferred /\ r.confirmed > r.expired
+HoldsLease(r) == Leases /\ ~r.hasTransferred /\ r.confirmed > Max(r.expired, r.revoked)
 HasCommittedInTerm(s) == TermAt(s.log, s.commitIndex) = s.currentTerm
 
-\* Confirm the last round that a majority has answered. Only later answers are kept.
-CountAnswers(i, r) ==
-    LET isAnswered(n) == IsMajority({i} \cup {j \in Peers(i) : r.answered[j] >= n})
+\* Confirm the last round that a quorum has answered. Only later answers are kept.
+CountAnswers(i, s, r) ==
+    LET isAnswered(n) == IsQuorum(s, {i} \cup {j \in Peers(i) : r.answered[j] >= n})
         confirmed == Greatest({r.confirmed} \cup {n \in 1..r.round : isAnswered(n)})
     IN [r EXCEPT !.confirmed = confirmed,
                  !.answered = [j \in Peers(i) |-> IF @[j] > confirmed THEN @[j] ELSE 0]]
 
-BeginRound(i, r) == CountAnswers(i, [r EXCEPT !.round = @ + 1])
+BeginRound(i, s) == CountAnswers(i, s, [s.role.reads EXCEPT !.round = @ + 1])
 
 ReadRequest(i, s, id) ==
     LET waits(r, round) ==
             [s EXCEPT !.role.reads = [r EXCEPT !.waiting = Append(@, [id |-> id, round |-> round])]]
-        begun == BeginRound(i, s.role.reads)
+        begun == BeginRound(i, s)
     IN IF HoldsLease(s.role.reads) THEN To(waits(s.role.reads, s.role.reads.confirmed), {})
        ELSE To(waits(begun, begun.round),
-               {Heartbeat(i, j, s.currentTerm, 0, 0, begun.round) : j \in Peers(i)})
+               {Heartbeat(i, j, s.currentTerm, 0, 0, begun.round) : j \in OtherMembers(i, s)})
 
 \* Heartbeats repeat an unconfirmed round. With leases, they begin a new one.
 HeartbeatTimeout(i, s) ==
-    LET r == IF Leases THEN BeginRound(i, s.role.reads) ELSE s.role.reads
+    LET r == IF Leases THEN BeginRound(i, s) ELSE s.role.reads
         numbered(m) == IF IsSnapshot(m) THEN m ELSE [m EXCEPT !.round = r.round]
     IN IF r.confirmed = r.round THEN Send(s, ToAll(i, s))
        ELSE Send([s EXCEPT !.role.reads = r], {numbered(m) : m \in ToAll(i, s)})
 
 WithAnswer(i, s, m) ==
     IF ~Is(s, "leader") \/ m.term # s.currentTerm \/ m.round = 0 THEN s
-    ELSE [s EXCEPT !.role.reads = CountAnswers(i, [@ EXCEPT !.answered[m.source] = Max(@, m.round)])]
+    ELSE [s EXCEPT !.role.reads =
+            CountAnswers(i, s, [@ EXCEPT !.answered[m.source] = Max(@, m.round)])]
 
 \* After every step, a leader answers the reads that need not wait any more.
 WithReadsAnswered(s) ==
@@ -301,19 +349,20 @@ LeaseExpired(s) == To([s EXCEPT !.role.reads.expired = @ + 1], {})
 BecomeLeader(i, s) ==
     LET elected == [s EXCEPT !.role = Leader([j \in Peers(i) |-> Len(s.log) + 1],
                                              [j \in Peers(i) |-> 0])]
-        noop == [term |-> s.currentTerm, value |-> Nil]
+        noop == Entry(s.currentTerm, Nil, NoMembers)
         after == IF Noop THEN Committed(i, [elected EXCEPT !.log = Append(@, noop)]) ELSE elected
     IN Send(after, ToAll(i, after))
 
 CountVotes(i, s, votes) ==
-    IF IsMajority(votes) THEN BecomeLeader(i, s)
+    IF IsQuorum(s, votes) THEN BecomeLeader(i, s)
     ELSE To([s EXCEPT !.role = Candidate(votes)], {})
 
 StartElection(i, s, byTransfer) ==
     LET candidate == [s EXCEPT !.currentTerm = @ + 1, !.votedFor = i]
         requests == {[kind |-> "RequestVote", source |-> i, destination |-> j,
                       term |-> candidate.currentTerm, byTransfer |-> byTransfer,
-                      lastLogIndex |-> Len(s.log), lastLogTerm |-> LastTerm(s.log)] : j \in Peers(i)}
+                      lastLogIndex |-> Len(s.log), lastLogTerm |-> LastTerm(s.log)] :
+                        j \in OtherMembers(i, s)}
         counted == CountVotes(i, candidate, {i})
     IN To(counted.state, requests \cup counted.sends)
 
@@ -350,10 +399,10 @@ WithContact(s, m) ==
         THEN [s EXCEPT !.role.active = @ \cup {m.source}]
     ELSE s
 
-ContactLost(s) == To([s EXCEPT !.role.inContact = FALSE], {})
+ContactLost(s) == To(IF Is(s, "follower") THEN [s EXCEPT !.role.inContact = FALSE] ELSE s, {})
 
 QuorumCheck(i, s) ==
-    IF IsMajority(s.role.active \cup {i}) THEN To([s EXCEPT !.role.active = {}], {})
+    IF IsQuorum(s, s.role.active \cup {i}) THEN To([s EXCEPT !.role.active = {}], {})
     ELSE To([s EXCEPT !.role = Follower(Nil)], {})
 
 -----------------------------------------------------------------------------
@@ -362,13 +411,14 @@ QuorumCheck(i, s) ==
 ProposesTerm(m) == m.kind = "PreVote" \/ (m.kind = "PreVoteReply" /\ m.voteGranted)
 
 CountPreVotes(i, s, votes) ==
-    IF IsMajority(votes) THEN StartElection(i, s, FALSE)
+    IF IsQuorum(s, votes) THEN StartElection(i, s, FALSE)
     ELSE To([s EXCEPT !.role = PreCandidate(votes)], {})
 
 StartPreVote(i, s) ==
     LET requests == {[kind |-> "PreVote", source |-> i, destination |-> j,
                       term |-> s.currentTerm + 1,
-                      lastLogIndex |-> Len(s.log), lastLogTerm |-> LastTerm(s.log)] : j \in Peers(i)}
+                      lastLogIndex |-> Len(s.log), lastLogTerm |-> LastTerm(s.log)] :
+                        j \in OtherMembers(i, s)}
     IN [CountPreVotes(i, s, {i}) EXCEPT !.sends = @ \cup requests]
 
 AnswerPreVote(i, s, m) ==
@@ -391,21 +441,79 @@ IsTargetReady(s) == /\ Is(s, "leader") /\ s.role.transferee # Nil
 \* A step from s, followed by TimeoutNow if the target has become ready in it.
 HandOver(i, s, step) ==
     IF IsTargetReady(s) \/ ~IsTargetReady(step.state) THEN step
+    ELSE IF ~IsVoter(Members(step.state), step.state.role.transferee) THEN step
     ELSE [step EXCEPT !.sends = @ \cup {[kind |-> "TimeoutNow", source |-> i, term |-> s.currentTerm,
                                          destination |-> step.state.role.transferee]}]
 
 TransferRequest(i, s, target) ==
-    HandOver(i, s, To([s EXCEPT !.role.transferee = target, !.role.reads.hasTransferred = Leases], {}))
+    LET begun == [s EXCEPT !.role.transferee = target, !.role.reads.hasTransferred = Leases]
+    IN IF IsVoter(Members(s), target) THEN HandOver(i, s, To(begun, {})) ELSE To(s, {})
 
 TransferTimeout(s) == To([s EXCEPT !.role.transferee = Nil], {})
 
 TimeoutNow(i, s, m) ==
-    IF m.term # s.currentTerm \/ Is(s, "leader") THEN To(s, {}) ELSE StartElection(i, s, TRUE)
+    IF m.term # s.currentTerm \/ Is(s, "leader") \/ ~MayLead(i, s) THEN To(s, {})
+    ELSE StartElection(i, s, TRUE)
+
+-----------------------------------------------------------------------------
+(* Membership changes (§6; dissertation §4) *)
+
+IsChangePending(s) == LastConfigurationIndex(s.log) > s.commitIndex
+
+\* Every quorum of a configuration shares a server with every quorum of an adjacent one.
+IsAdjacent(old, new) ==
+    LET changed == (old.voters \ new.voters) \cup (new.voters \ old.voters)
+    IN IF IsJoint(old) THEN changed = {} /\ ~IsJoint(new)
+       ELSE IF IsJoint(new) THEN JointConsensus /\ new.outgoing = old.voters
+       ELSE Cardinality(changed) <= IF SingleServerChanges THEN 1 ELSE 0
+
+MayChange(s, new) ==
+    LET old == Members(s)
+    IN /\ s.role.transferee = Nil
+       /\ ~IsChangePending(s)
+       /\ new # old /\ IsAdjacent(old, new)
+       \* Ongaro's correction of the dissertation (raft-dev, July 2015).
+       /\ (SingleServerChanges /\ ~OnApply /\ ~IsJoint(old) /\ ~IsJoint(new)) => HasCommittedInTerm(s)
+       /\ \A j \in old.learners \cap new.voters : s.role.matchIndex[j] >= s.commitIndex
+
+WithConfiguration(s, new) == [s EXCEPT !.log = Append(@, Entry(s.currentTerm, Nil, new))]
+
+\* FollowUp sends the entry.
+ChangeRequest(s, new) == To(WithConfiguration(s, new), {})
+
+WithJointLeft(s) ==
+    IF AutoLeave /\ IsJoint(Members(s)) /\ ~IsChangePending(s) /\ s.role.transferee = Nil
+    THEN WithConfiguration(s, [Members(s) EXCEPT !.outgoing = {}])
+    ELSE s
+
+\* If the voters are no longer those of old, the lease ends, and open rounds are counted again.
+WithRoundsRecounted(i, s, old) ==
+    LET r == s.role.reads
+        ended == IF Leases THEN [r EXCEPT !.revoked = r.confirmed] ELSE r
+    IN IF Members(s).voters = old.voters /\ Members(s).outgoing = old.outgoing THEN s
+       ELSE [s EXCEPT !.role.reads = CountAnswers(i, s, ended)]
+
+\* After every step from s, a leader commits by its new members, leaves a joint configuration, tells
+\* the members of a change, and steps down if it is removed.
+FollowUp(i, s, step) ==
+    LET counted == Committed(i, WithJointLeft(Committed(i, step.state)))
+        hasChanged == LastConfigurationIndex(counted.log) > Len(s.log) \/ Members(counted) # Members(s)
+        told == Send(counted, IF hasChanged THEN ToAll(i, counted) ELSE {})
+        after == IF MayLead(i, counted) THEN WithRoundsRecounted(i, told.state, Members(s))
+                 ELSE [counted EXCEPT !.role = Follower(Nil)]
+    IN IF ChangesMembers /\ Is(step.state, "leader") THEN To(after, step.sends \cup told.sends)
+       ELSE step
+
+\* On apply, the commit index decides who votes. All configurations but the last are committed.
+RecoveredCommitIndex(log) ==
+    IF OnApply THEN ConfigurationIndex(log, LastConfigurationIndex(log) - 1) ELSE Base(log)
 
 -----------------------------------------------------------------------------
 (* All servers *)
 
-ElectionTimeout(i, s) == IF PreVote THEN StartPreVote(i, s) ELSE StartElection(i, s, FALSE)
+ElectionTimeout(i, s) ==
+    IF ~MayLead(i, s) THEN ContactLost(s)
+    ELSE IF PreVote THEN StartPreVote(i, s) ELSE StartElection(i, s, FALSE)
 
 \* If a term T > currentTerm: set currentTerm = T, convert to follower (§5.1).
 AdoptTerm(s, term) ==
@@ -434,7 +542,7 @@ Receive(i, m) ==
 
 \* Term, vote and log are durable; everything else is lost (Fig. 2).
 Restarted(s) == [s EXCEPT !.role = [Follower(Nil) EXCEPT !.inContact = Leases /\ s.currentTerm > 0],
-                          !.commitIndex = Base(s.log)]
+                          !.commitIndex = RecoveredCommitIndex(s.log)]
 
 -----------------------------------------------------------------------------
 (* Asynchronous disks. A write is a persistent state, and the messages that wait for it. *)
@@ -462,7 +570,7 @@ Submitted(d, p, messages) ==
 NothingInFlight == IF Network = "fifo" THEN [i \in Server |-> [j \in Server |-> <<>>]] ELSE {}
 
 \* The messages in flight after i has sent some more. A message to a full link is lost. On "fifo", a
-\* step sends at most one message to each server, since there is no pipelining.
+\* step sends at most one message to each server, since there is no pipelining and no change.
 AfterSending(inFlight, i, messages) ==
     IF Network # "fifo" THEN inFlight \cup messages
     ELSE [inFlight EXCEPT ![i] = [j \in Server |->
@@ -510,8 +618,9 @@ Init == /\ server = [i \in Server |-> InitialState]
         /\ network = NothingInFlight
 
 \* With too many outstanding writes, a server waits for its disk.
-TakesStepWith(i, step, inFlight, rounds) ==
-    LET after == Submitted(disk[i], Persistent(step.state), step.sends)
+TakesStepWith(i, handled, inFlight, rounds) ==
+    LET step == FollowUp(i, server[i], handled)
+        after == Submitted(disk[i], Persistent(step.state), step.sends)
     IN /\ Len(after.disk.writes) <= MaxWrites
        /\ server' = [server EXCEPT ![i] = WithReadsAnswered(step.state)]
        /\ timers' = TimersAfter(i, step.state, rounds)
@@ -528,11 +637,11 @@ CompletesWrite(i) ==
        /\ network' = AfterSending(network, i, Head(writes).messages)
        /\ UNCHANGED <<server, timers>>
 
-TimesOut(i) == /\ ~Is(server[i], "leader") /\ MayTimeOut(i)
+TimesOut(i) == /\ i \in TimingOut /\ ~Is(server[i], "leader") /\ MayTimeOut(i)
                /\ server[i].currentTerm < MaxTerm
                /\ TakesStep(i, ElectionTimeout(i, server[i]), network)
 
-SendsHeartbeats(i) == /\ Is(server[i], "leader")
+SendsHeartbeats(i) == /\ Heartbeats /\ Is(server[i], "leader")
                       /\ Leases => server[i].role.reads.round < MaxRounds
                       /\ TakesStep(i, HeartbeatTimeout(i, server[i]), network)
 
@@ -569,6 +678,19 @@ LosesLease(i) == /\ Leases /\ Is(server[i], "leader")
                  /\ server[i].role.reads.expired < server[i].role.reads.round
                  /\ TakesStep(i, LeaseExpired(server[i]), network)
 
+\* The configurations that a leader whose members are old may be asked for.
+Requested(old) ==
+    LET learnerSets(voters) == {{}} \cup IF Learners THEN {{j} : j \in Server \ voters} ELSE {}
+    IN UNION {{Configuration(voters, outgoing, learners) :
+                  outgoing \in {{}, old.voters} \ {voters}, learners \in learnerSets(voters)} :
+              voters \in VoterSets \cup {old.voters}}
+
+ReceivesChange(i) ==
+    /\ ChangesMembers /\ Is(server[i], "leader")
+    /\ Len(server[i].log) < MaxLog
+    /\ \E new \in {c \in Requested(Members(server[i])) : MayChange(server[i], c)} :
+           TakesStep(i, ChangeRequest(server[i], new), network)
+
 \* What a crash leaves of the persistent state.
 Durable(i) == IF MaxWrites = 0 THEN Persistent(server[i]) ELSE disk[i].durable
 
@@ -597,6 +719,7 @@ Next == \/ \E i \in Server : \/ TimesOut(i)
                              \/ Compacts(i)
                              \/ ReceivesRead(i)
                              \/ LosesLease(i)
+                             \/ ReceivesChange(i)
                              \/ CrashesAndRestarts(i)
                              \/ CompletesWrite(i)
         \/ \E m \in Deliverable : Arrives(m) \/ IsLost(m)
@@ -610,6 +733,7 @@ Spec == Init /\ [][Next]_vars
 AgreeUpTo(a, b, index) ==
     LET base == Max(Base(a), Base(b))
     IN index >= base => /\ TermAt(a, base) = TermAt(b, base)
+                        /\ MembersAt(a, base) = MembersAt(b, base)
                         /\ Between(a, base, index) = Between(b, base, index)
 
 ElectionSafety ==

@@ -72,6 +72,36 @@ LARGER = [
     replace(TWO, reads="lease", max_term=1, max_rounds=2),
     replace(THREE, reads="lease"),
 ]
+
+SINGLE = Bounds(membership="single", servers=2, max_log=2, values=1, heartbeats=False)
+JOINT = replace(SINGLE, membership="joint", auto_leave=True, max_log=1, only_timeout=(1,))
+APPLY = replace(SINGLE, effective="apply")
+CHANGES = {
+    "learner_promoted": replace(SINGLE, voters=1, learners=True, max_log=3),
+    "snapshot_installed": replace(
+        JOINT, effective="apply", voters=1, snapshots=True, restarts=True, heartbeats=True
+    ),
+    "joint_left": replace(JOINT, servers=3, voters=2, configurations=("2+3",), learners=True),
+    "leader_removed": replace(SINGLE, servers=3, only_timeout=(1,)),
+    "election_during_change": replace(
+        SINGLE, membership="both", voters=1, max_term=2, restarts=True
+    ),
+    "second_configuration": replace(APPLY, voters=1, max_term=2, restarts=True),
+    "configuration_compacted": replace(SINGLE, voters=1, snapshots=True, max_term=2, noop=True),
+    "read_after_change": replace(SINGLE, membership="both", reads="index", only_timeout=(1,)),
+    "lease_read": replace(APPLY, reads="lease", only_timeout=(1,), heartbeats=True),
+    "transfer": replace(JOINT, max_term=2, transfer=True),
+    "pipelined": replace(SINGLE, membership="both", voters=1, window=2),
+    "quorum_lost": replace(
+        APPLY, voters=1, max_log=1, max_term=2, pre_vote=True, sticky=True, check_quorum=True
+    ),
+    "lost_write": replace(
+        APPLY, servers=3, voters=2, max_log=1, only_timeout=(1,), disk="async", restarts=True
+    ),
+}
+"""Bounds in which the members change, each by a milestone that it must reach."""
+CONFIGURATIONS += [Setup(bounds=each, properties=()) for each in [*CHANGES.values()][:2]]
+LARGER += [*CHANGES.values()][2:]
 SLOW = [pytest.param(Setup(bounds=each, properties=()), marks=pytest.mark.slow) for each in LARGER]
 
 
@@ -98,6 +128,7 @@ def test_tlc_finds_as_many_states_and_transitions(setup: Setup) -> None:
         ours.transitions,
         ours.depth,
     )
+    assert {name for name in CHANGES if CHANGES[name] == setup.bounds} <= ours.reached.keys()
 
 
 def test_the_configuration_beside_the_specification_is_that_of_a_plain_check() -> None:
@@ -114,5 +145,7 @@ def test_every_invariant_is_in_the_specification() -> None:
 def test_bounds_that_it_does_not_know_are_refused() -> None:
     with pytest.raises(ValueError, match="no disk async"):
         configuration(Setup(bounds=Bounds(disk="async"), network="fifo"))
+    with pytest.raises(ValueError, match="no membership"):
+        configuration(Setup(bounds=SINGLE, network="fifo"))
     with pytest.raises(ValueError, match="knows nothing of limits"):
         configuration(Setup(bounds=Bounds(max_restarts=1, restarts=True)))
