@@ -9,8 +9,9 @@ from raft_ref.events import (
     ClientRequest,
     Compact,
     ElectionTimeout,
+    Send,
 )
-from raft_ref.messages import PreVoteReply
+from raft_ref.messages import PreVote, PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import NodeState
 from spec.describe import DISCARDED
@@ -97,7 +98,8 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
     it is elected, then it appends, and has the outputs of a leader.
 
     There are two, too, where a late pre-vote of another term completes a quorum, as in etcd: the
-    grant arrives, then the election starts, which it may at any time.
+    grant arrives, then the election starts, which it may at any time. Likewise where the only voter
+    sends PreVote to its learners, and need not wait for them.
 
     A compaction is a step of its own, whatever event it comes with. For changes of the members,
     see `spec.monitor.reconfiguration`.
@@ -113,7 +115,8 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
     first = _before_election(step)
     if first is not None:
         yield first
-        standing = observe(first.after, ElectionTimeout(), after, step.outputs, step.after.disk)
+        rest = tuple(each for each in step.outputs if each not in first.outputs)
+        standing = observe(first.after, ElectionTimeout(), after, rest, step.after.disk)
         yield from atomic_steps(replace(standing, released=step.released))
         return
     if not step.becomes_leader or after.log == before.log:
@@ -163,6 +166,12 @@ def _before_election(step: ObservedStep) -> ObservedStep | None:
         committed = min(before.commit_index, after.commit_index)
         return observe(
             step.before, step.event, replace(restart(before), commit_index=committed), ()
+        )
+    asked = tuple(map(Send, step.sent(PreVote)))
+    if asked and step.starts_election and isinstance(step.event, ElectionTimeout):
+        is_alone = step.before.members.is_quorum(frozenset({step.before.id}))
+        return (
+            observe(step.before, step.event, before, asked, step.before.disk) if is_alone else None
         )
     reply = step.received(PreVoteReply)
     if reply and reply.vote_granted and reply.term != after.current_term:

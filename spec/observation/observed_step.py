@@ -140,7 +140,9 @@ class ObservedStep:
         answers = [each for each in self.outputs if isinstance(each, ReadReady)]
         if not answers:
             return []
-        reads = updated_evidence(self.before, self.event, self.after.state).reads
+        # On apply, the entries applied in this step decide whose answers count.
+        applied = tuple(self.applied)
+        reads = updated_evidence(self.before, self.event, self.after.state, applied).reads
         pending = {each.id: each for each in reads.pending} if reads else {}
         return [(each, pending[each.id]) for each in answers if each.id in pending]
 

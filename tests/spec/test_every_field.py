@@ -279,7 +279,7 @@ def test_the_specification_in_tla_names_every_field() -> None:
         for name in named(kind)
         if not names(TLA, camel_case(name.split(".")[1]))
     ]
-    no_snapshots = "there are no snapshots"
+    of_base = "the base keeps its place among the entries"
     _explained(
         without,
         {
@@ -287,8 +287,9 @@ def test_the_specification_in_tla_names_every_field() -> None:
             "Receive.message": "it is called m",
             "NodeState.last_applied": APPLIED,
             "Entry.payload": "it is called value",
-            "Log.snapshot_index": no_snapshots,
-            "Log.snapshot_term": no_snapshots,
+            "Log.snapshot_index": of_base,
+            "Log.snapshot_term": of_base,
+            "Log.snapshot_members": of_base,
         },
     )
 
@@ -322,6 +323,10 @@ SWITCHES = {
     "Config.snapshots": "Snapshots",
     "Config.read_index": "Reads",
     "Config.lease_reads": "Reads",
+    "Config.single_server_changes": "SingleServerChanges",
+    "Config.joint_consensus": "JointConsensus",
+    "Config.auto_leave": "AutoLeave",
+    "Config.members_on_apply": "OnApply",
 }
 """The constants of the specification in TLA+ that are fields of a configuration."""
 

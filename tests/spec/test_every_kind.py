@@ -91,7 +91,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "AppendEntriesReply.hint": "no rule says anything of hints",
         "RequestVote.by_transfer": LIVENESS,
     },
-    "tla": {"*.committed": DEPARTURE, "*.members": MEMBERS},
+    "tla": {"*.committed": DEPARTURE},
     "wellformed": {
         "*.vote_granted": EITHER,
         "RequestVote.by_transfer": EITHER,
