@@ -62,12 +62,13 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Means, RaftReplay, Setup, check
 from model_check.raft.json_actions import ReportError
 from model_check.raft.mutant_run import means_of
-from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.option import options_of
 from model_check.raft.system import AnyDiskAction
 from model_check.studies.ladder.core import CoreSubject
 from model_check.studies.ladder.rungs import RUNG_FEATURES
 from spec.monitor.profiles import PAPER, Profile
+from spec.rules import RULES_BY_ID
 
 EXIT_CODES: dict[Verdict, int] = {"holds": 0, "violated": 1, "inconclusive": 4}
 
@@ -101,6 +102,20 @@ def _mutant(context: click.Context, _option: object, name: str | None) -> str | 
     return name
 
 
+def _without(context: click.Context, option: object, rule: str | None) -> str | None:
+    """The first known bug that breaks a rule of safety, as if ``--mutant`` had named it."""
+    if rule is None:
+        return None
+    if rule not in RULES_BY_ID:
+        raise click.BadParameter(f"there is no rule {rule!r}: see raft-ref rules")
+    bugs = [each for each in breaking(RULES_BY_ID[rule]) if ALL_MUTANTS[each].kind == "bug"]
+    if not bugs or RULES_BY_ID[rule].serves_liveness:
+        raise click.BadParameter(
+            f"no known bug of safety breaks {rule} first: try raft-ref rules necessary --id {rule}"
+        )
+    return _mutant(context, option, bugs[0])
+
+
 def _graph_path(_context: object, _option: object, path: Path | None) -> Path | None:
     if path is not None and path.suffix not in WRITERS:
         raise click.BadParameter(f"{path} must end in {', '.join(WRITERS)}")
@@ -123,6 +138,14 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
     "it, or with --budget on the ladder; or with a function of your own in place of the function "
     "of the core that has the same "
     "name (raft-ref rules names the function that obeys each rule).",
+)
+@click.option(
+    "--without",
+    callback=_without,
+    is_eager=True,
+    metavar="RULE",
+    help="Explore the core without a rule: short for --mutant with the first known bug that breaks "
+    "it.",
 )
 @options_from(Setup, "properties", "rules")
 @profile_option(PAPER_OR_HARMLESS)
@@ -182,6 +205,9 @@ def check_command(
     Exit codes: 0 all properties hold within the bounds, 1 one is violated, 2 usage error or a
     checkpoint that cannot be used, 4 inconclusive: stopped by a limit or by Ctrl-C.
     """
+    if context.params["without"] is not None:
+        refuse(given(context, ["mutant", "core"]), "does not go with --without")
+        context.params["mutant"] = context.params["without"]
     setup, means, budget = setup_from(context), means_from(context), budget_from(context)
     means = replace(means, checkpoints=checkpoints_from(context, means))
     refuse_to_share_stdout(show, json_path)

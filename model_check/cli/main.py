@@ -56,6 +56,7 @@ _PLACES = {
     "mutants detection": "model_check.cli.ladder:detection_command",
     "mutants liveness": "model_check.cli.liveness_studies:liveness_mutants_command",
     "rules": "model_check.cli.rules:rules_command",
+    "rules membership": "model_check.cli.membership:membership_command",
     "prove": "model_check.cli.prove:prove_command",
     "vectors": "model_check.cli.vectors:vectors_command",
     "cluster": "model_check.cli.cluster:cluster_command",

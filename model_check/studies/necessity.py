@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, fields, replace
+from itertools import product
 from typing import Literal, TypeAlias
 
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
@@ -134,6 +135,40 @@ _TWO_LEADERS = SearchScope(
 _READS = SearchScope(max_term=1, restarts=False, rounds=1, candidates=(1,))
 _STALE_READS = replace(_TWO_LEADERS, rounds=1)
 _LEASES = replace(_STALE_READS, leases=True)
+_SHRINKING = replace(
+    _TWO_LEADERS, max_log=3, configurations=((1, 2, 3), (1, 3), (1,)), candidates=(1, 3)
+)
+_ON_APPLY = replace(_SHRINKING, values=0, on_apply=True)
+_TWO_REMOVALS = SearchScope(
+    servers=4,
+    max_term=3,
+    max_log=3,
+    restarts=False,
+    configurations=((1, 2, 3, 4), (1, 2, 4), (1, 2, 3)),
+    candidates=(1, 2, 1),
+    participants=((1, 3, 4), (2, 3, 4), (1, 4)),
+    reduced=True,
+)
+_PAIR = SearchScope(servers=2, restarts=False, configurations=((1, 2), (2,)), reduced=True)
+HANDOVER = replace(_PAIR, configurations=((1,), (1, 2), (2,)))
+
+
+def in_variant(scope: SearchScope, *, joint: bool, on_apply: bool) -> SearchScope:
+    """A scope of single changes on append, for any variant of membership.
+
+    Joint consensus needs no configuration in between. Only single changes on append need commands:
+    a leader must commit one first.
+    """
+    sets = scope.configurations
+    is_path = len({*sets[0]} ^ {*sets[-1]}) > 1
+    return replace(
+        scope,
+        joint=joint,
+        on_apply=on_apply,
+        configurations=(sets[0], sets[-1]) if joint and is_path else sets,
+        values=0 if joint or on_apply else scope.values,
+    )
+
 
 NECESSITY: Mapping[str, Necessity] = {
     "TERM-MONOTONIC": Necessity((_SMALL,), "ElectionSafety", 9),
@@ -209,6 +244,13 @@ NECESSITY: Mapping[str, Necessity] = {
     "LEASE-GRANT": Necessity((_LEASES,), "LinearizableReads", 14),
     "LEASE-KEPT": Necessity((_LEASES,), "LinearizableReads", 17),
     "LEASE-TRANSFER": Necessity((replace(_LEASES, transfers=True),), "LinearizableReads", 17),
+    "MEMBERS-ADJACENT": Necessity((_SHRINKING,), "LeaderCompleteness", 13),
+    "MEMBERS-ONE": Necessity((_SHRINKING,), "LeaderCompleteness", 14),
+    "MEMBERS-OWN-TERM": Necessity((replace(_TWO_REMOVALS, max_log=1, values=0),), "LeaderCompleteness", 21),
+    "MEMBERS-CANDIDATE": Necessity((replace(_PAIR, max_term=1, max_log=2),), "ElectionSafety", 11),
+    "MEMBERS-KNOWN-COMMITTED": Necessity((_ON_APPLY,), "LeaderCompleteness", 17),
+    "CAMPAIGN-APPLIED": Necessity((_ON_APPLY,), "LeaderCompleteness", 17),
+    "SNAPSHOT-MEMBERS": Necessity((replace(HANDOVER, snapshots=True, candidates=(1,)),), "X", 0),
 }
 """By rule, the expected result of `find_need`."""
 
@@ -236,6 +278,19 @@ SUFFICIENT: tuple[SearchScope, ...] = (
     replace(_STALE_READS, rounds=2),
     replace(_LEASES, restarts=True),
     replace(_LEASES, transfers=True),
+    _TWO_REMOVALS,
+    *(
+        in_variant(scope, joint=joint, on_apply=on_apply)
+        for on_apply, joint in product((False, True), repeat=2)
+        for scope in (
+            replace(_SHRINKING, restarts=not on_apply),
+            replace(HANDOVER, max_log=2, restarts=True, snapshots=True),
+        )
+    ),
+    replace(
+        _SHRINKING, max_log=2, values=0, joint=True, configurations=((1, 2, 3), (1, 3)), rounds=1
+    ),
+    replace(HANDOVER, max_log=2, values=0, on_apply=True, candidates=(1, 2), rounds=1, leases=True),
 )
 """The scopes in which sufficiency is checked."""
 
@@ -303,13 +358,14 @@ def find_need(
     rule: Rule,
     budget: Budget = UNLIMITED,
     on_progress: Callable[[Figures], None] = ignore,
+    searches: tuple[SearchScope, ...] = (),
 ) -> RuleRun:
-    """Search without ``rule`` in the scopes that `NECESSITY` names."""
+    """Search without ``rule`` in these scopes; by default, in those that `NECESSITY` names."""
     guards = [guard for guard in GUARDS if guard is not rule]
     names: tuple[str, ...] = OF_SEVERAL_SERVERS
     names = (*names, *ITS_PROPERTY.get(rule.id, ()))
     explored: list[Explored] = []
-    for search in NECESSITY[rule.id].searches:
+    for search in searches or NECESSITY[rule.id].searches:
         explored.append(explore_most_general(search, guards, names, budget, on_progress))
         if explored[-1].exploration.verdict != "holds":
             break

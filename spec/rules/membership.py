@@ -92,12 +92,13 @@ def members_own_term(step: ObservedStep) -> Mismatch | None:
     cites="§6; Fig. 2, Candidates: if AppendEntries RPC received from new leader, convert to "
     "follower",
     features=_CHANGES,
-    observes="current_term role log",
+    observes="current_term voted_for role log",
     exercised_by="configuration_replicated",
     implemented_by=replication.follow,
 )
 def members_candidate(step: ObservedStep) -> Mismatch | None:
-    """A candidacy begins in a new term, and ends when the candidate's log changes."""
+    """A candidacy begins in a new term, and ends when the candidate's log changes; even a sole
+    voter votes for itself."""
     # With fixed members, no second server can win a term. Here, its leader may send a configuration
     # by which one can.
     before, after = step.before.state, step.after.state
@@ -106,6 +107,8 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
     if step.keeps_term and not isinstance(before.role, Candidate):
         where = f"the term of the new {role_name(after.role)}"
         return Mismatch(where, f"above {before.current_term}", str(after.current_term))
+    if step.becomes_leader and after.voted_for != step.after.id:
+        return Mismatch("the new leader's vote", f"for S{step.after.id}, itself", vote_text(after))
     old, new = ((log.last_term, log.last_index) for log in (before.log, after.log))
     if old == new:
         return None

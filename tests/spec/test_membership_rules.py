@@ -82,6 +82,7 @@ ON_APPEND_CASES: list[tuple[str, History]] = [
     ("ELECT-QUORUM", (server(1, 1, CANDIDATE, (OTHERS,)), vote(), leading(OTHERS))),
     ("MEMBERS-CANDIDATE", (server(1, 1, log=(TWO, ONE)), TICK, leading(TWO, ONE))),
     ("MEMBERS-CANDIDATE", (server(1, 1, CANDIDATE), append(TWO), server(1, 1, CANDIDATE, (TWO,)))),
+    ("MEMBERS-CANDIDATE", (server(log=(TWO, ONE)), TIMEOUT, server(2, None, LEADER, (TWO, ONE)))),
     ("SNAPSHOT-MEMBERS", (server(log=(A, TWO), commit=1), Compact(1), with_snapshot("12", TWO))),
     ("", (server(log=(A, TWO), commit=1), Compact(1), with_snapshot("123", TWO))),
     ("SNAPSHOT-MEMBERS", (server(), OF_TWO, with_snapshot("123"), [Restore(1, 1)])),

@@ -61,6 +61,7 @@ from model_check.present.json.prove import ProveReport, SatisfiableReport
 from model_check.present.json.report import ReportPart
 from model_check.present.json.rules import (
     DeparturesReport,
+    MembershipReport,
     NecessityReport,
     ProfilesReport,
     RulesReport,
@@ -133,8 +134,8 @@ SCHEMAS: Mapping[str, Schema] = {
     "bench_report": Schema("Report of raft-ref bench", (BenchReport,)),
     "check_report": Schema("Report of raft-ref check", (CheckReport, CoreLadderReport)),
     "claims_report": Schema(
-        "Report of raft-ref rules sufficient, or necessary",
-        (SufficiencyReport, DeparturesReport, NecessityReport),
+        "Report of raft-ref rules sufficient, necessary, or membership",
+        (SufficiencyReport, DeparturesReport, NecessityReport, MembershipReport),
     ),
     "conform_report": Schema(
         "Report of raft-ref conform",

@@ -14,6 +14,7 @@ from model_check.present.json.report import Count, Duration, Positive, Report, R
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.studies.departures import DepartureVerdict, ExploredProfile
 from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
+from model_check.studies.membership import Case
 from model_check.studies.necessity import NECESSITY, Explored, Need, RuleRun, SearchScope
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import Profile
@@ -206,6 +207,27 @@ class NecessityReport(Report, frozen=True, kw_only=True):
     liveness: Sequence[LivenessNeedPart]
 
 
+class VariantNeedPart(ReportPart, frozen=True, kw_only=True):
+    """Whether a variant of membership changes violates a property without a rule."""
+
+    variant: str
+    rule: str
+    need: Need
+    property: str | None
+    """The violated property."""
+    search: SearchPart
+    run: RunPart | None
+
+
+class MembershipReport(Report, frozen=True, kw_only=True):
+    """Which variant of membership changes needs which rule."""
+
+    command: Literal["rules membership"] = "rules membership"
+    stopped_by: str | None
+    """The reason why the command stopped before all searches were complete."""
+    cases: Sequence[VariantNeedPart]
+
+
 class DeparturesReport(Report, frozen=True, kw_only=True):
     """Whether servers with the departures of a file keep the properties."""
 
@@ -227,6 +249,22 @@ def departures_report(result: ExploredProfile, stopped_by: str | None) -> Depart
         searches=[_search_part(each) for each in result.explored],
         run=next(filter(None, map(_run_part, result.explored)), None),
     )
+
+
+def membership_report(runs: Mapping[Case, RuleRun], stopped_by: str | None) -> MembershipReport:
+    """The report of searches of each variant without one rule at a time."""
+    cases = [
+        VariantNeedPart(
+            variant=str(case.variant),
+            rule=case.rule.id,
+            need=run.need,
+            property=run.breaks,
+            search=_search_part(run.explored[-1]),
+            run=_run_part(run.explored[-1]),
+        )
+        for case, run in runs.items()
+    ]
+    return MembershipReport(stopped_by=stopped_by, cases=cases)
 
 
 def sufficiency_report(explored: Iterable[Explored], stopped_by: str | None) -> SufficiencyReport:
