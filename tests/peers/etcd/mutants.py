@@ -130,6 +130,23 @@ MUTANTS = {
         "case pb.MsgHeartbeatResp:",
         "case pb.MsgHeartbeatResp: m.Context = []byte(r.readOnly.lastPendingRequestCtx())",
     ),
+    # §4.1: one change at a time, also across terms.
+    "two-changes-at-once": ("raft.go", "if alreadyPending {", "if false && alreadyPending {"),
+    "new-leader-forgets-change": ("raft.go", "\n\tr.pendingConfIndex = r.raftLog.lastIndex()\n", "\n"),
+    # §4.3: a joint configuration needs both majorities.
+    "elected-by-new-voters": ("quorum/joint.go", "r2 := c[1].VoteResult", "r2 := c[0].VoteResult"),
+    "committed-by-new-voters": ("quorum/joint.go", "idx1 := c[1].", "idx1 := c[0]."),
+    # §4.2.1: a learner does not stand for election. A demoted voter becomes one.
+    "learner-campaigns": ("raft.go", "return pr != nil && !pr.IsLearner", "return pr != nil"),
+    "demoted-voter-dropped": ("confchange/confchange.go", "nilAwareAdd(&cfg.LearnersNext, id)", ""),
+    # §4.1: a learner votes, since it may not know of its promotion.
+    "learner-refuses-vote": ("raft.go", "if canVote && r.", "if canVote && !r.isLearner && r."),
+    # The commit index decides who votes, so it survives a restart.
+    "commit-not-persisted": ("raft.go", "r.raftLog.committed = state.Commit", ""),
+    # Figure 13: a snapshot has the whole configuration.
+    "snapshot-drops-learners": ("raft.go", "m.Snapshot = snapshot", "m.Snapshot = snapshot; m.Snapshot.Metadata.ConfState.Learners = nil"),
+    # Not a bug, but the repair of leaves-twice.txt: leaving counts as a pending change.
+    "leaves-once": ("raft.go", "if !r.appendEntry(ent) {", "if r.appendEntry(ent) {"),
 }
 
 
