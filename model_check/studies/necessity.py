@@ -250,7 +250,7 @@ NECESSITY: Mapping[str, Necessity] = {
     "MEMBERS-CANDIDATE": Necessity((replace(_PAIR, max_term=1, max_log=2),), "ElectionSafety", 11),
     "MEMBERS-KNOWN-COMMITTED": Necessity((_ON_APPLY,), "LeaderCompleteness", 17),
     "CAMPAIGN-APPLIED": Necessity((_ON_APPLY,), "LeaderCompleteness", 17),
-    "SNAPSHOT-MEMBERS": Necessity((replace(HANDOVER, snapshots=True, candidates=(1,)),), "X", 0),
+    "SNAPSHOT-MEMBERS": Necessity((replace(HANDOVER, snapshots=True, candidates=(1,)),), "ElectionSafety", 5),
 }
 """By rule, the expected result of `find_need`."""
 

@@ -408,6 +408,7 @@ _RULES_ON_DEAD_MESSAGES = frozenset(
         "LOG-SOURCE",
         "FOLLOWER-CURRENT-TERM",
         "SNAPSHOT-SOURCE",
+        "SNAPSHOT-MEMBERS",
     }
 )
 """`MostGeneralServer.is_dead_message` relies on these."""
