@@ -246,11 +246,15 @@ NECESSITY: Mapping[str, Necessity] = {
     "LEASE-TRANSFER": Necessity((replace(_LEASES, transfers=True),), "LinearizableReads", 17),
     "MEMBERS-ADJACENT": Necessity((_SHRINKING,), "LeaderCompleteness", 13),
     "MEMBERS-ONE": Necessity((_SHRINKING,), "LeaderCompleteness", 14),
-    "MEMBERS-OWN-TERM": Necessity((replace(_TWO_REMOVALS, max_log=1, values=0),), "LeaderCompleteness", 21),
+    "MEMBERS-OWN-TERM": Necessity(
+        (replace(_TWO_REMOVALS, max_log=1, values=0),), "LeaderCompleteness", 21
+    ),
     "MEMBERS-CANDIDATE": Necessity((replace(_PAIR, max_term=1, max_log=2),), "ElectionSafety", 11),
     "MEMBERS-KNOWN-COMMITTED": Necessity((_ON_APPLY,), "LeaderCompleteness", 17),
     "CAMPAIGN-APPLIED": Necessity((_ON_APPLY,), "LeaderCompleteness", 17),
-    "SNAPSHOT-MEMBERS": Necessity((replace(HANDOVER, snapshots=True, candidates=(1,)),), "ElectionSafety", 5),
+    "SNAPSHOT-MEMBERS": Necessity(
+        (replace(HANDOVER, snapshots=True, candidates=(1,)),), "ElectionSafety", 5
+    ),
 }
 """By rule, the expected result of `find_need`."""
 

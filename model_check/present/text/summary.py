@@ -95,6 +95,7 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
         parts += [f"a window of {bounds.window}"] if bounds.window is not None else []
     parts += [text for name, text in _SWITCHES.items() if getattr(bounds, name)]
     parts += _describe_reads(bounds)
+    parts += _describe_membership(bounds)
     if has_disk or bounds.disk == "async":
         writes = count(bounds.max_writes, "outstanding write")
         parts.append(f"asynchronous disks with {writes}")
@@ -124,6 +125,22 @@ def _describe_reads(bounds: Bounds) -> Iterator[str]:
         yield f"reads by {bounds.reads} with {count(bounds.max_rounds, 'round')} a term"
     if bounds.reads == "lease":
         yield "bounded clock drift assumed" if bounds.assumptions else "arbitrary clocks"
+
+
+def _describe_membership(bounds: Bounds) -> Iterator[str]:
+    if bounds.membership == "none":
+        return
+    kind = {"single": "single-server", "joint": "joint", "both": "single-server and joint"}
+    yield f"{kind[bounds.membership]} changes effective on {bounds.effective}"
+    yield f"{count(len(bounds.initial_voters), 'voter')} at first"
+    if bounds.configurations:
+        yield f"changes only to the voters {' or '.join(bounds.configurations)}"
+    elif bounds.disk == "async":
+        yield "at least 2 voters"
+    if bounds.auto_leave:
+        yield "auto-leave"
+    if bounds.learners:
+        yield "1 learner at most"
 
 
 def describe_means(result: CheckResult) -> str:

@@ -132,7 +132,11 @@ MUTANTS = {
     ),
     # §4.1: one change at a time, also across terms.
     "two-changes-at-once": ("raft.go", "if alreadyPending {", "if false && alreadyPending {"),
-    "new-leader-forgets-change": ("raft.go", "\n\tr.pendingConfIndex = r.raftLog.lastIndex()\n", "\n"),
+    "new-leader-forgets-change": (
+        "raft.go",
+        "\n\tr.pendingConfIndex = r.raftLog.lastIndex()\n",
+        "\n",
+    ),
     # §4.3: a joint configuration needs both majorities.
     "elected-by-new-voters": ("quorum/joint.go", "r2 := c[1].VoteResult", "r2 := c[0].VoteResult"),
     "committed-by-new-voters": ("quorum/joint.go", "idx1 := c[1].", "idx1 := c[0]."),
@@ -144,7 +148,11 @@ MUTANTS = {
     # The commit index decides who votes, so it survives a restart.
     "commit-not-persisted": ("raft.go", "r.raftLog.committed = state.Commit", ""),
     # Figure 13: a snapshot has the whole configuration.
-    "snapshot-drops-learners": ("raft.go", "m.Snapshot = snapshot", "m.Snapshot = snapshot; m.Snapshot.Metadata.ConfState.Learners = nil"),
+    "snapshot-drops-learners": (
+        "raft.go",
+        "m.Snapshot = snapshot",
+        "m.Snapshot = snapshot; m.Snapshot.Metadata.ConfState.Learners = nil",
+    ),
     # Not a bug, but the repair of leaves-twice.txt: leaving counts as a pending change.
     "leaves-once": ("raft.go", "if !r.appendEntry(ent) {", "if r.appendEntry(ent) {"),
 }
