@@ -41,7 +41,7 @@ def test_a_step_that_does_several_things_obeys_the_rules(corner: str) -> None:
 def test_long_random_runs_obey_the_rules() -> None:
     reached: set[str] = set()
     for seed in range(300):
-        random = Random(seed)
+        random = Random(seed)  # noqa: S311 - no secret
         run = walk(random_bounds(random), random, attempts=600)
         assert run.violation is None, f"seed {seed}"
         reached |= run.reached

@@ -1,4 +1,4 @@
-"""Long random runs of the core with many extensions at once, checked by all rules and properties."""
+"""Long random runs of the core with many extensions, checked by all rules and properties."""
 
 from __future__ import annotations
 
