@@ -18,7 +18,13 @@ from model_check.cli.options import (
 from model_check.cli.output import in_turn, require_writable, write_json
 from model_check.present.json.rules import membership_report
 from model_check.present.text.tables import show_table
-from model_check.studies.membership import CASES, MEMBERSHIP_RULES, VARIANTS, Case, explore_case
+from model_check.studies.membership import (
+    CASES,
+    MEMBERSHIP_RULES,
+    VARIANTS,
+    VariantCase,
+    explore_case,
+)
 from model_check.studies.necessity import RuleRun
 
 
@@ -55,14 +61,14 @@ def membership_command(
     return 0 if len(decided) == len(cases) else 4
 
 
-def variant_rows(runs: Mapping[Case, RuleRun]) -> Iterator[list[str]]:
+def variant_rows(runs: Mapping[VariantCase, RuleRun]) -> Iterator[list[str]]:
     """The rows of the table: the implementations of each variant, then one for each rule."""
     yield ["used by", *(variant.used_by for variant in VARIANTS)]
     for rule in dict.fromkeys(case.rule for case in runs):
-        yield [rule.id, *(_cell(Case(variant, rule), runs) for variant in VARIANTS)]
+        yield [rule.id, *(_cell(VariantCase(variant, rule), runs) for variant in VARIANTS)]
 
 
-def _cell(case: Case, runs: Mapping[Case, RuleRun]) -> str:
+def _cell(case: VariantCase, runs: Mapping[VariantCase, RuleRun]) -> str:
     if case not in runs:
         return "not searched" if case in CASES else "does not apply"
     run = runs[case]

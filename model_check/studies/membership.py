@@ -45,7 +45,7 @@ MEMBERSHIP_RULES = tuple(rule for rule in SAFETY_RULES if rule.group == "members
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class VariantCase:
     """A variant without one rule."""
 
     variant: Variant
@@ -61,7 +61,7 @@ class Case:
 
 
 CASES = tuple(
-    Case(variant, rule)
+    VariantCase(variant, rule)
     for rule in MEMBERSHIP_RULES
     for variant in VARIANTS
     if variant.on_apply or not NECESSITY[rule.id].searches[0].on_apply
@@ -70,7 +70,7 @@ CASES = tuple(
 
 
 def explore_case(
-    case: Case, budget: Budget = UNLIMITED, on_progress: Callable[[Figures], None] = ignore
+    case: VariantCase, budget: Budget = UNLIMITED, on_progress: Callable[[Figures], None] = ignore
 ) -> RuleRun:
     """Search for a run of a variant that violates a property without the rule."""
     (scope,), variant = NECESSITY[case.rule.id].searches, case.variant

@@ -75,6 +75,8 @@ def test_an_option_is_refused_without_the_one_that_it_needs(
         "engine compiled": ["--engine", "reference"],
         "disk async": ["--disk", "sync"],
         "reads": [],
+        "membership": [],
+        "membership joint or both": ["--membership", "single"],
         "reads lease": ["--reads", "index"],
     }.get(need, [f"--no-{other}"])
     is_flag = isinstance(default, bool) or name == "symmetry"

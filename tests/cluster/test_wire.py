@@ -17,6 +17,7 @@ from raft_ref import (
     Config,
     ConflictHint,
     Entry,
+    Members,
     RequestVote,
     RequestVoteReply,
 )
@@ -97,7 +98,7 @@ def test_a_frame_can_be_decoded(frame: Frame) -> None:
 
 def test_a_change_of_the_format_requires_a_new_version() -> None:
     digest = sha256(b"".join(map(encode_frame, FRAMES))).hexdigest()
-    assert (VERSION, digest[:16]) == (7, "cc0f1d4c38c3502f")
+    assert (VERSION, digest[:16]) == (8, "2209ec7f8bef28cc")
 
 
 def test_entries_are_encoded_without_overhead() -> None:
@@ -180,9 +181,10 @@ GET = '["GET","k"]'
         (content(entries(*[Entry(1, "")] * (MAX_FRAME_ENTRIES + 1))), "length <= 16384"),
         (content(entries(Entry(2, ""), Entry(1, ""))), "terms that never decrease"),
         (content(entries(Entry(1, "é"))).replace("é".encode(), b"\xed\xa0"), "UTF-8"),
-        (changed(RaftFrame(APPEND_ENTRIES), entries=[[1]]), "length 2"),
-        (changed(RaftFrame(APPEND_ENTRIES), entries=[[1, "", ""]]), "length 2"),
-        (changed(RaftFrame(APPEND_ENTRIES), entries=[[MAX_NUMBER + 1, ""]]), "`int` <="),
+        (changed(RaftFrame(APPEND_ENTRIES), entries=[[1]]), "length 3"),
+        (changed(RaftFrame(APPEND_ENTRIES), entries=[[1, "", None, ""]]), "length 3"),
+        (content(entries(Entry(1, "[]", Members.all_voting([1])))), "a configuration entry"),
+        (changed(RaftFrame(APPEND_ENTRIES), entries=[[MAX_NUMBER + 1, "", None]]), "`int` <="),
         (forward("[]"), "empty command"),
         (forward(""), "not a command"),
         (forward(f"{GET},{GET}"), "not a command"),

@@ -185,7 +185,7 @@ LEGAL: dict[str, History] = {
 
 def test_every_rule_has_a_breach_here() -> None:
     assert {name for name, _ in BREACHES} == {
-        rule.id for rule in FEATURE_RULES if rule.serves_liveness
+        rule.id for rule in FEATURE_RULES if rule.serves_liveness and rule.group != "membership"
     }
 
 

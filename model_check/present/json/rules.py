@@ -14,7 +14,7 @@ from model_check.present.json.report import Count, Duration, Positive, Report, R
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.studies.departures import DepartureVerdict, ExploredProfile
 from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
-from model_check.studies.membership import Case
+from model_check.studies.membership import VariantCase
 from model_check.studies.necessity import NECESSITY, Explored, Need, RuleRun, SearchScope
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import Profile
@@ -251,7 +251,9 @@ def departures_report(result: ExploredProfile, stopped_by: str | None) -> Depart
     )
 
 
-def membership_report(runs: Mapping[Case, RuleRun], stopped_by: str | None) -> MembershipReport:
+def membership_report(
+    runs: Mapping[VariantCase, RuleRun], stopped_by: str | None
+) -> MembershipReport:
     """The report of searches of each variant without one rule at a time."""
     cases = [
         VariantNeedPart(
