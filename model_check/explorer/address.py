@@ -31,7 +31,8 @@ UNBOUNDED = Bounds(
     restarts=True,
     redirects=True,
 )
-_OF_BOUNDS = ("servers", "max_term", "max_log", *OF_THE_CORE, "clocks")
+_OF_SERVERS = (*OF_THE_CORE, "voters")
+_OF_BOUNDS = ("servers", "max_term", "max_log", *_OF_SERVERS, "clocks")
 _OF_NETWORK = ("network", "max_in_flight", "loss")
 OPTIONS = {name: options_of(Bounds)[name] for name in _OF_BOUNDS} | {
     name: options_of(Setup)[name] for name in _OF_NETWORK
@@ -65,18 +66,21 @@ class ClusterAddress:
             raise AddressError(f"safety does not need {self.without}: open a mutant that breaks it")
         if sum(map(bool, (self.mutant or self.options, self.without, self.of))) > 1:
             raise AddressError("'without' and 'of' each name a whole cluster: give nothing else")
-        if (servers := self.setup().bounds.servers) > MOST_SERVERS:
-            raise AddressError(f"servers must be at most {MOST_SERVERS}, not {servers}")
+        self.setup()
 
     def setup(self) -> Setup:
         """The bounds and the network of the core or the mutant."""
         given: dict[str, Any] = {name: _value(name, text) for name, text in self.options}
+        if (servers := given.get("servers", 0)) > MOST_SERVERS:
+            raise AddressError(f"servers must be at most {MOST_SERVERS}, not {servers}")
         network = {name: given.pop(name) for name in _OF_NETWORK if name in given}
         if self.mutant:
             needed = ALL_MUTANTS[self.mutant].bounds
-            given = {name: getattr(needed, name) for name in ("servers", *OF_THE_CORE)} | given
+            given = {name: getattr(needed, name) for name in ("servers", *_OF_SERVERS)} | given
+        given["learners"] = given.get("membership", "none") != "none"
         try:
             bounds, mutant = replace(UNBOUNDED, **given), self.mutant or None
+            bounds.config(1)  # which refuses extensions that do not go together
             return Setup(bounds=bounds, properties=PROPERTY_NAMES, mutant=mutant, **network)
         except ValueError as error:
             raise AddressError(str(error)) from None
@@ -86,7 +90,7 @@ def cluster_of(setup: Setup) -> ClusterAddress:
     """The servers and the network of a check, without its limits on terms and logs."""
 
     def written(of: Setup) -> Iterator[tuple[str, str]]:
-        for name in ("servers", *OF_THE_CORE, "clocks", *_OF_NETWORK):
+        for name in ("servers", *_OF_SERVERS, "clocks", *_OF_NETWORK):
             value = getattr(of if name in _OF_NETWORK else of.bounds, name)
             yield name, "on" if value is True else str(value or "off")
 

@@ -6,9 +6,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, assert_never
 
+from model_check.explorer.membership import offered_changes, reason_of_members
 from model_check.explorer.moves import EVENTS, NUMBERED, Move, move_of
 from model_check.explorer.reasons import (
     RefusalReason,
+    Tally,
     reason_against,
     reason_for,
     reason_of_snapshot_or_read,
@@ -19,6 +21,7 @@ from model_check.oracle.adapter.observed import Arrival, ForeignMessage, underst
 from model_check.oracle.describe import (
     AnyMessage,
     describe_log,
+    describe_members,
     describe_output,
     server_name,
 )
@@ -28,11 +31,13 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
+    ChangeRefused,
     ClientRequest,
     Command,
     Follower,
     InstallSnapshot,
     Leader,
+    Members,
     NodeId,
     NodeState,
     NotLeader,
@@ -49,6 +54,7 @@ from raft_ref import (
     role_name,
 )
 from raft_ref.events import ExtensionEvent
+from raft_ref.members import members
 from spec.observation.disk import disk_of
 
 LABELS = {
@@ -103,6 +109,28 @@ def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
             continue
         elif position.subject.kind != "recording" and (move.word != "write" or disk_of(state)):
             yield Choice(label, reason=reason_against(state, event))
+    yield from _changes_of_members(position, server, possible)
+
+
+def _changes_of_members(
+    position: LivePosition, server: NodeId, possible: list[Any]
+) -> Iterator[Choice]:
+    """One choice with the changes that a leader accepts, and one for each reason to refuse some."""
+    log = position.servers[server - 1].log
+    old = log.members_at(log.last_index) or _everyone(position)
+    steps: dict[RefusalReason | None, list[tuple[Move, str]]] = {None: []}
+    for request in offered_changes(old, possible):
+        label = describe_members(request.members)
+        one = _choice(position, server, request, label, move_of(server, request))
+        for move, effects in one.steps:
+            steps.setdefault(one.reason, []).append((move, f"to {label}: {effects}"))
+    for reason, some in steps.items():
+        if some:
+            yield Choice("Refused changes" if reason else "Change the members", (*some,), reason)
+
+
+def _everyone(position: LivePosition) -> Members:
+    return Members.all_voting(range(1, len(position.servers) + 1))
 
 
 def _commands(position: LivePosition, possible: list[Any]) -> list[Command]:
@@ -167,24 +195,28 @@ def _choice(position: LivePosition, server: NodeId, event: Any, label: str, move
         (move._replace(choice=number), _effects(server, state, outcome, with_messages))
         for number, outcome in enumerate(outcomes)
     )
-    return Choice(label, steps, _reason(position, state, event, outcomes[0]))
+    return Choice(label, steps, _reason(position, server, event, outcomes[0]))
 
 
 def _reason(
-    position: LivePosition, state: NodeState, event: Any, outcome: SubjectOutcome
+    position: LivePosition, server: NodeId, event: Any, outcome: SubjectOutcome
 ) -> RefusalReason | None:
     """Another implementation does not show what it has counted: only its refusals have reasons."""
-    subject, majority = position.subject, len(position.servers) // 2 + 1
+    subject, state = position.subject, position.servers[server - 1]
     if subject.is_ours and outcome.failure is None:
-        config = subject.setup.bounds.config(1)
-        reason = reason_of_snapshot_or_read(config, state, event, outcome.state, outcome.outputs)
-        return reason or reason_for(state, event, outcome.state, outcome.messages, majority)
+        config = subject.setup.bounds.config(server)
+        step = config, state, event, outcome.state, outcome.outputs
+        reason = reason_of_members(*step) or reason_of_snapshot_or_read(*step)
+        tally = Tally(server, members(config, outcome.state))
+        return reason or reason_for(state, event, outcome.state, outcome.messages, tally)
     request = understood(event.message) if isinstance(event, Arrival) else None
     is_visible = subject.checker.unobserved.isdisjoint({"current_term", "voted_for", "log"})
     if not is_visible or not isinstance(request, RequestVote | AppendEntries):
         return None
     sent = tuple(filter(None, map(understood, outcome.messages)))
-    return reason_for(state, Receive(request), outcome.state, sent, majority)
+    return reason_for(
+        state, Receive(request), outcome.state, sent, Tally(server, _everyone(position))
+    )
 
 
 def _effects(
@@ -199,7 +231,7 @@ def _effects(
             found.append(f"applies entry {output.index}")
         elif isinstance(output, NotLeader):
             found.append(f"names as leader: {server_name(output.leader)}")
-        elif isinstance(output, Restore | ReadReady | ReadLost):
+        elif isinstance(output, Restore | ReadReady | ReadLost | ChangeRefused):
             found.append(describe_output(output))
     found += _described(outcome.messages) if with_messages else ()
     is_same = outcome.state == before and not outcome.messages

@@ -3,6 +3,9 @@
 A move is an event at a server, such as ``timeout-1``, ``request-1-v1`` or ``transfer-1-2``, or the
 fate of a message, such as ``deliver-3``. Messages are numbered in the order in which they are first
 sent. Where a server may take one of several steps, ``~2`` after the move names one, from 0.
+
+A change of the members names servers by digits: ``change-1-12`` asks S1 for the voters S1 and S2,
+``change-1-12to23`` for a joint configuration, and ``change-1-12plus3`` for S3 as a learner.
 """
 
 from __future__ import annotations
@@ -13,12 +16,14 @@ from dataclasses import astuple
 from typing import NamedTuple, TypeAlias
 
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
     LeaseExpired,
+    Members,
     QuorumCheck,
     ReadRequest,
     Restart,
@@ -55,11 +60,11 @@ class Move(NamedTuple):
     """An action of a run."""
 
     word: str
-    """One of `EVENTS`, `NUMBERED` or `FATES`, or ``request``."""
+    """One of `EVENTS`, `NUMBERED` or `FATES`, ``request`` or ``change``."""
     number: int
     """The server, or for a fate the message."""
     command: str = ""
-    """For one of `NUMBERED`, its number."""
+    """For one of `NUMBERED`, its number; for a change, the members."""
     choice: int = 0
 
     @property
@@ -67,6 +72,9 @@ class Move(NamedTuple):
         """The event of a move that is no fate."""
         if self.word in NUMBERED:
             return NUMBERED[self.word](int(self.command))
+        if self.word == "change" and (named := _MEMBERS.fullmatch(self.command)):
+            old, new, learners = (frozenset(map(int, each)) for each in named.groups(""))
+            return ChangeRequest(Members(new, old, learners))
         return EVENTS.get(self.word, ClientRequest(self.command))
 
     def __str__(self) -> str:
@@ -77,12 +85,18 @@ class Move(NamedTuple):
 Moves: TypeAlias = tuple[Move, ...]
 
 _MOVE = re.compile(r"([a-z-]+)-(\d{1,9})(?:-(\w{1,40}))?(?:~(\d{1,9}))?", re.ASCII)
+_MEMBERS = re.compile(r"(?:(\d+)to)?(\d+)(?:plus(\d+))?", re.ASCII)
 
 
 def move_of(server: int, event: ServerEvent, choice: int = 0) -> Move:
     """The move that names an event at a server."""
     if isinstance(event, ClientRequest):
         return Move("request", server, event.command, choice)
+    if isinstance(event, ChangeRequest):
+        groups = *event.members.halves, event.members.learners
+        new, old, learners = ("".join(map(str, sorted(each))) for each in groups)
+        named = (old and f"{old}to") + new + (learners and f"plus{learners}")
+        return Move("change", server, named, choice)
     for word, kind in NUMBERED.items():
         if type(event) is kind:
             return Move(word, server, str(*astuple(event)), choice)
@@ -107,7 +121,8 @@ def parse_moves(text: str) -> Moves:
 def _words_before(argument: str) -> tuple[str, ...]:
     if not argument:
         return (*EVENTS, *FATES)
-    return ("request", *NUMBERED) if argument.isdecimal() else ("request",)
+    words = ("request", "change") if _MEMBERS.fullmatch(argument) else ("request",)
+    return (*words, *NUMBERED) if argument.isdecimal() else words
 
 
 def _move(text: str) -> Move:

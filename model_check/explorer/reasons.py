@@ -6,6 +6,7 @@ mutant, too; if a mutant refuses for a reason of its own, there is none here.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from model_check.oracle.describe import server_name
@@ -13,6 +14,7 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Candidate,
+    ChangeRequest,
     ClientRequest,
     Compact,
     Config,
@@ -21,7 +23,9 @@ from raft_ref import (
     HeartbeatTimeout,
     InstallSnapshot,
     Leader,
+    Members,
     Message,
+    NodeId,
     NodeState,
     Output,
     PreCandidate,
@@ -56,6 +60,22 @@ class RefusalReason:
     rule: Rule | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class Tally:
+    """A server, and the members in force there."""
+
+    server: NodeId
+    members: Members
+
+    def of(self, others: Collection[NodeId]) -> str:
+        """How many voters the server and ``others`` are, and how many a quorum needs."""
+        new, old = (
+            f"{len(half & {self.server, *others})} of the {len(half) // 2 + 1}"
+            for half in self.members.halves
+        )
+        return f"{old} old and {new} new" if self.members.outgoing else new
+
+
 def _reason(text: str, rule: str | None = None) -> RefusalReason:
     return RefusalReason(text, None if rule is None else RULES_BY_ID[rule])
 
@@ -65,11 +85,11 @@ def reason_for(
     event: ServerEvent,
     after: NodeState,
     sent: tuple[Message, ...],
-    majority: int,
+    tally: Tally,
 ) -> RefusalReason | None:
     """The reason why a server in state ``before`` does no more on ``event`` than it does.
 
-    ``after`` and ``sent`` are the results of the step; ``majority`` is the size of one.
+    ``after`` and ``sent`` are the results of the step.
     """
     match event:
         case Receive(RequestVote()) if not sent and has_leader(before):
@@ -81,13 +101,13 @@ def reason_for(
             is_rejected = any(isinstance(m, AppendEntriesReply) and not m.success for m in sent)
             return _why_rejected(before, request) if is_rejected else None
         case Receive(RequestVoteReply() as reply):
-            return _why_not_elected(before, reply, after, majority)
+            return _why_not_elected(before, reply, after, tally)
         case Receive(AppendEntriesReply() as reply):
-            return _why_not_committed(before, reply, after, majority)
+            return _why_not_committed(before, reply, after, tally)
         case ClientRequest() if not isinstance(before.role, Leader) and after == before:
             return _reason("Only a leader appends commands.", "LOG-SOURCE")
         case _:
-            return _reason_of_feature(before, event, after, sent, majority)
+            return _reason_of_feature(before, event, after, sent, tally)
 
 
 def _reason_of_feature(
@@ -95,23 +115,25 @@ def _reason_of_feature(
     event: ServerEvent,
     after: NodeState,
     sent: tuple[Message, ...],
-    majority: int,
+    tally: Tally,
 ) -> RefusalReason | None:
     match event, before.role, after.role:
         case Receive(PreVote() as request), _, _:
             is_refused = any(isinstance(m, PreVoteReply) and not m.vote_granted for m in sent)
             return _why_no_pre_vote(before, request) if is_refused else None
         case Receive(PreVoteReply()), _, PreCandidate(votes):
-            counted = f"It has {len(votes)} of the {majority} pre-votes that it needs."
+            counted = f"It has {tally.of(votes)} pre-votes that it needs."
             return _reason(counted, "PREVOTE-QUORUM")
         case Receive(TimeoutNow(term=term)), _, _ if term < before.current_term and not sent:
             return _reason(_older(term, before), "TRANSFER-STANDS")
         case QuorumCheck(), Leader(active=active), Follower():
-            heard = f"Counting itself, it has heard from {len(active) + 1}, and needs {majority}."
+            heard = f"Counting itself, it has heard from {tally.of(active)} that it needs."
             return _reason(heard, "QUORUM-CHECK")
         case TransferRequest(), _, Leader(transferee=int(target)) if not sent:
             return _reason(f"S{target} has not acknowledged the whole log yet.", "TRANSFER-TARGET")
-        case ClientRequest(), Leader(transferee=int(target)), _ if after == before:
+        case ClientRequest() | ChangeRequest(), Leader(transferee=int(target)), _ if (
+            after == before
+        ):
             return _reason(f"It is handing over to S{target}.", "TRANSFER-TARGET")
         case _:
             return None
@@ -223,7 +245,7 @@ def _why_rejected(state: NodeState, request: AppendEntries) -> RefusalReason | N
 
 
 def _why_not_elected(
-    before: NodeState, reply: RequestVoteReply, after: NodeState, majority: int
+    before: NodeState, reply: RequestVoteReply, after: NodeState, tally: Tally
 ) -> RefusalReason | None:
     if reply.term != before.current_term and after != before:
         return None
@@ -234,13 +256,13 @@ def _why_not_elected(
     if not isinstance(before.role, Candidate):
         return _reason("The server is not a candidate any more.", "ELECT-CANDIDATE")
     if reply.vote_granted and isinstance(after.role, Candidate):
-        votes = len(after.role.votes_granted)
-        return _reason(f"It has {votes} of the {majority} votes that it needs.", "ELECT-QUORUM")
+        votes = tally.of(after.role.votes_granted)
+        return _reason(f"It has {votes} votes that it needs.", "ELECT-QUORUM")
     return None
 
 
 def _why_not_committed(
-    before: NodeState, reply: AppendEntriesReply, after: NodeState, majority: int
+    before: NodeState, reply: AppendEntriesReply, after: NodeState, tally: Tally
 ) -> RefusalReason | None:
     if reply.term < before.current_term:
         return _reason(_older(reply.term, before), "COMMIT-QUORUM") if after == before else None
@@ -249,9 +271,9 @@ def _why_not_committed(
     index = reply.match_index
     if index <= after.commit_index:
         return None
-    holders = 1 + sum(match >= index for match in after.role.match_index.values())
-    if holders < majority:
-        held = f"{holders} of the {majority} servers that it needs are known to hold entry {index}"
+    holders = frozenset(peer for peer, match in after.role.match_index.items() if match >= index)
+    if not tally.members.is_quorum(holders | {tally.server}):
+        held = f"{tally.of(holders)} servers that it needs are known to hold entry {index}"
         return _reason(f"Not committed: {held}.", "COMMIT-QUORUM")
     if after.log.term_at(index) != after.current_term:
         held = f"a majority holds {_entry(index, after.log.term_at(index))}"

@@ -95,6 +95,7 @@ def _bounds(position: LivePosition, goal: str) -> Bounds:
         values=2 if goal == VIOLATION else 1,
         max_writes=1 + max((len(disk.writes) for disk in disks if disk), default=0),
         restarts=goal in (VIOLATION, "lost_write") or "restart" in goal,
+        learners=given.learners and (goal == VIOLATION or "learner" in goal),
         redirects=goal in (VIOLATION, "redirect"),
     )
 

@@ -52,6 +52,10 @@ class Story:
             number = 1 + sum(move.word == "request" for move in self.moves)
             self.moves += (Move("request", server, f"v{number}"),)
 
+    def change(self, server: NodeId, members: str) -> None:
+        """A server is asked for other members, written as in a move."""
+        self.moves += (Move("change", server, members),)
+
     def send(self, source: NodeId, to: str, fate: str = "deliver") -> None:
         """The latest message of ``source`` to each server meets its fate."""
         for receiver in map(int, to):

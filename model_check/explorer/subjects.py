@@ -81,6 +81,13 @@ def subject_without(rule: str) -> ExploredSubject:
         reads="lease" if scope.leases else "index" if scope.rounds else "none",
         transfer=scope.transfers,
     )
+    if scope.configurations:
+        bounds = replace(
+            bounds,
+            membership="joint" if scope.joint else "single",
+            effective="apply" if scope.on_apply else "append",
+            voters=len(scope.configurations[0]),
+        )
     return ExploredSubject(
         "rules",
         f"anything that the rules allow, without {rule} ({scope})",

@@ -271,7 +271,7 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
         '{"type": null}',
         "at $.type: expected one of ElectionTimeout, HeartbeatTimeout, ClientRequest, Receive, "
         "Restart, ContactLost, QuorumCheck, TransferRequest, TransferTimeout, Compact, "
-        "ReadRequest, LeaseExpired; found null",
+        "ReadRequest, LeaseExpired, ChangeRequest; found null",
     ),
     ("an array as tag", decode_output, '{"type": []}', "at $.type: expected one of Send, Apply, "),
     (

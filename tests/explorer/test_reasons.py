@@ -8,6 +8,7 @@ import pytest
 
 from model_check.explorer.choices import Choice, arrival_of, events_at
 from model_check.explorer.moves import write_moves
+from raft_ref import ChangeRequest
 from tests.support.explorer import PAGES, position_of
 
 ELECTED = "timeout-1.deliver-1.deliver-3"
@@ -44,6 +45,11 @@ def choices(query: str) -> Iterator[Choice]:
         (str(PAGES.opened("read")), "READ-CONFIRMED"),
         (str(PAGES.opened("lease")), "LEASE-KEPT"),
         (f"{PAGES.opened('lease')}&at=", "LEASE-GRANT"),
+        (f"membership=single&run={ELECTED}", "MEMBERS-OWN-TERM"),
+        (f"membership=joint&run={ELECTED}", "MEMBERS-ADJACENT"),
+        (f"membership=joint&run={ELECTED}.change-1-123to12plus3", "MEMBERS-ONE"),
+        ("membership=single&voters=2", "CAMPAIGN-MEMBER"),
+        (f"{PAGES.opened('joint')}&at=14", "REMOVED-LEADER"),
         ("", "APPEND-LEADER"),
         ("", "LOG-SOURCE"),
     ],
@@ -51,6 +57,21 @@ def choices(query: str) -> Iterator[Choice]:
 def test_each_refusal_has_its_rule(query: str, rule: str) -> None:
     reasons = [each.reason for each in choices(query) if each.reason is not None]
     assert rule in {reason.rule.id for reason in reasons if reason.rule is not None}
+
+
+def test_a_joint_quorum_is_explained_by_its_halves() -> None:
+    reasons = [each.reason.text for each in choices(str(PAGES.opened("joint"))) if each.reason]
+    assert any("2 of the 2 old and 1 of the 2 new servers" in each for each in reasons)
+
+
+def test_each_offered_change_can_be_made() -> None:
+    query = f"membership=both&effective=apply&run={ELECTED}"
+    (offer,) = (each for each in choices(query) if each.label == "Change the members")
+    assert {"12", "12plus3", "123to3"} <= {move.command for move, _ in offer.steps}
+    for move, _ in offer.steps:
+        appended = position_of(f"{query}.{move}").servers[0].log.entries[0].members
+        assert appended is not None
+        assert move.event == ChangeRequest(appended)
 
 
 def test_figure_8_is_explained() -> None:
