@@ -119,6 +119,8 @@ class MonitorState:
         state = after_crash(self.state, self.disk, kept)
         is_same_term = state.current_term == self.state.current_term
         evidence = self.evidence if is_same_term else self.evidence.in_next_term()
+        if evidence.lease:
+            evidence = replace(evidence, lease=evidence.lease.after_crash(self.disk))
         return replace(self, state=state, evidence=evidence.up_to(kept))
 
     def possible_sources(self, name: str, reported: frozenset[str]) -> frozenset[UnknownMessage]:

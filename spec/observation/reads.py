@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
+from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
     ContactLost,
     ElectionTimeout,
@@ -69,6 +70,17 @@ class LeaseEvidence:
     def in_next_term(self) -> LeaseEvidence:
         """The evidence when the term changes."""
         return LeaseEvidence(promised_term=self.promised_term)
+
+    def after_crash(self, disk: AsyncDisk) -> LeaseEvidence:
+        """The evidence after a crash. No lease depends on a server whose answer was still waiting
+        for the leader's term to be written."""
+        is_unanswered = any(
+            each.round and self.promised_term == each.term > disk.durable.current_term
+            for write in disk.writes
+            for each in write.messages
+            if isinstance(each, AppendEntriesReply)
+        )
+        return replace(self, promised_term=None) if is_unanswered else self
 
     def updated(self, step: ReadStep) -> LeaseEvidence:
         """The evidence after a step."""
