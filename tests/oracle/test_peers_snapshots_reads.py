@@ -5,14 +5,22 @@ from __future__ import annotations
 import pytest
 
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.learn.exploration import Conformance
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
 from model_check.oracle.self_test.checks import self_test
 from model_check.raft.bounds import Bounds
 from spec.monitor.profiles import PROFILES
 from tests.support.paths import PEERS
-from tests.support.peers import OF_READS, OF_SNAPSHOTS, Build, explore, options_in, play, situations
+from tests.support.peers import (
+    OF_READS,
+    OF_SNAPSHOTS,
+    Build,
+    diagnoses,
+    explore,
+    options_in,
+    play,
+    situations,
+)
 from tests.support.schedules import played
 
 pytestmark = [pytest.mark.peers, pytest.mark.slow]
@@ -31,12 +39,6 @@ def scripted(script: str, max_term: int, max_log: int) -> Bounds:
 
 COMPACTION = scripted("timeout 1, request 1, compact 1, heartbeat 1", 1, 2)
 TWO_LEADERS = scripted("timeout 1, timeout 2, reads", 2, 0)
-
-
-def diagnoses(result: Campaign | Conformance) -> set[str]:
-    return {
-        each.breach.rule.id if each.breach else each.violation.property for each in result.findings
-    }
 
 
 @pytest.mark.parametrize(

@@ -98,13 +98,23 @@ def play(
     options: tuple[tuple[str, str], ...] = (),
     escalates: bool = True,
     ignored: frozenset[str] = frozenset(),
+    servers: int = 3,
+    voters: int | None = None,
 ) -> Campaign:
-    space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True, ignored=ignored)
-    adapter = Adapter(command=command, servers=3, options=options, step_timeout=10.0)
+    bounds = Bounds(servers=servers, voters=voters)
+    space = Setup(bounds=bounds, network=network, max_in_flight=9, rules=True, ignored=ignored)
+    adapter = Adapter(command=command, servers=servers, options=options, step_timeout=10.0)
     setup = ForeignSetup(
         adapter=adapter, space=space, profile=PROFILES[profile], escalates=escalates
     )
     return run_campaign(setup, Plan(kinds=kinds, walks=walks))
+
+
+def diagnoses(result: Campaign | Conformance) -> set[str]:
+    """The first broken rule of each finding, or else the violated property."""
+    return {
+        each.breach.rule.id if each.breach else each.violation.property for each in result.findings
+    }
 
 
 def options_in(text: str) -> tuple[tuple[str, str], ...]:
@@ -144,6 +154,7 @@ def _reads_at_stale_leader(run: ForeignReplay) -> bool:
 
 OF_SNAPSHOTS = {name for name, each in RULES_BY_ID.items() if each.group == "snapshot"}
 OF_READS = {name for name, each in RULES_BY_ID.items() if each.group == "read"}
+OF_MEMBERSHIP = {name for name, each in RULES_BY_ID.items() if each.group == "membership"}
 
 PRE_VOTE = (("pre_vote", "true"),)
 

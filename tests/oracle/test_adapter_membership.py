@@ -1,0 +1,235 @@
+"""Membership changes behind adapters."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import closing
+from dataclasses import replace
+from itertools import product
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.configurations import change_towards, is_requestable
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.protocol import InitOk
+from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
+from model_check.oracle.learn.exploration import conform
+from model_check.oracle.learn.replay import replay_schedule
+from model_check.oracle.play.membership import random_members
+from model_check.oracle.play.plan import Plan, named_runs
+from model_check.oracle.play.player import Player
+from model_check.oracle.schedules.episodes import play_random_schedules
+from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.oracle.schedules.writer import schedule_text
+from model_check.oracle.self_test.checks import self_test
+from model_check.oracle.setup import ForeignSetup, schedule_of, with_features
+from model_check.raft.bounds import Bounds, following
+from model_check.raft.check import Setup, check
+from model_check.raft.mutants import MUTANTS
+from model_check.studies.mutant_adapter import COMMAND
+from raft_ref import Log
+from raft_ref.extensions.membership import is_adjacent
+from tests.support.paths import PEERS
+from tests.support.peers import OF_MEMBERSHIP, diagnoses, options_in, play
+from tests.support.schedules import played
+
+REFERENCE = (sys.executable, str(PEERS / "reference/adapter.py"))
+CHANGING = (sys.executable, "-m", "tests.support.membership_adapter")
+SINGLE, JOINT, ON_APPLY = "single_server_changes", "joint_consensus", "members_on_apply"
+TWO_OF_THREE = Bounds(voters=2)
+slow = pytest.mark.slow
+
+
+def setup_of(command: tuple[str, ...], options: str, bounds: Bounds = TWO_OF_THREE) -> ForeignSetup:
+    adapter = Adapter(
+        command=command, servers=bounds.servers, options=options_in(options), step_timeout=30
+    )
+    return ForeignSetup(adapter=adapter, space=Setup(bounds=bounds, rules=True), confirmed_walks=1)
+
+
+# --- the protocol and schedules ------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("declared", "complaint"),
+    [
+        ({"reports": ["change"]}, "add joint_consensus or single_server_changes"),
+        ({"features": [SINGLE, "auto_leave"]}, "add joint_consensus to"),
+        ({"features": [JOINT], "unobservable": ["log"]}, "does not provide log"),
+        ({"features": [SINGLE, ON_APPLY]}, "does not provide applied"),
+    ],
+)
+def test_declarations_must_fit_together(declared: dict[str, Any], complaint: str) -> None:
+    fields: dict[str, Any] = {"unobservable": [], "unsupported": [], "states": [], **declared}
+    with pytest.raises(ValueError, match=complaint):
+        InitOk(in_reply_to=1, name="", **fields)
+
+
+def test_an_adapter_with_fixed_members_does_not_start_with_joiners() -> None:
+    with pytest.raises(AdapterFailed, match="only some servers are voters"):
+        setup_of(REFERENCE, "").adapter.start()
+
+
+def test_a_run_with_changes_is_saved_and_played_again() -> None:
+    steps = (
+        f"voters 2; option {JOINT}=true; timeout 1; settle; change 1 voters 1 2 learners 3; settle;"
+        "expect learners 3 = 3; change 1 voters 3; expect voters 1 = 1 2; "
+        "change 1 towards voters 2 3; settle; expect outgoing 2 = 2 1; "
+        "change 1 towards voters 2 3; settle; expect outgoing 2 =; expect follower 1"
+    )
+    result = played(steps.replace(";", "\n"), REFERENCE)
+    first = result.replay
+    assert (result.verdict, first.unjudged) == ("played", {})
+    assert played(schedule_text(first.setup, first.run), REFERENCE).replay.run == first.run
+    saved = schedule_of(first.setup, first.run)
+    assert (parse_schedule(write_schedule(saved).encode()), saved.voters) == (saved, 2)
+    assert replay_schedule(first.setup, saved).verdict is None
+
+
+@pytest.mark.parametrize(
+    ("text", "complaint"),
+    [
+        ("change 1 learners 2", "write it as: change SERVER"),
+        ("change 1 voters 4", "a server must be a number from 1 to 3"),
+        ("change 1 voters 1 learners 1", "both a voter and a learner"),
+        ("change 1 towards voters 1 outgoing 2", "leave them out"),
+        ("expect voters 1 > 2", "write it as: expect"),
+        ("voters 4\ntimeout 1", "only 3 servers"),
+    ],
+)
+def test_a_wrong_line_is_refused(text: str, complaint: str) -> None:
+    with pytest.raises(ScheduleError, match=complaint):
+        parse_text_schedule(text)
+
+
+@pytest.mark.parametrize("features", [{SINGLE}, {JOINT}, {SINGLE, JOINT}])
+def test_adjacent_changes_lead_to_any_goal(features: set[str]) -> None:
+    config, chance = with_features(Bounds(servers=4), features).config(1), Random(0)  # noqa: S311
+    for first, goal in product([random_members(range(1, 5), chance) for _ in range(15)], repeat=2):
+        old = first
+        for _ in config.servers:
+            new = change_towards(goal, Log(snapshot_members=old), features).members
+            assert is_requestable(new)
+            assert is_adjacent(config, old, new)
+            old = new
+        assert old == goal
+
+
+# --- the self-test -------------------------------------------------------------------------------
+
+
+def test_the_self_test_adds_a_learner_and_promotes_it() -> None:
+    result = self_test(setup_of(REFERENCE, f"{JOINT} {ON_APPLY} snapshots").adapter)
+    assert (result.verdict, result.warnings, result.events["change"]) == ("passed", (), 3)
+
+
+@pytest.mark.parametrize(
+    ("mistake", "complaint"),
+    [
+        ("ignores-voters", "the voters must be S1, S2, but"),
+        ("no-base", "must have the field 'snapshot_members'"),
+        pytest.param("never-changes", "no log got an entry with other members", marks=slow),
+        pytest.param("not-sent", "no entry in an AppendEntries had members", marks=slow),
+        pytest.param("not-applied", "no entry in applied had members", marks=slow),
+    ],
+)
+def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
+    result = self_test(setup_of(CHANGING, f"mistake={mistake}").adapter)
+    assert complaint in (result.failure.reason if result.failure else result.shortfalls[0])
+
+
+# --- played runs ---------------------------------------------------------------------------------
+
+
+@slow
+@pytest.mark.parametrize(
+    "options",
+    [
+        "membership=single snapshots disk=async",
+        "membership=joint auto_leave noop reads=lease transfer pre_vote check_quorum",
+        "membership=both effective=apply snapshots reads=index max_entries=3",
+    ],
+)
+def test_the_core_conforms_in_played_runs(options: str) -> None:
+    result = play(COMMAND, "mutants", "membership", walks=20, options=options_in(options))
+    assert (result.verdict, result.unjudged) == ("conforms", {})
+    assert result.vacuous.keys().isdisjoint(OF_MEMBERSHIP)
+
+
+@slow
+@pytest.mark.parametrize("style", ["joiners-know-nobody", "reports-little"])
+def test_a_legal_variation_is_not_accused(style: str) -> None:
+    options = options_in(f"style={style} {JOINT} auto_leave snapshots noop")
+    result = play(CHANGING, "membership", walks=25, options=options, voters=2)
+    assert (diagnoses(result), "second_configuration" in result.progress.reached) == (set(), True)
+
+
+@slow
+def test_random_runs_change_the_members_if_that_is_declared() -> None:
+    result = play(CHANGING, "partitions", walks=5, servers=4, voters=3)
+    assert (result.verdict, result.progress.runs["membership"]) == ("conforms", 5)
+    idle = play(CHANGING, "elections", walks=5)
+    assert idle.vacuous.keys() >= {"MEMBERS-ONE", "MEMBERS-ADJACENT"}
+
+
+def test_random_schedules_change_the_members() -> None:
+    coverage, finding = play_random_schedules(setup_of(REFERENCE, JOINT), 2, Deadline())
+    assert (finding, "joint_left" in coverage.reached) == (None, True)
+
+
+@slow
+@pytest.mark.parametrize(
+    "bug",
+    [
+        each.id
+        for each in MUTANTS.values()
+        if each.kind == "bug" and each.bounds.membership != "none"
+    ],
+)
+def test_a_known_bug_is_found_behind_the_adapter(bug: str) -> None:
+    bounds = MUTANTS[bug].bounds
+    setup = setup_of(COMMAND, f"mutant={bug}", Bounds(servers=bounds.servers, voters=bounds.voters))
+    plan = Plan(kinds=("mutants",), features=bounds.features, voters=bounds.voters)
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        breach = player.play(dict(named_runs(plan, bounds.servers))[f"mutants[{bug}]"]).breach
+    # Wrong members are reported before a quorum is counted by them.
+    assert breach is not None
+    assert breach.rule.id in (MUTANTS[bug].breaks, "MEMBERS-LATEST", "MEMBERS-APPLIED")
+
+
+@slow
+def test_a_broken_rule_is_followed_to_a_violated_property() -> None:
+    result = play(COMMAND, "membership", walks=20, options=options_in("mutant=two-changes-at-once"))
+    assert diagnoses(result) == {"MEMBERS-ONE"}
+    assert [each.is_broken_rule for each in result.findings] == [False, True]
+
+
+# --- explorations --------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("features", "bounds"),
+    [
+        (f"{SINGLE} {ON_APPLY}", following("timeout 1, change 1", servers=2, voters=1)),
+        pytest.param(SINGLE, Bounds(servers=2, voters=1, max_log=3, learners=True), marks=slow),
+        pytest.param(f"{JOINT} auto_leave", Bounds(servers=2, max_term=2), marks=slow),
+        pytest.param(
+            f"{JOINT} {ON_APPLY}", Bounds(servers=2, max_log=2, restarts=True), marks=slow
+        ),
+    ],
+)
+def test_the_counts_are_those_of_the_core(features: str, bounds: Bounds, tmp_path: Path) -> None:
+    bounds = replace(bounds, values=1)
+    own = check(Setup(bounds=with_features(bounds, features.split()))).exploration
+    assert "configuration_committed" in own.reached
+    for has_table in (False, True):
+        result = conform(setup_of(REFERENCE, features, bounds), table=tmp_path / "table")
+        found = result.exploration
+        assert (result.verdict, result.unjudged) == ("conforms", {})
+        assert (found.states, found.transitions) == (own.states, own.transitions)
+        assert (found.reached, not result.adapter_calls) == (own.reached, has_table)
