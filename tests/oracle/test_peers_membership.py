@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from model_check.cli.main import main
+from model_check.cli.main import run as run_command
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.play.plan import Plan, named_runs
 from model_check.oracle.play.player import Played, Player
@@ -117,7 +117,8 @@ def test_played_runs_catch_a_changed_line(mutant: str, rule: str, build: Build) 
 
 @pytest.mark.parametrize(
     ("mutant", "rule"),
-    [("elected-by-new-voters", "ELECT-QUORUM"), ("committed-by-new-voters", "COMMIT-QUORUM")],
+    # The first makes a follower leader without a candidacy.
+    [("elected-by-new-voters", "TERM-STEP-DOWN"), ("committed-by-new-voters", "COMMIT-QUORUM")],
 )
 def test_an_exploration_catches_a_changed_line(mutant: str, rule: str, build: Build) -> None:
     options = options_in(f"membership {BATCHES}")
@@ -155,7 +156,7 @@ def checked(lines: Iterable[bytes], directory: Path) -> tuple[int, dict[str, Any
     """The exit code and the report of ``raft-ref trace``."""
     trace, report = directory / "trace.ndjson", directory / "report.json"
     trace.write_bytes(b"".join(lines))
-    code = main(["trace", str(trace), "--profile", "etcd", "--json", str(report)])
+    code = run_command(["trace", str(trace), "--profile", "etcd", "--json", str(report)])
     return code, json.loads(report.read_text("utf-8"))
 
 

@@ -40,7 +40,7 @@ class ForeignSubject(Subject[Finding]):
     init: InitOk
     tested: SelfTest
     tables: Path
-    """The directory of the learnt steps, which all rungs with the same servers share."""
+    """The directory of the learnt steps, which all rungs with the same members share."""
     workers: int | None
     failure: AdapterFailed | None
     """The first fault of the adapter. After it, runs are still played, but nothing is explored."""
@@ -67,7 +67,8 @@ class ForeignSubject(Subject[Finding]):
         hidden = self.tested.hidden
         if any(each.observes & hidden for each in profile.departures):
             return False
-        return first_rule_violation(finding.run, RuleChecker(profile, hidden)) is None
+        checker = RuleChecker(profile, hidden, features=self.features)
+        return first_rule_violation(finding.run, checker) is None
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline
@@ -75,12 +76,15 @@ class ForeignSubject(Subject[Finding]):
         """Play the runs of ``rung``, or explore within its bounds."""
         if self.failure is not None and rung.plan is None:
             return RungResult(rung=rung, incomplete="skipped: the adapter has failed")
-        adapter = replace(self.setup.adapter, servers=rung.bounds.servers)
+        adapter = replace(
+            self.setup.adapter, servers=rung.bounds.servers, voters=rung.bounds.voters
+        )
         if adapter != self.setup.adapter:
             try:
                 adapter.start().close()
             except AdapterFailed:
                 reason = f"skipped: the adapter does not start with {adapter.servers} servers"
+                reason += f", {adapter.voters} of them voters" if adapter.voters else ""
                 return RungResult(rung=rung, incomplete=reason)
         space = replace(self.setup.space, bounds=self._adapted(rung), ignored=ignored)
         setup = replace(
@@ -110,7 +114,7 @@ class ForeignSubject(Subject[Finding]):
             result = _result(rung, played, played.stopped_by)
             return replace(result, size=played.progress.steps, reached=played.progress.reached)
         means = Means(workers=self.workers, eager=setup.space.network == "replayable")
-        table = self.tables / f"{rung.bounds.servers}.sqlite"
+        table = self.tables / f"{rung.bounds.servers}-{len(rung.bounds.initial_voters)}.sqlite"
         explored = conform(setup, Budget(deadline=deadline), means, table)
         found = explored.exploration
         result = _result(rung, explored, found.stopped_by)
@@ -123,11 +127,13 @@ class ForeignSubject(Subject[Finding]):
     def _adapted(self, rung: Rung) -> Bounds:
         """The rung's bounds, counted from the term and the log with which the servers start."""
         bounds = rung.bounds
-        # Compactions and reads multiply the states, and have explorations of their own.
+        # Compactions, reads and changes multiply the states, and have explorations of their own.
         if rung.plan is None and not bounds.snapshots and "snapshots" in self.features:
             bounds = replace(bounds, max_compactions=0)
         if rung.plan is None and bounds.reads == "none" and "read" in self.init.provided:
             bounds = replace(bounds, max_reads=0)
+        if rung.plan is None and bounds.membership == "none" and "change" in self.init.provided:
+            bounds = replace(bounds, max_changes=0)
         initial = Table(self.init, {}).initial[0]
         # A script would get stuck at a request if the entries of new leaders had filled the log.
         no_ops = bounds.max_term if bounds.script and any(map(_has_no_op, self.tested.steps)) else 0
