@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import time
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator
@@ -79,8 +80,15 @@ def explore(
         raise ValueError("the symbolic explorer needs a network whose links are independent")
     if system.node.count > MOST_SYMBOLIC_NODES:
         raise ContractError(f"at most {MOST_SYMBOLIC_NODES} nodes, not {system.node.count}")
+    budget, deadline = budget.begun()
     with without_garbage_collection():
-        return _SymbolicSearch(system, budget, on_progress).run()
+        search = _SymbolicSearch(system, budget, on_progress)
+        found = search.run()
+        # Freeing it takes long enough for the deadline's signal to come, and discard the result.
+        with deadline.finishing():
+            del search
+            gc.collect(0)
+    return found
 
 
 class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
@@ -123,9 +131,7 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
         with self._deadline.finishing():
             self._update_figures()
             found.verdict = verdict(found)
-            # Otherwise the garbage collector traverses the diagrams as soon as it is enabled again,
-            # and the deadline's signal would discard the result.
-            self._diagrams.collect([])
+            self._diagrams.collect([])  # faster than the garbage collector
         return found
 
     def _search(self) -> None:
