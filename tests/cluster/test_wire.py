@@ -183,7 +183,7 @@ GET = '["GET","k"]'
         (content(entries(Entry(1, "é"))).replace("é".encode(), b"\xed\xa0"), "UTF-8"),
         (changed(RaftFrame(APPEND_ENTRIES), entries=[[1]]), "length 3"),
         (changed(RaftFrame(APPEND_ENTRIES), entries=[[1, "", None, ""]]), "length 3"),
-        (content(entries(Entry(1, "[]", Members.all_voting([1])))), "a configuration entry"),
+        (content(entries(Entry(1, "[]", Members.all_voting([1])))), "Expected `null`"),
         (changed(RaftFrame(APPEND_ENTRIES), entries=[[MAX_NUMBER + 1, "", None]]), "`int` <="),
         (forward("[]"), "empty command"),
         (forward(""), "not a command"),

@@ -48,7 +48,7 @@ from raft_ref.schema import (
     fields_of,
     members_of,
 )
-from raft_ref.types import NodeId, Term
+from raft_ref.types import Members, NodeId, Term
 from raft_ref.wellformed import MalformedEvent, check_message
 
 MAX_FRAME = 8 * 2**20
@@ -149,7 +149,11 @@ def _type_of(shape: Shape) -> Any:
         case SetOf(Scalar(kind=Kind.SERVER)):
             return Annotated[frozenset[_Node], Meta(max_length=MAX_FRAME_ENTRIES)]
         case Record(value_type):
-            types = tuple(_type_of(each.shape) for each in fields_of(value_type))
+            shapes = (each.shape for each in fields_of(value_type))
+            # The members of this cluster never change, so no entry may name any.
+            types = tuple(
+                None if each == Nullable(Record(Members)) else _type_of(each) for each in shapes
+            )
             return tuple[types]  # type: ignore[valid-type] # dynamic
         case _:
             raise TypeError(f"fields of messages cannot have this shape: {shape}")
@@ -300,8 +304,6 @@ def _check(message: Message, config: Config, source: NodeId) -> None:
         commands = [entry.payload for entry in message.entries if entry.payload is not None]
         if len(commands) < len(message.entries):
             raise Malformed("an entry without a command, which no server of this cluster appends")
-        if any(entry.members for entry in message.entries):
-            raise Malformed("a configuration entry, but the members of this cluster never change")
         longest = max((len(command.encode()) for command in commands), default=0)
         if longest > MAX_ENTRY:
             raise Malformed(f"an entry of {longest:,} bytes; the limit is {MAX_ENTRY:,}")
