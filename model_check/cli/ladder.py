@@ -77,6 +77,7 @@ def ladder_deadline(context: click.Context) -> Deadline:
 
 def run_ladder(context: click.Context, subject: Subject[F], deadline: Deadline) -> Climb[F]:
     """Run the ladder, with a line on standard error after each rung."""
+    subject.profile.require(subject.features)
     if context.params["profile"] is not None:
         subject.fallbacks = ()
     return climb(

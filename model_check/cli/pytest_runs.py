@@ -42,6 +42,7 @@ from model_check.present.text.verdict_text import (
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
+from spec.monitor.profiles import ProfileError
 
 # --- requests and answers --------------------------------------------------------------------
 
@@ -133,7 +134,7 @@ def serve(requests: Iterable[bytes], answers: BinaryIO) -> None:
             return
         try:
             judged = _PlayedRuns(first)
-        except _NotUsable as error:
+        except (_NotUsable, ProfileError) as error:
             _write(answers, RefusedOption(complaint=str(error)))
             return
         _write(answers, NamedRuns(names=[name for name, _ in judged.runs]))

@@ -112,13 +112,15 @@ def _table(chosen: Iterable[Rule]) -> Table:
 
 
 def _profiles_table() -> Table:
-    columns = ("profile", "departure", "from the rule", "what is tolerated, and why")
+    columns = ("profile", "membership", "departure", "from the rule", "what is tolerated, and why")
     table = Table(*columns, show_lines=True)
     for profile in PROFILES.values():
+        variant = ["any"] if profile.membership is None else sorted(profile.membership) or ["fixed"]
+        about = profile.name, ", ".join(variant)
         for each in profile.departures:
-            table.add_row(profile.name, each.id, each.rule.id, each.statement)
+            table.add_row(*about, each.id, each.rule.id, each.statement)
         if not profile.departures:
-            table.add_row(profile.name, "none", "", "")
+            table.add_row(*about, "none", "", "")
     return table
 
 

@@ -50,6 +50,8 @@ class ForeignSetup:
     """How many random runs are repeated, each on a new process, if an exploration found nothing."""
 
     def __post_init__(self) -> None:
+        if self.space.rules:
+            self.profile.require(self.features)
         as_rules = JUDGED_AS_RULES.union(
             self.profile.replaced_properties if self.space.rules else ()
         )

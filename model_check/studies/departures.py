@@ -13,7 +13,7 @@ from typing import Literal, TypeAlias, cast
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.raft.monitored import StepChecker
 from model_check.studies.necessity import NECESSITY, Explored, SearchScope, explore_most_general
-from spec.monitor.profiles import Departure, Profile
+from spec.monitor.profiles import ON_APPLY, Departure, Profile
 from spec.monitor.run import MonitoredStep
 from spec.most_general.server import GUARDS
 from spec.observation.observed_step import ObservedStep
@@ -37,24 +37,78 @@ _EVEN = (
     SearchScope(servers=2, max_term=4, restarts=False),
     SearchScope(servers=4, restarts=False, candidates=(1, 2)),
 )
+_ONE_CHANGE = SearchScope(values=0, restarts=False, configurations=((1, 2, 3), (1, 2)), joint=True)
+_CHANGING = (
+    # The bug of 2015: the leaders of two terms each remove another voter.
+    SearchScope(
+        servers=4,
+        max_term=3,
+        values=0,
+        restarts=False,
+        configurations=((1, 2, 3, 4), (1, 3, 4), (1, 2, 3)),
+        candidates=(1, 2, 1),
+        participants=((1, 3, 4), (2, 3, 4), (1, 4)),
+    ),
+    # On append, a single change needs room for a command before it.
+    replace(
+        _ONE_CHANGE,
+        joint=False,
+        max_log=2,
+        values=1,
+        candidates=(1, 2),
+        participants=((1, 2), (2, 3)),
+    ),
+    SearchScope(
+        servers=2, max_log=2, restarts=False, configurations=((1,), (1, 2)), candidates=(1, 2)
+    ),
+    replace(_ONE_CHANGE, candidates=(1,), participants=((1, 2),)),
+    replace(_ONE_CHANGE, servers=2, restarts=True, configurations=((1, 2), (2,))),
+    replace(
+        _ONE_CHANGE,
+        servers=2,
+        max_log=2,
+        configurations=((1,), (2,)),
+        candidates=(1, 2),
+        participants=((1, 2), (2,)),
+    ),
+)
+"""Both kinds of change, whichever a profile names: the rules allow both to every server."""
 
 
 def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
-    """The scopes that show what each departed rule is needed for, and those for every profile."""
-    of_rules = (
+    """The scopes that show what each departed rule is needed for, those for every profile, and
+    those of its variant of membership."""
+    of_rules = [
         scope for each in profile.safety_departures for scope in NECESSITY[each.rule.id].searches
-    )
+    ]
     needs = {name for each in profile.departures for name in each.keeps.needs | each.promises.needs}
+    chosen = [*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ())]
+    if profile.membership:
+        chosen += [*_CHANGING, *map(_with_removal, filter(_has_other_feature, of_rules))]
+    on_apply = ON_APPLY in (profile.membership or ())
     scopes = (
         replace(
             each,
             reduced=True,
+            on_apply=on_apply and bool(each.configurations),
             direct_replies="direct_replies" in needs,
             commit_claims="commit_claims" in needs,
         )
-        for each in (*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ()))
+        for each in chosen
     )
     return tuple(dict.fromkeys(scopes))
+
+
+def _has_other_feature(scope: SearchScope) -> bool:
+    """Whether it has steps that no scope of `_CHANGING` has, among fixed members."""
+    has_more = bool(scope.features) or scope.asynchronous_disks or scope.redirects
+    return has_more and not scope.configurations
+
+
+def _with_removal(scope: SearchScope) -> SearchScope:
+    voters = tuple(range(1, scope.servers + 1))
+    changing = replace(scope, configurations=(voters, voters[:-1]), joint=True)
+    return replace(changing, max_log=max(scope.max_log, 1))
 
 
 @dataclass(frozen=True)
@@ -66,8 +120,14 @@ class ExploredProfile:
 
     @property
     def unused(self) -> tuple[str, ...]:
-        """The departures that no explored step has used, so that nothing is known of them."""
-        used = {name for each in self.explored for name in each.exploration.reached}
+        """The departures that no explored step has used, so that nothing is known of them. With a
+        variant of membership, only the scopes with changing members count."""
+        counted = (
+            each
+            for each in self.explored
+            if each.search.configurations or not self.profile.membership
+        )
+        used = {name for each in counted for name in each.exploration.reached}
         return tuple(each.id for each in self.profile.safety_departures if each.id not in used)
 
     @property

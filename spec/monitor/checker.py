@@ -29,7 +29,11 @@ from spec.rules.snapshot import snapshot_truthful, with_current_snapshots
 
 @dataclass(frozen=True, slots=True)
 class RuleChecker:
-    """Checks steps against rules, as far as they can be observed."""
+    """Checks steps against rules, as far as they can be observed.
+
+    Raises:
+        ProfileError: if the profile is not for the servers' variant of membership.
+    """
 
     profile: Profile = PAPER
     unobserved: frozenset[str] = frozenset()
@@ -42,6 +46,9 @@ class RuleChecker:
     """The ids of rules that are not checked."""
     features: frozenset[str] = frozenset()
     """The features that the servers claim (`raft_ref.features`), whose rules are checked, too."""
+
+    def __post_init__(self) -> None:
+        self.profile.require(self.features)
 
     @property
     def rules(self) -> tuple[Rule, ...]:

@@ -3,11 +3,15 @@
 A profile is a small set of *departures*. Each names a rule, the weaker rule that is kept instead,
 and why Raft stays safe. Properties of the cluster know no profiles: two leaders in one term violate
 Election Safety, whatever is tolerated. The built-in profiles are in ``spec/profiles``.
+
+A departure that is safe among fixed members need not be safe when they change. So a profile names
+its variant of membership, is explored with it, and is refused for servers of any other.
 """
 
 from __future__ import annotations
 
 import hashlib
+import json
 import shlex
 import tomllib
 from collections.abc import Callable, Iterator
@@ -15,15 +19,20 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from raft_ref.features import MEMBERSHIP
 from spec.monitor.conditions import StepConditions, parse_condition
 from spec.observation.observed_step import ObservedStep
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Mismatch, NotDecidable, Rule
 from spec.rules.vote import vote_once
 
+ON_APPLY = "members_on_apply"
+VARIANT_FEATURES = MEMBERSHIP | {ON_APPLY}
+"""The features that tell the protocols of membership apart."""
+
 
 class ProfileError(ValueError):
-    """A file is not a profile; the message says where and why."""
+    """A profile is not valid, or cannot be used; the message says where and why."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +76,26 @@ class Profile:
     name: str
     """The name of a built-in profile, or the path of a file."""
     departures: tuple[Departure, ...] = ()
+    membership: frozenset[str] | None = None
+    """Its variant, as some of `VARIANT_FEATURES`. Empty: only fixed members. None: any variant."""
+
+    def covers(self, features: frozenset[str]) -> bool:
+        """Whether it may be used for servers with these features."""
+        if self.membership is None or not features & MEMBERSHIP:
+            return True
+        is_same_protocol = (ON_APPLY in features) == (ON_APPLY in self.membership)
+        return is_same_protocol and features & MEMBERSHIP <= self.membership
+
+    def require(self, features: frozenset[str]) -> None:
+        """Raise `ProfileError` unless it `covers` these features."""
+        if not self.covers(features):
+            own = ", ".join(sorted(self.membership or ["fixed members"]))
+            used = json.dumps(sorted(features & VARIANT_FEATURES))
+            raise ProfileError(
+                f"the profile {self.name} is only for {own}, but these servers need one with "
+                f"membership = {used}: choose another, or put that line at the top of your file "
+                "and run raft-ref rules sufficient --departure on it"
+            )
 
     def departing_from(self, rule: Rule) -> Iterator[Departure]:
         """The departures from ``rule``."""
@@ -117,7 +146,7 @@ class Profile:
 
     @property
     def digest(self) -> str:
-        """A hash of the `safety_departures`, without ids and reasons."""
+        """A hash of the `safety_departures`, without ids and reasons, and of the variant."""
         meaning = sorted(
             (
                 each.rule.id,
@@ -126,7 +155,8 @@ class Profile:
             )
             for each in self.safety_departures
         )
-        return hashlib.sha256(repr(meaning).encode()).hexdigest()
+        variant = sorted(self.membership or ())
+        return hashlib.sha256(repr([*meaning, *variant]).encode()).hexdigest()
 
 
 def lock_of(path: Path) -> Path:
@@ -172,16 +202,33 @@ def parse_profile(name: str, text: str) -> Profile:
         ValueError: if it is not valid.
     """
     data = tomllib.loads(text)
-    tables = data.pop("departure", {})
+    tables, named = data.pop("departure", {}), data.pop("membership", None)
     if data or not isinstance(tables, dict):
-        raise ValueError("it must consist of tables such as [departure.my-name]")
+        raise ValueError(
+            "it must consist of membership = [...] and tables such as [departure.my-name]"
+        )
     departures = []
     for key, table in tables.items():
         try:
             departures.append(_departure(key, table))
         except ValueError as error:
             raise ValueError(f"departure {key}: {error}") from None
-    return Profile(name, tuple(departures))
+    return Profile(name, tuple(departures), _variant(named, [each.rule for each in departures]))
+
+
+def _variant(named: object, rules: list[Rule]) -> frozenset[str] | None:
+    """`Profile.membership`: as it is ``named``, or else as the departed rules imply."""
+    of_safety = [each for each in rules if not each.serves_liveness]
+    if named is None:
+        needed = frozenset[str]().union(*(each for rule in of_safety for each in rule.features))
+        if needed & VARIANT_FEATURES:
+            return MEMBERSHIP | (needed & VARIANT_FEATURES)
+        return frozenset() if of_safety else None
+    variant = frozenset(map(str, named) if isinstance(named, list) else ())
+    if not variant & MEMBERSHIP or not variant <= VARIANT_FEATURES:
+        kinds = " or ".join(sorted(MEMBERSHIP))
+        raise ValueError(f"membership must be a list with {kinds} or both, and perhaps {ON_APPLY}")
+    return variant
 
 
 def _departure(key: str, table: object) -> Departure:

@@ -430,8 +430,9 @@ TOLERATED = {
 
 
 def test_every_departure_is_tried() -> None:
-    departures = {each.id for profile in PROFILES.values() for each in profile.departures}
-    assert departures == set(TOLERATED)
+    """Those from rules of membership are in test_profile_variants.py."""
+    departures = (each for profile in PROFILES.values() for each in profile.departures)
+    assert {each.id for each in departures if each.rule.group != "membership"} == set(TOLERATED)
 
 
 @pytest.mark.parametrize("profile", PROFILES.values(), ids=PROFILES)

@@ -211,7 +211,7 @@ WIDER = {
 @pytest.mark.parametrize("name", WIDER)
 def test_a_wider_departure_is_refuted(name: str) -> None:
     profile = parse_profile("", WIDER[name])
-    scopes = scopes_for(profile)
+    scopes = [each for each in scopes_for(profile) if not each.configurations]
     # One of the scopes that judge it, or a part of the first.
     scope = {
         "claim that is not committed": scopes[1],

@@ -30,7 +30,7 @@ from raft_ref import (
 )
 from raft_ref.events import ExtensionEvent
 from raft_ref.messages import BasicMessage
-from spec.monitor.profiles import Profile
+from spec.monitor.profiles import Profile, ProfileError
 from spec.monitor.run import RuleViolation
 
 
@@ -83,7 +83,11 @@ class Player:
         hidden = self.table.hidden
         features = frozenset(self.table.init.features)
         self._space = replace(self._space, bounds=with_features(self._space.bounds, features))
-        checker = foreign_checker(self._space, self._profile, hidden)
+        try:
+            checker = foreign_checker(self._space, self._profile, hidden)
+        except ProfileError:
+            cluster.close()
+            raise
         self._checker = checker if self._space.rules else None
         self._servers = LiveServers(cluster, self.table)
         judged, _ = judgeable(self._space.chosen_properties, hidden)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Annotated, Literal
 
 from msgspec import Meta
@@ -95,6 +95,9 @@ class ProfilesReport(Report, frozen=True, kw_only=True):
 
     command: Literal["rules profiles"] = "rules profiles"
     profiles: Mapping[str, Sequence[DeparturePart]]
+    membership: Mapping[str, Sequence[str]]
+    """By name, the features of a profile's variant; none if it is only for fixed members. A profile
+    for any variant is left out."""
 
 
 def rules_report(rules: Iterable[Rule]) -> RulesReport:
@@ -102,7 +105,7 @@ def rules_report(rules: Iterable[Rule]) -> RulesReport:
     return RulesReport(rules=[_rule_part(rule) for rule in rules])
 
 
-def profiles_report(profiles: Iterable[Profile]) -> ProfilesReport:
+def profiles_report(profiles: Collection[Profile]) -> ProfilesReport:
     """The report of the profiles."""
     return ProfilesReport(
         profiles={
@@ -111,7 +114,10 @@ def profiles_report(profiles: Iterable[Profile]) -> ProfilesReport:
                 for each in profile.departures
             ]
             for profile in profiles
-        }
+        },
+        membership={
+            each.name: sorted(each.membership) for each in profiles if each.membership is not None
+        },
     )
 
 

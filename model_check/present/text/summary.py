@@ -38,6 +38,10 @@ def summary(result: CheckResult) -> str:
     profile = profile_named(result.setup.profile)
     tolerated = describe_departures(profile) if found.verdict == "holds" else ""
     notes = *warnings(found, result.vacuous), *notes_on_departures(profile)
+    if profile.membership and result.setup.bounds.membership == "none":
+        notes += (
+            f"note: {profile.name} allows changes of the members; --membership explores them",
+        )
     return "\n".join([_headline(result) + tolerated, *as_rows(rows), *notes])
 
 

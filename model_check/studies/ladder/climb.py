@@ -84,7 +84,8 @@ class Subject(ABC, Generic[F]):
         """`search`, without the faults that a fallback tolerates. If there are no others, that
         fallback is in force from now on, and the search is repeated."""
         result = self.search(rung, ignored, deadline)
-        for profile in self.fallbacks if self.profile is PAPER else ():
+        usable = (each for each in self.fallbacks if each.covers(self.features))
+        for profile in usable if self.profile is PAPER else ():
             others = tuple(
                 each
                 for each in result.faults

@@ -12,7 +12,7 @@ from model_check.raft.own_core import mutant_named
 from model_check.studies.ladder.climb import RungFault, RungResult, Subject
 from model_check.studies.ladder.rungs import RUNG_FEATURES, Rung
 from raft_ref import disk
-from spec.monitor.profiles import PAPER, Profile
+from spec.monitor.profiles import PAPER, VARIANT_FEATURES, Profile
 from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 
@@ -37,6 +37,10 @@ class CoreSubject(Subject[CheckResult]):
             self.features |= mutant_named(self.mutant).bounds.needed_features
         elif self.core is None:
             self.features = RUNG_FEATURES
+            if not self.profile.covers(self.features):
+                self.features = (self.features - VARIANT_FEATURES).union(
+                    self.profile.membership or ()
+                )
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline
@@ -46,6 +50,8 @@ class CoreSubject(Subject[CheckResult]):
             return RungResult(
                 rung=rung, incomplete="skipped: this core may need a synchronous disk"
             )
+        if not self.profile.covers(rung.bounds.features):
+            return RungResult(rung=rung, incomplete="skipped: the profile is for another variant")
         setup = Setup(
             bounds=rung.bounds,
             properties=PROPERTY_NAMES,

@@ -1,0 +1,114 @@
+"""Profiles and changing members: each is used only with the variant that it was explored with."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.kernel.explore import Exploration
+from model_check.studies.departures import ExploredProfile, explore_departures, scopes_for
+from model_check.studies.mutant_adapter import COMMAND
+from model_check.studies.necessity import Explored
+from raft_ref import HeartbeatTimeout, Log, Members, NodeState
+from raft_ref.features import MEMBERSHIP
+from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import BUILT_IN, ON_APPLY, PROFILES, VARIANT_FEATURES, parse_profile
+from spec.rules.membership import removed_leader, vote_stranger
+from tests.support.observed_steps import LEADER, append, request_vote, server, step
+
+SINGLE = 'membership = ["single_server_changes"]\n'
+EVEN = (BUILT_IN / "even-quorum.toml").read_text("utf-8")
+
+
+def dropping(rule: str) -> str:
+    return f'[departure.dropped]\nrule = "{rule}"\nreason = "None."'
+
+
+def among(state: NodeState, *voters: int) -> NodeState:
+    return state.with_log(Log(snapshot_members=Members.all_voting(voters)))
+
+
+@pytest.mark.parametrize("name", ["paper-single", "paper-joint", "etcd", "hashicorp", "ra"])
+def test_a_profile_tolerates_only_its_own_way_with_non_voters(name: str) -> None:
+    checker = RuleChecker(PROFILES[name], features=PROFILES[name].membership or frozenset())
+    leader, voter, learner = among(server(role=LEADER), 2), among(server(), 1), among(server(), 2)
+    steps = {
+        "etcd": (removed_leader, step(leader, HeartbeatTimeout(), leader, append(source=1))),
+        "hashicorp": (vote_stranger, step(voter, request_vote(term=2), voter)),
+        "ra": (vote_stranger, step(learner, request_vote(term=2), learner)),
+    }
+    for owner, (rule, taken) in steps.items():
+        assert (checker.check(rule, [taken]) is None) == (owner == name)
+
+
+@pytest.mark.parametrize(
+    ("rule", "variant"),
+    [
+        ("VOTE-STRANGER", None),
+        ("VOTE-ONCE", frozenset()),
+        ("MEMBERS-ONE", MEMBERSHIP),
+        ("CAMPAIGN-APPLIED", VARIANT_FEATURES),
+    ],
+)
+def test_the_rules_imply_a_variant(rule: str, variant: frozenset[str] | None) -> None:
+    assert parse_profile("", dropping(rule)).membership == variant
+
+
+@pytest.mark.parametrize(
+    "value", ["[]", '"joint_consensus"', f'["{ON_APPLY}"]', '["joint_consensus", 1]']
+)
+def test_a_wrong_variant_is_refused(value: str) -> None:
+    with pytest.raises(ValueError, match="membership must be"):
+        parse_profile("", f"membership = {value}")
+
+
+def test_a_lock_for_fixed_members_does_not_count_for_a_variant() -> None:
+    assert parse_profile("", SINGLE + EVEN).digest != PROFILES["even-quorum"].digest
+
+
+def test_a_departure_must_be_used_among_changing_members() -> None:
+    profile = parse_profile("", SINGLE + EVEN)
+    fixed, *_, changing = scopes_for(profile)
+    used = Explored(fixed, Exploration(reached={"half-commits": 1}), None)
+    assert ExploredProfile(profile, (used,)).unused == ("half-commits",)
+    assert ExploredProfile(profile, (replace(used, search=changing),)).unused == ()
+
+
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [
+        ("paper-single --membership single", 0),
+        ("paper-single --membership both", 2),
+        ("paper-joint --membership joint --effective apply", 2),
+        ("etcd --membership joint --effective apply", 0),
+        ("etcd --membership joint", 2),
+        ("even-quorum --membership single", 2),
+    ],
+)
+def test_another_variant_is_refused(
+    options: str, code: int, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(f"check --servers 1 --engine reference --rules --profile {options}".split()) == code
+    assert ("is only for" in capsys.readouterr().err) == bool(code)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["conform", "conform play", "conform explore"])
+def test_an_adapter_of_another_variant_is_refused(
+    command: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    options = f"{command} --profile even-quorum --option membership=single --"
+    assert run([*options.split(), *COMMAND]) == 2
+    assert "is only for fixed members" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "text", [SINGLE + EVEN, dropping("MEMBERS-OWN-TERM")], ids=["even", "2015"]
+)
+def test_changing_members_refute_a_departure(text: str) -> None:
+    profile = parse_profile("", text)
+    scopes = (each for each in scopes_for(profile) if each.configurations)
+    assert "violated" in (explore_departures(profile, each).exploration.verdict for each in scopes)
