@@ -36,7 +36,7 @@ from model_check.studies.liveness.table import (
     features_in,
     table_rows,
 )
-from raft_ref import NodeState
+from raft_ref import ChangeRequest, NodeState
 from raft_ref.events import ExtensionEvent
 
 RING, CLEARANCE = 44, 15
@@ -145,6 +145,9 @@ def _explorable(
 ) -> tuple[Setup, list[RaftAction]]:
     """The stem and one lap, without losses and without the timers that were not running."""
     bounds = bounds_with(cell.result.assumptions.servers, features_in(cell.column))
+    for first in cell.result.assumptions.configurations[:1]:
+        bounds = replace(bounds, voters=len(first.voters))
+        assert bounds.initial_log.snapshot_members == first, "the explorer cannot start so"
     actions: list[RaftAction] = [
         each.action
         for step in (*lasso.stem, *lasso.cycle)
@@ -156,6 +159,8 @@ def _explorable(
 
 def _is_offered(bounds: Bounds, moment: TimedMoment) -> bool:
     match moment.action, moment.before:
+        case Occur(_, ChangeRequest()), before:  # unless it is refused
+            return moment.outcome is not None and moment.outcome.state != before
         case Occur(server, event), NodeState() as state if isinstance(event, ExtensionEvent):
             return event in extension_events(replace(bounds, max_term=maxsize), server, state)
         case _:

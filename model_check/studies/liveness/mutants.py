@@ -111,13 +111,13 @@ _BUGS = (
     LivenessBug(
         "learner-refuses-vote",
         "all,single",
-        Assumptions(servers=4, dead="1", members="1+2+3+L4,1+2+3+4", max_losses=1),
+        Assumptions(servers=4, dead="1", members=SILENT_LEARNER.members, max_losses=1),
         "starvation",
     ),
     LivenessBug(
         "non-voter-campaigns",
         "single",
-        Assumptions(dead="1>3,2>3", members="1+2+L3", max_log=0),
+        Assumptions(dead="1>3,2>3", members="1+2,1+2+L3"),
         "livelock",
     ),
     LivenessBug("learner-promoted-too-early", "all,single", SILENT_LEARNER, "starvation"),
