@@ -142,6 +142,8 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     name: AdapterName
     features: DeclaredFeatures
     servers: Positive
+    voters: Positive
+    """How many of the servers are members at the start."""
     network: NetworkName
     schedules: Sequence[ScheduleKind]
     """The kinds of runs requested."""
@@ -241,6 +243,7 @@ def campaign_report(campaign: Campaign) -> CampaignReport:
         progress,
         **_judged(campaign),
         servers=campaign.setup.adapter.servers,
+        voters=len(campaign.setup.adapter.initial_voters),
         schedules=plan.kinds,
         walks=plan.walks,
         seed=plan.seed,

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from model_check.oracle.adapter.observed import describe_undelivered
 from model_check.oracle.coverage import Coverage, describe_shortfalls
 from model_check.oracle.play.campaign import Campaign, CampaignProgress
-from model_check.present.text.summary import describe_vacuous, reached_rows
+from model_check.present.text.summary import describe_servers, describe_vacuous, reached_rows
 from model_check.present.text.verdict_text import (
     VerdictText,
     describe_adapter,
@@ -23,7 +23,7 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
     setup, progress = campaign.setup, campaign.progress
     rows = (
         *describe_adapter(campaign.name, setup),
-        ("servers", f"{setup.adapter.servers}, {setup.space.network} network"),
+        ("servers", describe_servers(setup.space)),
         ("played", _describe_runs(campaign)),
         *coverage_rows(progress),
         ("steps", f"{progress.steps:,}, in {progress.seconds:.1f} s"),

@@ -84,6 +84,12 @@ _SWITCHES = {
 }
 
 
+def describe_servers(setup: Setup) -> str:
+    """The number of servers and of initial voters, and the network."""
+    voters = f" ({count(setup.bounds.voters, 'voter')} at first)" if setup.bounds.voters else ""
+    return f"{setup.bounds.servers}{voters}, {setup.network} network"
+
+
 def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = False) -> str:
     """The bounds in words, with those of the network; ``has_disk`` if an adapter reports one."""
     bounds = setup.bounds

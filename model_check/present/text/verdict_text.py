@@ -19,7 +19,12 @@ from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.summary import as_rows, describe_unreproduced, describe_violation
+from model_check.present.text.summary import (
+    as_rows,
+    describe_servers,
+    describe_unreproduced,
+    describe_violation,
+)
 from model_check.present.text.tables import show_table
 from spec.describe import describe_undecidable
 
@@ -195,7 +200,7 @@ def text_of_replay(redone: ReplayResult) -> VerdictText:
         otherwise += "; run raft-ref conform again, which adapts its runs to what your servers send"
     rows = (
         *describe_adapter(redone.name, setup),
-        ("servers", f"{space.bounds.servers}, {space.network} network"),
+        ("servers", describe_servers(space)),
         ("done again", f"{len(run.moments)} actions of a schedule"),
         ("properties", ", ".join(redone.judged)),
         ("rules", describe_rules(setup, redone.unjudged)),
