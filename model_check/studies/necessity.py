@@ -288,7 +288,8 @@ SUFFICIENT: tuple[SearchScope, ...] = (
         for on_apply, joint in product((False, True), repeat=2)
         for scope in (
             replace(_SHRINKING, restarts=not on_apply),
-            replace(HANDOVER, max_log=2, restarts=True, snapshots=True),
+            replace(HANDOVER, max_log=2, restarts=True),
+            replace(_PAIR, max_log=2, restarts=True, snapshots=True, candidates=(1, 2)),
         )
     ),
     replace(

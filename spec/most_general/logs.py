@@ -87,7 +87,9 @@ class LogCandidates:
         """The changes of the state machine in a step: first, all that it can apply."""
         log = step.after.state.log
         done = 0 if step.is_restart else step.before.evidence.last_applied
-        loads = step.advances_base and not step.compacts and log.snapshot_index > done
+        # A snapshot of its own may be from before a restart.
+        exists = not step.compacts or log.snapshot_index <= step.applied_before
+        loads = step.advances_base and exists and log.snapshot_index > done
         first = max(done, log.snapshot_index)
         entries = log.between(first, max(step.after.state.commit_index, step.applied_before))
         applied = tuple(Apply(index, each) for index, each in enumerate(entries, start=first + 1))
