@@ -27,8 +27,14 @@ BUGS: Mapping[str, Mutant] = {
 
 
 def bugs_within(bounds: Bounds) -> dict[str, Mutant]:
-    """Those of `BUGS` that need no other features than those of ``bounds``."""
-    return {name: BUGS[name] for name in known_bugs(bounds.features) if name in BUGS}
+    """Those of `BUGS` that need no other features than those of ``bounds``. On append and on apply
+    are two protocols, each with its own bugs."""
+    bugs = (BUGS[name] for name in known_bugs(bounds.features) if name in BUGS)
+    return {
+        each.id: each
+        for each in bugs
+        if each.bounds.membership == "none" or each.bounds.effective == bounds.effective
+    }
 
 
 def remembers(bug: Mutant) -> bool:

@@ -34,7 +34,7 @@ from spec.rules.rule import CoreFunction, Rule
 
 def cluster_of(bounds: Bounds) -> Bounds:
     """Those of ``bounds`` that describe the cluster itself, not what happens to it."""
-    kept = {"servers", "values", *OF_THE_CORE} - {"disk"}
+    kept = {"servers", "values", "voters", *OF_THE_CORE} - {"disk"}
     return Bounds(**{name: getattr(bounds, name) for name in kept})
 
 

@@ -25,7 +25,7 @@ from model_check.oracle.vectors.values import (
     Server,
     VectorPart,
 )
-from model_check.raft.bounds import Bounds, ReadKind
+from model_check.raft.bounds import Bounds, Effective, MembershipKind, ReadKind
 from raft_ref import Transition
 from raft_ref.codec import JSON, decode_transition
 from raft_ref.features import FEATURES
@@ -67,6 +67,11 @@ class BoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True):
     snapshots: bool = False
     reads: ReadKind = "none"
     max_rounds: Positive = 1
+    membership: MembershipKind = "none"
+    effective: Effective = "append"
+    auto_leave: bool = False
+    voters: Positive | None = None
+    learners: bool = False
 
     def as_bounds(self) -> Bounds:
         """The bounds for an explorer."""
