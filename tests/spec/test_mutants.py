@@ -188,8 +188,9 @@ def test_each_mutant_is_described_and_has_the_signature_it_replaces(each: Mutant
     )
 
 
-def test_each_rule_of_snapshots_and_reads_is_the_first_that_some_bug_breaks() -> None:
-    rules = (each for each in RULES_BY_ID.values() if each.group in ("snapshot", "read"))
+def test_each_rule_of_snapshots_reads_and_membership_is_the_first_that_some_bug_breaks() -> None:
+    groups = "snapshot", "read", "membership"
+    rules = (each for each in RULES_BY_ID.values() if each.group in groups)
     assert [each.id for each in rules if not catalogue.breaking(each)] == []
 
 
@@ -202,11 +203,11 @@ def test_a_legal_variant_of_a_feature_breaks_no_rule(name: str) -> None:
     setup = Setup(bounds=MUTANTS[name].bounds, mutant=name, rules=True)
     found = check(setup, means=Means(eager=True)).exploration
     assert found.verdict == "holds", found.violation
-    assert found.reached.keys() & {"snapshot_installed", "read"}
+    assert found.reached.keys() & {"snapshot_installed", "read", "second_configuration"}
 
 
 def test_the_docs_name_every_mutant_of_a_feature() -> None:
-    page = (ROOT / "docs/reference/snapshot-and-read-bugs.md").read_text("utf-8")
+    page = "".join(each.read_text("utf-8") for each in ROOT.glob("docs/reference/*-bugs.md"))
     assert [name for name in OF_FEATURES if f"`{name}`" not in page] == []
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.raft.bounds import following
-from model_check.raft.mutants.mutant import control, mutant
+from model_check.raft.mutants.mutant import mutant
 from raft_ref import Config, Leader, Members, NodeState, commit
 from raft_ref.extensions import membership
 from raft_ref.members import members
@@ -151,21 +151,3 @@ def joint_left_before_committed(config: Config, state: NodeState) -> Members | N
     if not config.auto_leave or not joint.outgoing:
         return None
     return replace(joint, outgoing=frozenset())
-
-
-@control(
-    membership.promotes_too_early,
-    rule="A new server catches up before it gets a vote (dissertation §4.2.1)",
-    bounds=single(
-        "timeout 1, request 1, change 1, change 1, timeout 2",
-        voters=2,
-        learners=True,
-        configurations=("1+2+3",),
-    ),
-)
-def learner_promoted_at_once(state: NodeState, leader: Leader, old: Members, new: Members) -> bool:
-    """A leader promotes a learner that has not caught up.
-
-    Commits may have to wait for it, but the quorums overlap as with any other new voter.
-    """
-    return False
