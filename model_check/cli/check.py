@@ -66,7 +66,7 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.option import options_of
 from model_check.raft.system import AnyDiskAction
 from model_check.studies.ladder.core import CoreSubject
-from model_check.studies.ladder.rungs import RUNG_FEATURES
+from model_check.studies.ladder.rungs import DEPTHS, RUNG_FEATURES
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
 
@@ -161,8 +161,8 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
     "features",
     type=click.Choice(sorted(RUNG_FEATURES)),
     multiple=True,
-    help="Your --core or --mutant has this feature, so the ladder runs its rungs, too; may be "
-    "repeated.",
+    help="The core has this feature, so the ladder runs its rungs, too; may be repeated. The "
+    "reference core needs this only for membership changes.",
 )
 @show_option
 @json_option
@@ -253,7 +253,10 @@ def _save(result: CheckResult, path: Path | None) -> None:
 
 
 def _check_ladder(context: click.Context, subject: CoreSubject) -> int:
-    result, show = run_ladder(context, subject, ladder_deadline(context)), context.params["show"]
+    deadline = ladder_deadline(context)
+    if subject.is_reference and (deadline.seconds or 0) > DEPTHS["standard"]:
+        subject.add_features(RUNG_FEATURES)
+    result, show = run_ladder(context, subject, deadline), context.params["show"]
     write_junit(context, as_junit(result, describe_core_finding))
     if write_json(core_ladder_report(result), context.params["json_path"]):
         click.echo(summary_of_core_ladder(result), err=show != "table")

@@ -185,13 +185,27 @@ def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None
     assert len(written("check_report")[0]["findings"]) == 1
 
 
-@pytest.mark.parametrize("declared", [(), ("snapshots",), ("lease_reads", "transfer")])
+@pytest.mark.parametrize(
+    "declared", [(), ("snapshots",), ("lease_reads", "transfer"), ("joint_consensus",)]
+)
 def test_a_core_gets_the_rungs_and_bugs_of_its_features_alone(declared: tuple[str, ...]) -> None:
     subject = CoreSubject(core="raft_ref:step", features=frozenset(declared))
     rungs = ladder("core", 1, subject.features)
     assert {name for each in rungs for name in each.bounds.needed_features} == {*declared}
     bugs = Climb(subject=subject, planned=rungs).detection.missed
     assert {name for bug in bugs for name in MUTANTS[bug].bounds.needed_features} == {*declared}
+
+
+def test_the_members_of_the_reference_core_change_only_on_request() -> None:
+    for declared, kinds in [((), {"none"}), (("joint_consensus",), {"none", "joint"})]:
+        rungs = ladder("core", 1, CoreSubject(features=frozenset(declared)).features)
+        assert {each.bounds.membership for each in rungs} == kinds
+
+
+def test_a_core_that_changes_members_on_apply_is_not_judged_on_append() -> None:
+    subject = CoreSubject(mutant="campaign-waits-for-apply")
+    result = subject.search(rung_named("core", "changes"), frozenset(), Deadline())
+    assert result.incomplete == "skipped: this core changes members on apply"
 
 
 def test_a_harmless_departure_is_a_note(

@@ -13,6 +13,7 @@ from model_check.present.text.verdict_text import VerdictText, describe_adapter,
 from model_check.raft.check import CheckResult
 from model_check.studies.ladder.climb import Climb, F, RungResult
 from model_check.studies.ladder.foreign import ForeignSubject
+from raft_ref.features import MEMBERSHIP
 
 CORE_VERDICTS: dict[str, Verdict] = {
     "passed": "holds",
@@ -70,7 +71,10 @@ def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
         headline = describe_core_finding(result.faults[0].finding)
     elif result.outcome == "passed":
         headline += describe_departures(result.subject.profile)
-    return "\n".join([headline, *as_rows(_rows(result)), *notes_on_profile(result)])
+    rows = [*_rows(result)]
+    if not result.faults and MEMBERSHIP.isdisjoint(result.subject.features):
+        rows.append(("members", "fixed in all these rungs; --feature adds membership changes"))
+    return "\n".join([headline, *as_rows(rows), *notes_on_profile(result)])
 
 
 def notes_on_profile(result: Climb[F]) -> Iterator[str]:

@@ -10,7 +10,7 @@ from model_check.raft.check import CheckResult, Means, Setup, check
 from model_check.raft.monitored import core_steps
 from model_check.raft.own_core import mutant_named
 from model_check.studies.ladder.climb import RungFault, RungResult, Subject
-from model_check.studies.ladder.rungs import RUNG_FEATURES, Rung
+from model_check.studies.ladder.rungs import USUAL_FEATURES, Rung
 from raft_ref import disk
 from spec.monitor.profiles import PAPER, VARIANT_FEATURES, Profile
 from spec.monitor.run import rule_violations
@@ -29,18 +29,26 @@ class CoreSubject(Subject[CheckResult]):
     workers: int | None = None
     profile: Profile = PAPER
     features: frozenset[str] = frozenset()
-    """Those that the user declares. The unchanged core has all, a mutant those of its bounds."""
+    """Those that the user declares. The unchanged core also has `USUAL_FEATURES`, a mutant those
+    of its bounds."""
     kind = "core"
 
     def __post_init__(self) -> None:
         if self.mutant is not None:
             self.features |= mutant_named(self.mutant).bounds.needed_features
-        elif self.core is None:
-            self.features = RUNG_FEATURES
-            if not self.profile.covers(self.features):
-                self.features = (self.features - VARIANT_FEATURES).union(
-                    self.profile.membership or ()
-                )
+        elif self.is_reference:
+            self.add_features(USUAL_FEATURES)
+
+    def add_features(self, features: frozenset[str]) -> None:
+        """Add these; of membership changes, only the variant that the profile is for."""
+        self.features |= features
+        if not self.profile.covers(self.features):
+            self.features = (self.features - VARIANT_FEATURES).union(self.profile.membership or ())
+
+    @property
+    def is_reference(self) -> bool:
+        """Whether it is the unchanged core, which has all features."""
+        return self.core is None and self.mutant is None
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline
@@ -52,6 +60,9 @@ class CoreSubject(Subject[CheckResult]):
             )
         if not self.profile.covers(rung.bounds.features):
             return RungResult(rung=rung, incomplete="skipped: the profile is for another variant")
+        is_on_append = rung.bounds.membership != "none" and rung.bounds.effective == "append"
+        if is_on_append and "members_on_apply" in self.features and not self.is_reference:
+            return RungResult(rung=rung, incomplete="skipped: this core changes members on apply")
         setup = Setup(
             bounds=rung.bounds,
             properties=PROPERTY_NAMES,

@@ -58,9 +58,8 @@ def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subj
     if kind == "core":
         yield CoreSubject(mutant=mutant, workers=1)
         return
-    features = (
-        (name, str(getattr(rung.bounds, name))) for name in ("snapshots", "reads", "transfer")
-    )
+    names = "snapshots", "reads", "transfer", "membership", "effective", "auto_leave"
+    features = ((name, str(getattr(rung.bounds, name))) for name in names)
     options = tuple(features) if mutant is None else (("mutant", mutant),)
     adapter = Adapter(command=COMMAND, servers=3, options=options, step_timeout=STEP_TIMEOUT)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
@@ -70,9 +69,8 @@ def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subj
 
 def is_worth_trying(rung: Rung, bug: str) -> bool:
     """Whether ``rung`` uses the features that ``bug`` needs. Played runs use all declared ones."""
-    return (
-        rung.plan is not None or rung.bounds.needed_features == MUTANTS[bug].bounds.needed_features
-    )
+    needed = MUTANTS[bug].bounds.needed_features
+    return rung.bounds.needed_features == needed if rung.plan is None else rung.is_for(needed)
 
 
 def measure_matrix(

@@ -13,6 +13,7 @@ from typing import Literal, TypeAlias
 
 from model_check.oracle.play.plan import Plan
 from model_check.raft.bounds import Bounds, following
+from model_check.studies.ladder.membership import SEARCHES
 
 SubjectKind: TypeAlias = Literal["core", "adapter"]
 Stage: TypeAlias = Literal["play", "plain", "compiled", "deep"]
@@ -227,6 +228,10 @@ _OF_FEATURES = (
     ),
 )
 
+_OF_MEMBERSHIP = tuple(
+    Rung(name, looks_for, "compiled", bounds) for name, (looks_for, bounds) in SEARCHES.items()
+)
+
 _OF_THE_CORE = (
     Rung(
         "snapshots-disks",
@@ -306,6 +311,13 @@ _PLAYS = (
         Plan(kinds=("mutants",)),
     ),
     Rung(
+        "known-changes-of-four",
+        "the bug of 2015, and others that need four voters",
+        "play",
+        Bounds(servers=4, membership="single"),
+        Plan(kinds=("mutants",)),
+    ),
+    Rung(
         "walks",
         "rare orders of events",
         "play",
@@ -322,11 +334,12 @@ _PLAYS = (
 )
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
-    "core": (*_EXPLORATIONS, *_OF_FEATURES, *_OF_THE_CORE),
+    "core": (*_EXPLORATIONS, *_OF_FEATURES, *_OF_THE_CORE, *_OF_MEMBERSHIP),
     # Another implementation may have far more states than the core.
     "adapter": (
         *_PLAYS,
         *_OF_FEATURES,
+        *_OF_MEMBERSHIP,
         *(
             replace(each, stage="compiled") if each.stage == "plain" else each
             for each in _EXPLORATIONS
@@ -335,5 +348,7 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
 }
 """In no particular order; see `model_check.studies.ladder.detection.ladder`."""
 
-RUNG_FEATURES = frozenset(name for each in _OF_FEATURES for name in each.bounds.needed_features)
+USUAL_FEATURES = frozenset(name for each in _OF_FEATURES for name in each.bounds.needed_features)
+"""The features whose rungs are run on the reference core without being asked for."""
+RUNG_FEATURES = USUAL_FEATURES.union(*(each.bounds.needed_features for each in _OF_MEMBERSHIP))
 """The features that have rungs of their own."""

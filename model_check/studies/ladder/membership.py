@@ -1,0 +1,117 @@
+"""The searches of the rungs in which the members change."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+from model_check.raft.bounds import Bounds, following
+
+_single = partial(following, membership="single", configurations=("1+2", "1"))
+_joint = partial(following, membership="joint", configurations=("1", "2"))
+_on_apply = partial(_single, effective="apply")
+
+_TWO_CHANGES = "timeout 1, change 1, change 1, timeout 2"
+_SNAPSHOT = "timeout 1, change 1, compact 1, heartbeat 1, timeout 3"
+_JOINT_SNAPSHOT = _joint(_SNAPSHOT, snapshots=True, configurations=("1",))
+
+SEARCHES: dict[str, tuple[str, Bounds]] = {
+    "changes": (
+        "changes that are too large, or overlap",
+        _single("timeout 1, request 1, change 1, change 1, restart 2, timeout 2"),
+    ),
+    "early-changes": (
+        "a change by a new leader",
+        _single("timeout 1, request 1, timeout 2, changes", servers=2, max_log=2),
+    ),
+    "learners": (
+        "learners that count, or are promoted too soon",
+        _single(
+            "timeout 1, request 1, change 1, change 1, timeout 2",
+            learners=True,
+            configurations=("1+2", "1+2+3"),
+        ),
+    ),
+    "lost-changes": (
+        "a configuration that is truncated",
+        _single(
+            "timeout 1, request 1, change 1, timeout 2, request 2",
+            max_log=2,
+            configurations=("1+3",),
+        ),
+    ),
+    "joint": (
+        "one half of a joint configuration taken for both",
+        _joint(
+            "timeout 1, timeout 2, change 1, change 1",
+            max_term=1,
+            learners=True,
+            configurations=("2",),
+        ),
+    ),
+    "joint-elections": (
+        "an election in a joint configuration",
+        _joint("timeout 1, change 1, timeout 2", learners=True, configurations=("1",)),
+    ),
+    "auto-leave": (
+        "a joint configuration that is left too soon",
+        _joint("timeout 1, change 1, timeout 2", servers=2, auto_leave=True),
+    ),
+    "on-apply": (
+        "members that lag behind the log",
+        _on_apply(
+            "timeout 1, change 1, change 1, restart 2, restart 1, timeout 2",
+            configurations=("1+2", "2"),
+        ),
+    ),
+    "on-apply-leaders": (
+        "a change that a new leader inherits",
+        _on_apply(
+            "timeout 1, change 1, heartbeat 1, timeout 2, change 2",
+            servers=2,
+            configurations=("1+2", "2"),
+        ),
+    ),
+    "on-apply-joint": (
+        "a joint configuration that is not applied",
+        _joint(_TWO_CHANGES, servers=2, effective="apply"),
+    ),
+    "on-apply-transfer": (
+        "a transfer to a server that has not applied a change",
+        _on_apply(
+            "timeout 1, change 1", servers=2, max_term=2, configurations=("2",), transfer=True
+        ),
+    ),
+    "changes-snapshots": (
+        "the members of a snapshot",
+        _single(
+            "timeout 1, request 1, change 1, compact 1, heartbeat 1, timeout 3",
+            voters=2,
+            configurations=("1+2+3",),
+            snapshots=True,
+        ),
+    ),
+    "joint-snapshots": ("a joint configuration in a snapshot", _JOINT_SNAPSHOT),
+    "on-apply-snapshots": (
+        "the members of a snapshot, on apply",
+        _on_apply(
+            "timeout 1, change 1, change 1, compact 1, heartbeat 1, timeout 3",
+            configurations=("1+3", "1"),
+            snapshots=True,
+        ),
+    ),
+    "on-apply-joint-snapshots": (
+        "a joint configuration in a snapshot, on apply",
+        replace(_JOINT_SNAPSHOT, effective="apply"),
+    ),
+    "changes-leases": (
+        "a lease that outlasts its voters",
+        _single(
+            "timeout 1, request 1, change 1, change 1, reads",
+            voters=1,
+            configurations=("1+2", "1+2+3"),
+            reads="lease",
+        ),
+    ),
+}
+"""By the name of the rung: what it looks for, and its bounds."""
