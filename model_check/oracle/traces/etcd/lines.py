@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from typing import Literal, TypeAlias
+
 from msgspec import Struct
 
 from model_check.oracle.traces.steps import (
@@ -21,6 +24,7 @@ from raft_ref import (
     RequestVoteReply,
     RoleName,
 )
+from raft_ref.types import Members
 
 MAX_DIGITS = 20
 """The most digits of a server's number, which has 64 bits."""
@@ -50,10 +54,20 @@ class EtcdMessage(Struct, frozen=True, rename={"source": "from", "log_term": "lo
     reject: bool
 
 
+class ServerChange(Struct, frozen=True):
+    """The part of a change that concerns one server."""
+
+    nid: str
+    action: Literal["AddNewServer", "RemoveServer", "AddLearner"]
+
+
 class ConfChange(Struct, frozen=True):
     """A change of the configuration."""
 
+    changes: tuple[ServerChange, ...] = ()
+    """Where it is proposed."""
     newconf: tuple[str, ...] = ()
+    """Where it is applied: the new voters."""
 
 
 class Details(Struct, frozen=True):
@@ -75,6 +89,16 @@ class EtcdEvent(Struct, frozen=True):
     msg: EtcdMessage | None = None
     prop: Details | None = None
 
+    @property
+    def change(self) -> ConfChange:
+        """The change that it is about; empty if there is none."""
+        return (self.prop or Details()).cc
+
+
+PlacedEvent: TypeAlias = tuple[Place, EtcdEvent]
+
+STARTING = ("InitState", "ApplyConfChange", "Ready", "BecomeFollower")
+"""The events of a server that starts."""
 
 ROLES: dict[str, RoleName] = {
     "StateFollower": "follower",
@@ -89,6 +113,16 @@ def number_of(place: Place, name: str) -> NodeId:
     if not name.isascii() or not name.isdecimal() or len(name) > MAX_DIGITS:
         raise TraceError(f"{place}: {name[:40]!r} is not the number of a server")
     return int(name)
+
+
+def numbers_of(place: Place, names: Iterable[str]) -> frozenset[NodeId]:
+    """The numbers of the servers with these names."""
+    return frozenset(number_of(place, name) for name in names)
+
+
+def members_in(place: Place, event: EtcdEvent) -> Members | None:
+    """The configuration of the server, without learners; None if the line does not show it."""
+    return Members(*(numbers_of(place, each) for each in event.conf[:2])) if event.conf else None
 
 
 def message_of(place: Place, event: EtcdEvent) -> ObservedMessage:

@@ -17,35 +17,39 @@ They were made for validation against a TLA+ model, and each line shows less tha
 - Pre-votes show only in the role; their messages and ``MsgTimeoutNow`` have no lines. The election
   that they start, and the term that a server learns from a refused pre-vote, count as effects of an
   election timeout. The rules of these features cannot be checked.
-- Learners are not named. A server whose configuration has the voters, but not itself, is a learner.
+- A configuration takes effect when it is applied. For how its entry is inferred, see `changes` and
+  `configurations`. Learners are not named.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
-from model_check.oracle.traces.etcd.lines import MAX_DIGITS, EtcdEvent, number_of
+from model_check.oracle.traces.claims import ALL_CLAIMS
+from model_check.oracle.traces.etcd.applying import AppliedConfigurations
+from model_check.oracle.traces.etcd.changes import with_explicit_changes
+from model_check.oracle.traces.etcd.configurations import Configurations
+from model_check.oracle.traces.etcd.lines import MAX_DIGITS, EtcdEvent, PlacedEvent, number_of
 from model_check.oracle.traces.etcd.steps import StepAssembler
 from model_check.oracle.traces.spilling import SpillingDict, SpillingList
 from model_check.oracle.traces.steps import (
     Place,
     PlacedLines,
-    Start,
     Trace,
     TraceError,
     TraceStep,
     TraceSteps,
-    UnmodelledEvent,
 )
 from raft_ref import (
     Index,
     NodeId,
-    Restart,
     Term,
 )
+from raft_ref.features import MEMBERSHIP
 
 
 class LoggedLine(Struct, frozen=True):
@@ -54,8 +58,9 @@ class LoggedLine(Struct, frozen=True):
     event: EtcdEvent | UnsetType = UNSET
 
 
-_NO_MEMBER_NEEDED = (Start, Restart, UnmodelledEvent)
-"""The causes of steps that also a server takes that has not yet joined the cluster."""
+_CLAIMS = replace(
+    ALL_CLAIMS, complete=ALL_CLAIMS.complete - {"apply"}, applies_only_configurations=True
+)
 _LINE = msgspec.json.Decoder(LoggedLine)
 _BARE = msgspec.json.Decoder(EtcdEvent)
 
@@ -74,24 +79,30 @@ def read(lines: PlacedLines) -> Trace:
             "no line has an event of etcd's, which writes them if it is built with the tag with_tla"
         )
     servers = _first_configuration(event for _, event in found)
-    steps, members, addresses = TraceSteps(), set(servers), set(servers)
-    for step in _steps(found, servers):
+    steps, addresses = TraceSteps(), set(servers)
+    for step in _steps(SpillingList(with_explicit_changes(found))):
         steps.append(step)
         addresses |= {step.server, *step.addresses}
-        if not isinstance(step.cause, _NO_MEMBER_NEEDED):
-            members.add(step.server)
-    names = {server: str(server) for server in sorted(addresses)}
-    return Trace(servers, steps, len(found), names, frozenset(members) - servers)
+    return Trace(
+        servers,
+        steps,
+        len(found),
+        names={server: str(server) for server in sorted(addresses)},
+        claims=dict.fromkeys(steps.by_server, _CLAIMS),
+        features=MEMBERSHIP | {"members_on_apply"},
+        joining=frozenset(steps.by_server) - servers,
+    )
 
 
-def _steps(
-    found: SpillingList[tuple[Place, EtcdEvent]], servers: frozenset[NodeId]
-) -> Iterator[TraceStep]:
-    term_at = _snapshot_terms(event for _, event in found)
+def _steps(found: SpillingList[PlacedEvent]) -> Iterator[TraceStep]:
+    term_at, configurations = _snapshot_terms(event for _, event in found), Configurations(found)
     assemblers: dict[NodeId, StepAssembler] = {}
     for place, event in found:
         server = number_of(place, event.nid)
-        assembler = assemblers.setdefault(server, StepAssembler(server, servers, term_at))
+        if server not in assemblers:
+            applied = AppliedConfigurations(configurations)
+            assemblers[server] = StepAssembler(server, applied, term_at)
+        assembler = assemblers[server]
         assembler.add(place, event)
         yield from assembler.take_steps()
     for assembler in assemblers.values():
@@ -115,7 +126,7 @@ def _first_configuration(events: Iterable[EtcdEvent]) -> frozenset[NodeId]:
     for event in events:
         if event.msg is not None:
             break
-        servers.update(event.prop.cc.newconf if event.prop is not None else ())
+        servers.update(event.change.newconf)
     numbers = (server for server in servers if server.isdecimal() and len(server) <= MAX_DIGITS)
     return frozenset(map(int, numbers))
 

@@ -7,10 +7,22 @@ from dataclasses import dataclass, field, replace
 
 from msgspec import UNSET
 
-from model_check.oracle.traces.etcd.lines import ROLES, EtcdEvent, message_of, vote_in
+from model_check.oracle.traces.etcd.applying import AppliedConfigurations
+from model_check.oracle.traces.etcd.changes import CHANGE_IN_BATCH
+from model_check.oracle.traces.etcd.configurations import NO_MEMBERS
+from model_check.oracle.traces.etcd.lines import (
+    ROLES,
+    STARTING,
+    EtcdEvent,
+    members_in,
+    message_of,
+    numbers_of,
+    vote_in,
+)
 from model_check.oracle.traces.steps import (
     Cause,
     LogBase,
+    LogChange,
     MessageArrival,
     MessageSent,
     ObservedFields,
@@ -21,6 +33,7 @@ from model_check.oracle.traces.steps import (
     UnmodelledEvent,
 )
 from raft_ref import (
+    ChangeRequest,
     ClientRequest,
     ElectionTimeout,
     HeartbeatTimeout,
@@ -29,6 +42,7 @@ from raft_ref import (
     Restart,
     Term,
 )
+from raft_ref.types import Members
 
 
 @dataclass(slots=True)
@@ -43,8 +57,7 @@ class _EtcdStepDraft:
 
 
 _PRE_CANDIDATE = "StatePreCandidate"
-_UNRELIABLE = ("InitState", "ApplyConfChange", "Ready", "Replicate")
-_BOOTSTRAP = ("InitState", "ApplyConfChange", "Ready", "BecomeFollower")
+_UNRELIABLE = ("InitState", "Ready", "Replicate")
 
 
 @dataclass(slots=True)
@@ -52,7 +65,7 @@ class StepAssembler:
     """The steps of one server."""
 
     server: NodeId
-    servers: frozenset[NodeId]
+    applied: AppliedConfigurations
     term_at: Callable[[str, Index], Term]
     """Gives the term of a snapshot's last entry, by server and index."""
     steps: list[_EtcdStepDraft] = field(default_factory=list)
@@ -68,12 +81,9 @@ class StepAssembler:
 
     def add(self, place: Place, event: EtcdEvent) -> None:
         """Add the next line of the server."""
-        feature = self._unmodelled(event)
-        if feature is not None:
-            self._begin(place, UnmodelledEvent(feature))
-        elif event.name == "InitState":
+        if event.name == "InitState":
             self._start(place)
-        elif self.is_starting and (event.name not in _BOOTSTRAP or event.role == _PRE_CANDIDATE):
+        elif self.is_starting and (event.name not in STARTING or event.role == _PRE_CANDIDATE):
             self.is_starting = False
             self._continue(place, event)
         elif not self.is_starting:
@@ -92,19 +102,6 @@ class StepAssembler:
         is_reliable = event.name.startswith(("Become", "Send", "Commit"))
         if become is not None and is_reliable and event.role != become.replace("Become", "State"):
             raise TraceError(f"{place}: the role is {event.role}, after {become}")
-
-    def _unmodelled(self, event: EtcdEvent) -> str | None:
-        """The feature that an event belongs to, if the rules do not cover it."""
-        changes = event.prop.cc.newconf if event.prop is not None else ()
-        servers = {*map(str, self.servers)}
-        voters, *outgoing = event.conf or ((),)
-        is_outsider = self.server not in self.servers and event.name not in _BOOTSTRAP
-        is_learner = {*voters} == servers  # if it is an outsider
-        is_new = not self.is_starting and {*changes} not in (set(), servers)
-        is_changing = event.name == "ChangeConf" or is_new or any(outgoing)
-        if is_changing or (is_outsider and not is_learner):
-            return "membership changes"
-        return None
 
     def _start(self, place: Place) -> None:
         if self.steps:
@@ -127,6 +124,10 @@ class StepAssembler:
             self._begin(place, MessageArrival(message_of(place, event), _digest(event)))
         elif event.name == "BecomeCandidate" or self._is_refused_pre_vote(event):
             self._begin(place, ElectionTimeout())
+        elif event.name == "ChangeConf":
+            self._begin(place, ChangeRequest(self.applied.configurations.appended(event).members))
+        elif event.name == CHANGE_IN_BATCH:
+            self._begin(place, UnmodelledEvent("a membership change proposed with other entries"))
         elif event.name == "Replicate" and not self._continues("BecomeLeader"):
             self._begin(place, ClientRequest(""))
         elif self._is_spontaneous(event) or not (self.is_open or event.name in _UNRELIABLE):
@@ -141,17 +142,26 @@ class StepAssembler:
         return last.state.term < event.state.term != brought
 
     def _is_spontaneous(self, event: EtcdEvent) -> bool:
-        """Whether an event is caused by a timer, though the last step is still open."""
+        """Whether an event is caused by a timer or the application, in an open step.
+
+        Applying a configuration is a step of its own, unless a snapshot brings it, which also
+        raises the commit index.
+        """
+        last = self.last
+        if event.name == "ApplyConfChange":
+            return not (self.is_open and last and last.state.commit < event.state.commit)
+        if self._continues("ApplyConfChange"):
+            return event.name != "Ready" and isinstance(self.steps[-1].cause, HeartbeatTimeout)
         if event.msg is not None and event.msg.type == "MsgHeartbeat":
             return not self.is_open or not isinstance(self.steps[-1].cause, HeartbeatTimeout)
         return event.name == "BecomeFollower" and not self._continues("Receive")
 
     def _continues(self, beginning: str) -> bool:
         """Whether the last step is open, and the name of its last line begins so."""
-        return self.is_open and self.steps[-1].lines[-1][1].name.startswith(beginning)
+        return self.is_open and self.last is not None and self.last.name.startswith(beginning)
 
     def _begin(self, place: Place, cause: Cause) -> None:
-        if not self.steps and not isinstance(cause, Start | UnmodelledEvent):
+        if not self.steps and not isinstance(cause, Start):
             raise TraceError(f"{place}: server {self.server} has an event before its InitState")
         self.steps.append(_EtcdStepDraft(place, cause))
         self.is_open = True
@@ -165,13 +175,21 @@ class StepAssembler:
             if isinstance(draft.cause, Start):
                 yield from self._starting(draft)
             else:
-                yield self._trace_step(draft)
+                yield self.applied.completed(self._trace_step(draft), draft.lines)
 
     def _starting(self, draft: _EtcdStepDraft) -> Iterator[TraceStep]:
         """A start. If the next step shows the state again, a step without a cause follows."""
         *_, (place, event) = (each for each in draft.lines if each[1].name != "Ready")
-        base = LogBase(event.log, self.term_at(event.nid, event.log))
-        state = replace(_state_in(event), last_log_index=UNSET, base=base if base.index else UNSET)
+        members = members_in(place, event) or Members(numbers_of(place, event.change.newconf))
+        state = replace(_state_in(event), last_log_index=UNSET)
+        entries = self.applied.configurations.bootstrapped.get(event.nid, [])
+        self.applied.first, self.applied.index = members, event.state.commit
+        if len(entries) == event.log > 0:
+            log = LogChange(1, tuple(each.entry for each in entries))
+            state = replace(state, base=LogBase(0, 0, NO_MEMBERS), log=log)
+        else:
+            term = self.term_at(event.nid, event.log) if event.log else 0
+            state = replace(state, base=LogBase(event.log, term, members))
         yield TraceStep(draft.place, self.server, draft.cause, state)
         if draft.next is not None:
             yield TraceStep(place, self.server, HeartbeatTimeout(), _state_in(draft.next))
@@ -182,11 +200,15 @@ class StepAssembler:
             for place, event in draft.lines
             if event.name.startswith("Send")
         ]
+        state = _state_after(draft)
+        if isinstance(draft.cause, ChangeRequest):
+            appended = self.applied.configurations.appended(draft.lines[0][1])
+            state = replace(state, log=LogChange(appended.index, (appended.entry,)))
         return TraceStep(
             draft.place,
             self.server,
             draft.cause,
-            _state_after(draft),
+            state,
             tuple(sent),
             intermediate=tuple(_states_within(draft)),
             last_line=draft.lines[-1][0],
