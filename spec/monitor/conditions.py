@@ -33,6 +33,7 @@ from raft_ref.messages import (
 )
 from raft_ref.types import NodeState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
+from spec.rules.membership import is_direct_change
 
 
 class Quantity(NamedTuple):
@@ -43,7 +44,9 @@ class Quantity(NamedTuple):
     """As in `spec.rules.rule.Rule`."""
     values: Callable[[ObservedStep], Iterable[object]]
     """One for each message that has it; a quantity of a state has exactly one."""
-    needs: Literal["direct_replies", "commit_claims", "even_servers"] | None = None
+    needs: Literal["direct_replies", "commit_claims", "even_servers", "configurations"] | None = (
+        None
+    )
     """The kind of `spec.most_general.scope.Scope` without which it is not explored."""
 
 
@@ -106,6 +109,13 @@ def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
     members = step.committing_members
     lacking = (members.voters | members.outgoing) - step.holders(step.after.state.commit_index)
     yield not members.is_quorum(lacking)
+
+
+def _commit_is_on_old_quorum(step: ObservedStep) -> Iterator[bool]:
+    after, index = step.after, step.after.state.commit_index
+    old, is_on_append = after.members_at(index - 1), after.evidence.effective_index is None
+    is_changing = is_on_append and is_direct_change(old, after.members)
+    yield is_changing and old.is_quorum(step.holders(index))
 
 
 def _commit_term(step: ObservedStep) -> Iterator[int]:
@@ -174,6 +184,9 @@ QUANTITIES: Mapping[str, Quantity] = {
     "commit.term": Quantity("term", "log commit_index", _commit_term),
     "commit.is_on_half": Quantity(
         "truth", "current_term log commit_index", _commit_is_on_half, "even_servers"
+    ),
+    "commit.is_on_old_quorum": Quantity(
+        "truth", "current_term log commit_index", _commit_is_on_old_quorum, "configurations"
     ),
     "sent.match_index": Quantity(
         "index",

@@ -15,7 +15,7 @@ type cluster struct {
 	servers []*server
 }
 
-func startCluster(names []string, t *trace) (*cluster, error) {
+func startCluster(names []string, voters int, t *trace) (*cluster, error) {
 	c := &cluster{trace: t, network: newNetwork()}
 	var all raft.Configuration
 	for _, name := range names {
@@ -24,10 +24,13 @@ func startCluster(names []string, t *trace) (*cluster, error) {
 		c.servers = append(c.servers, s)
 		all.Servers = append(all.Servers, raft.Server{ID: raft.ServerID(name), Address: s.address()})
 	}
-	for _, s := range c.servers {
+	all.Servers = all.Servers[:voters]
+	for _, s := range c.servers[:voters] {
 		if err := s.bootstrap(all); err != nil {
 			return nil, err
 		}
+	}
+	for _, s := range c.servers {
 		if err := s.start("start", c.network, t); err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-// Three servers of hashicorp's Raft in one process, under faults, and a trace of what they do.
+// Servers of hashicorp's Raft in one process, under faults, and a trace of what they do.
 package main
 
 import (
@@ -58,6 +58,7 @@ func main() {
 	flag.BoolVar(&slowDisks, "slow-disks", false, "let leaders crash, and the disks of new ones be slow")
 	flag.Uint64Var(&snapshotThreshold, "snapshot-threshold", 0, "take a snapshot after so many entries")
 	flag.BoolVar(&oldSnapshots, "old-snapshots", false, "also deliver snapshots that a log already reaches")
+	changes := flag.Bool("changes", false, "begin with one voter of four servers, and change the members")
 	flag.Parse()
 	if *lines < 1 || flag.NArg() > 0 {
 		flag.Usage()
@@ -71,11 +72,17 @@ func main() {
 			fail(err)
 		}
 	}
-	names := []string{"a", "b", "c"}
-	t := newTrace(file, *lines, names)
-	c, err := startCluster(names, t)
+	names, voters := []string{"a", "b", "c"}, 3
+	if *changes {
+		names, voters = append(names, "d"), 1
+	}
+	t := newTrace(file, *lines, names[:voters], names[voters:])
+	c, err := startCluster(names, voters, t)
 	if err != nil {
 		fail(err)
+	}
+	if *changes {
+		go c.operator()
 	}
 	if slowDisks {
 		go c.crashLeaders()

@@ -28,13 +28,9 @@ func describe(request interface{}, to raft.ServerAddress) *message {
 			"entries": encode(r.Entries...), "leader_commit": r.LeaderCommitIndex,
 		}}
 	case *raft.InstallSnapshotRequest:
-		voters := []raft.ServerID{}
-		for _, s := range raft.DecodeConfiguration(r.Configuration).Servers {
-			voters = append(voters, s.ID)
-		}
 		return &message{string(r.Leader), string(to), "raft.InstallSnapshot", fields{
 			"term": r.Term, "last_included_index": r.LastLogIndex, "last_included_term": r.LastLogTerm,
-			"members": fields{"voters": voters},
+			"members": membersOf(raft.DecodeConfiguration(r.Configuration)),
 		}}
 	}
 	panic("a request of an unknown type") // transfers of leadership do not happen here

@@ -59,7 +59,8 @@ func (o *observer) begins(event string, disk *raft.InmemStore, snapshot raft.Sna
 	term, vote := termAndVote(disk)
 	o.step(line{Event: event}, func(s *state) {
 		after := log{snapshot.Index + 1, encode(logs...)}
-		*s = state{term, vote, "follower", new(uint64), after, snapshot.Index, snapshot.Term}
+		*s = state{term, vote, "follower", new(uint64), after, snapshot.Index, snapshot.Term,
+			membersOf(snapshot.Configuration)}
 	})
 }
 
@@ -99,13 +100,14 @@ func (o *observer) storesLog(from uint64, logs ...*raft.Log) {
 }
 
 // storesSnapshot shows a new snapshot. Raft keeps all entries after it.
-func (o *observer) storesSnapshot(index, term uint64) {
+func (o *observer) storesSnapshot(snapshot raft.SnapshotMeta) {
 	event := otherwise
-	if index < o.now().Log.From {
+	if snapshot.Index < o.now().Log.From {
 		event = "compact"
 	}
 	o.step(line{Event: event}, func(s *state) {
-		s.SnapshotIndex, s.SnapshotTerm = index, term
+		s.SnapshotIndex, s.SnapshotTerm = snapshot.Index, snapshot.Term
+		s.SnapshotMembers = membersOf(snapshot.Configuration)
 		s.endAtSnapshot()
 	})
 }

@@ -35,6 +35,7 @@ func (s *server) config() *raft.Config {
 	config.ElectionTimeout = 100 * time.Millisecond
 	config.LeaderLeaseTimeout = 100 * time.Millisecond
 	config.CommitTimeout = 15 * time.Millisecond
+	config.ShutdownOnRemove = false
 	config.MaxAppendEntries = 8
 	config.SnapshotThreshold = math.MaxUint64
 	if snapshotThreshold > 0 {

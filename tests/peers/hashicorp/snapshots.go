@@ -67,7 +67,7 @@ func (s *snapshotSink) Close() error {
 	s.store.byID[s.meta.ID] = s
 	if s.meta.Index > s.store.latest.Index {
 		s.store.latest = s.meta
-		s.store.observer.storesSnapshot(s.meta.Index, s.meta.Term)
+		s.store.observer.storesSnapshot(s.meta)
 	}
 	return nil
 }

@@ -15,11 +15,14 @@ type header struct {
 	Format   string   `json:"format"`
 	Version  int      `json:"version"`
 	Servers  []string `json:"servers"`
+	Joining  []string `json:"joining,omitempty"`
+	Features []string `json:"features"`
 	Complete []string `json:"complete"` // the events of which no line is missing
 }
 
 var allEvents = []string{
 	"start", "election_timeout", "heartbeat_timeout", "propose", "receive", "send", "apply",
+	"configurations",
 }
 
 // line is something that a server does, or that happens to it.
@@ -35,13 +38,14 @@ type line struct {
 
 // state is the state of a server, as far as its lines have shown it.
 type state struct {
-	CurrentTerm   uint64  `json:"current_term"`
-	VotedFor      *string `json:"voted_for"`
-	Role          string  `json:"role"`
-	CommitIndex   *uint64 `json:"commit_index,omitempty"`
-	Log           log     `json:"log"`
-	SnapshotIndex uint64  `json:"snapshot_index,omitempty"`
-	SnapshotTerm  uint64  `json:"snapshot_term,omitempty"`
+	CurrentTerm     uint64   `json:"current_term"`
+	VotedFor        *string  `json:"voted_for"`
+	Role            string   `json:"role"`
+	CommitIndex     *uint64  `json:"commit_index,omitempty"`
+	Log             log      `json:"log"`
+	SnapshotIndex   uint64   `json:"snapshot_index,omitempty"`
+	SnapshotTerm    uint64   `json:"snapshot_term,omitempty"`
+	SnapshotMembers *members `json:"snapshot_members,omitempty"`
 }
 
 // log is a log that is as before up to an index, and from there on has exactly these entries.
@@ -51,8 +55,9 @@ type log struct {
 }
 
 type entry struct {
-	Term    uint64 `json:"term"`
-	Command string `json:"command"`
+	Term    uint64   `json:"term"`
+	Command string   `json:"command"`
+	Members *members `json:"members,omitempty"`
 }
 
 // encode returns entries as the trace shows them. Raft adds some of its own to those of clients.
@@ -63,7 +68,11 @@ func encode(entries ...*raft.Log) []*entry {
 		if e.Type != raft.LogCommand {
 			command = own[e.Type]
 		}
-		encoded = append(encoded, &entry{e.Term, command})
+		var named *members
+		if e.Type == raft.LogConfiguration {
+			named = membersOf(raft.DecodeConfiguration(e.Data))
+		}
+		encoded = append(encoded, &entry{e.Term, command, named})
 	}
 	return encoded
 }
@@ -80,9 +89,9 @@ type trace struct {
 	full chan struct{} // closed after the last one
 }
 
-func newTrace(out io.Writer, lines int, servers []string) *trace {
+func newTrace(out io.Writer, lines int, servers, joining []string) *trace {
 	t := &trace{out: bufio.NewWriter(out), left: lines, full: make(chan struct{})}
-	t.write(header{"raft-ref", 1, servers, allEvents})
+	t.write(header{"raft-ref", 1, servers, joining, []string{"single_server_changes"}, allEvents})
 	return t
 }
 

@@ -11,7 +11,7 @@ import heapq
 import json
 import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -27,11 +27,16 @@ COMPLETE = ("start", "election_timeout", "heartbeat_timeout", "propose", "receiv
 """The events of which no line is missing. The log does not have the entries that are applied."""
 
 
-def entry(record: Json) -> Json:
+def members(servers: Iterable[str], names: Mapping[str, str]) -> Json:
+    """The configuration with these servers. There are no learners."""
+    return {"voters": sorted(names[each] for each in servers)}
+
+
+def entry(record: Json, names: Mapping[str, str]) -> Json:
     """An entry. Its command is its identifier, which a no-op and a configuration do not have."""
-    configuration = {name: record[name] for name in ("servers", "election_timer") if name in record}
-    command = json.dumps(configuration, sort_keys=True) if configuration else ""
-    return {"term": record["term"], "command": record.get("eid", command)}
+    command = str(record.get("election_timer", ""))
+    named = {"members": members(record["servers"], names)} if "servers" in record else {}
+    return {"term": record["term"], "command": record.get("eid", command), **named}
 
 
 def kind_and_fields(method: str, rpc: Json, names: Mapping[str, str]) -> tuple[str, Json]:
@@ -43,7 +48,7 @@ def kind_and_fields(method: str, rpc: Json, names: Mapping[str, str]) -> tuple[s
             return "RequestVoteReply", {"vote_granted": rpc["vote"] == rpc["to"]}
         case "append_request":
             same = ("prev_log_index", "prev_log_term", "leader_commit")
-            entries = [entry(each) for each in rpc["log"]]
+            entries = [entry(each, names) for each in rpc["log"]]
             return "AppendEntries", {name: rpc[name] for name in same} | {"entries": entries}
         case "append_reply":
             success = rpc["result"] == "OK"
@@ -53,7 +58,7 @@ def kind_and_fields(method: str, rpc: Json, names: Mapping[str, str]) -> tuple[s
             return "raft.InstallSnapshot", {
                 "last_included_index": rpc["last_index"],
                 "last_included_term": rpc["last_term"],
-                "members": {"voters": sorted(names[each] for each in rpc["last_servers"])},
+                "members": members(rpc["last_servers"], names),
             }
         case "install_snapshot_reply":
             return "AppendEntriesReply", {"success": True, "match_index": rpc["last_index"]}
@@ -172,7 +177,11 @@ class Server:
             case "append_request" if self.is_spontaneous(step, rpc):
                 return self.begin(time, "heartbeat_timeout")
             case "append_request" if rpc.get("comment") == "execute command":
-                command = entry(rpc["log"][0])["command"]
+                new = entry(rpc["log"][0], self.names)
+                if "members" in new and new["members"] != step.event.get("members"):
+                    log = {"from": rpc["prev_log_index"] + 1, "entries": [new]}
+                    return self.begin(time, "change", members=new["members"], state={"log": log})
+                command = new["command"]
                 if command and command != step.event.get("command"):
                     return self.begin(time, "propose", command=command)
             case _:
@@ -195,6 +204,8 @@ def records(database: Path) -> list[Json]:
 def stored_state(records: list[Json], names: Mapping[str, str]) -> Json:
     """The state that a server reads from its file: a snapshot, then the changes since."""
     snapshot, *changes = records
+    if "prev_index" not in snapshot:  # it has yet to join
+        snapshot = {"prev_index": 0, "prev_term": 0, "prev_servers": ()}
     first = snapshot["prev_index"] + 1
     term, vote, commit_index = snapshot["prev_term"], None, snapshot["prev_index"]
     entries: list[Json] = []
@@ -204,7 +215,7 @@ def stored_state(records: list[Json], names: Mapping[str, str]) -> Json:
         vote = record.get("vote", vote)
         commit_index = record.get("commit_index", commit_index)
         if "index" in record:  # also replaces the entries from there on
-            entries[record["index"] - first :] = [entry(record)]
+            entries[record["index"] - first :] = [entry(record, names)]
     return {
         "current_term": term,
         "voted_for": names[vote] if vote else None,
@@ -213,6 +224,7 @@ def stored_state(records: list[Json], names: Mapping[str, str]) -> Json:
         "log": {"from": first, "entries": entries},
         "snapshot_index": snapshot["prev_index"],
         "snapshot_term": snapshot["prev_term"],
+        "snapshot_members": members(snapshot["prev_servers"], names),
     }
 
 
@@ -222,12 +234,15 @@ def convert(directory: Path) -> Iterator[Json]:
     if not databases:
         raise SystemExit(f"{directory} has no files of record.py")
     names = {records(each)[0]["server_id"]: each.name[0] for each in databases}
+    joining = [each.name[0] for each in databases if "prev_index" not in records(each)[0]]
     # The log has every message and every start, and a reply belongs to the step that caused it.
     yield {
         "format": "raft-ref",
         "version": 1,
-        "servers": [*names.values()],
-        "complete": [*COMPLETE],
+        "servers": [name for name in names.values() if name not in joining],
+        "joining": joining,
+        "features": ["single_server_changes"],
+        "complete": [*COMPLETE, "configurations"],
         "synchronous": True,
     }
     servers = [Server(name, names) for name in names.values()]

@@ -54,6 +54,8 @@ class Cluster:
     starts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(SERVERS, 0))
     """By server: how many times it has started since the recording began."""
     written: int = 0
+    addresses: dict[str, str] = field(default_factory=dict)
+    """Those of the current members."""
 
     def create(self, election_timer: int) -> None:
         """Let the servers join one another, which is not part of the recording.
@@ -63,6 +65,7 @@ class Cluster:
         schema = self.directory / "schema"
         schema.write_text(json.dumps(SCHEMA))
         first, *others = free_addresses(len(SERVERS))
+        self.addresses = dict(zip(SERVERS, (first, *others), strict=True))
         timer = f"--election-timer={election_timer}"
         run("ovsdb-tool", timer, "create-cluster", self._database("a"), schema, first)
         for server, address in zip(SERVERS[1:], others, strict=True):
@@ -104,7 +107,7 @@ class Cluster:
 
     def restart(self) -> None:
         """Start the servers that were killed."""
-        for server in SERVERS:
+        for server in self.addresses:
             if server not in self.running:
                 self.start(server)
                 self._client(server, "wait", DATABASE, "connected")
@@ -120,6 +123,29 @@ class Cluster:
         """Let every server replace its log by a snapshot. The leader first passes leadership on."""
         for server in self.running:
             self._control(server, "ovsdb-server/compact")
+
+    def join(self) -> None:
+        """Let a new server join."""
+        server, (address,) = chr(ord(max(self.starts)) + 1), free_addresses(1)
+        others = self.addresses.values()
+        run("ovsdb-tool", "join-cluster", self._database(server), DATABASE, address, *others)
+        self.addresses[server], self.starts[server] = address, 0
+        self.start(server)
+        self._client(server, "wait", DATABASE, "connected")
+
+    def leave(self) -> None:
+        """Let a follower leave."""
+        self._remove(min(self.running.keys() - {self._leader()}))
+
+    def resign(self) -> None:
+        """Let the leader leave. It first passes its leadership on."""
+        self._remove(self._leader())
+
+    def _remove(self, server: str) -> None:
+        self._control(server, "cluster/leave", DATABASE)
+        self._client(server, "wait", DATABASE, "removed")
+        self._kill(server)
+        del self.addresses[server]
 
     def _database(self, server: str) -> Path:
         return self.directory / f"{server}.db"
@@ -156,7 +182,7 @@ class Cluster:
                 if "\nRole: leader\n" in self._control(server, "cluster/status", DATABASE):
                     return server
             time.sleep(0.05)
-        raise TimeoutError(f"no leader in {TIMEOUT} s; {len(self.running)} of 3 servers run")
+        raise TimeoutError(f"no leader in {TIMEOUT} s; {len(self.running)} servers run")
 
     def _client(self, server: str, command: str, *arguments: str) -> None:
         remote = f"unix:{self.directory / server}.client"
@@ -170,7 +196,7 @@ def main() -> None:
     """Record a run."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path, help="a new directory for the files")
-    steps = ("write", "load", "kill", "restart", "transfer", "compact")
+    steps = ("write", "load", "kill", "restart", "transfer", "compact", "join", "leave", "resign")
     parser.add_argument("steps", nargs="+", choices=steps, metavar="STEP", help=", ".join(steps))
     parser.add_argument("--seed", type=int, default=0, help="chooses the servers to write to")
     hasty = "let the first server start an election soon after the others have started"
