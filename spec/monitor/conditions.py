@@ -123,7 +123,7 @@ def _commit_term(step: ObservedStep) -> Iterator[int]:
 
 
 def _is_nonvoter(step: ObservedStep) -> Iterator[bool]:
-    yield not step.before.members.is_voter(step.before.id)
+    yield not any(each.members.is_voter(each.id) for each in (step.before, step.after))
 
 
 def _candidate_is_nonvoter(step: ObservedStep) -> Iterator[bool]:
@@ -217,7 +217,7 @@ QUANTITIES: Mapping[str, Quantity] = {
         lambda step: (each.term for each in _sent_votes(step) if each.committed),
         "commit_claims",
     ),
-    "nonvoter.self": Quantity("truth", "log", _is_nonvoter),
+    "nonvoter.self": Quantity("truth", "log", _is_nonvoter, "configurations"),
     "nonvoter.candidate": Quantity("truth", "log", _candidate_is_nonvoter),
     "self": Quantity("server", "", lambda step: [step.after.id]),
     "none": _constant("server", None),

@@ -268,6 +268,7 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         "commit",
         *(("vote",) if rule.group == "commit" else ()),
         *(("nonvoter",) if rule.serves_liveness else ()),
+        *(("nonvoter.self",) if rule.group == "vote" else ()),
     )
 
 

@@ -98,6 +98,8 @@ class LastCertain:
 class ClusterProperties:
     """The part of the history that the properties need."""
 
+    changes_members: bool = False
+    """Whether the members can change. Then a candidate may have no vote to give itself."""
     _leaders: SpillingDict[Term, NodeId] = field(default_factory=SpillingDict)
     _votes: SpillingDict[tuple[Term, NodeId], NodeId] = field(default_factory=SpillingDict)
     _positions: SpillingDict[tuple[Index, Term], LogPosition] = field(default_factory=SpillingDict)
@@ -183,7 +185,7 @@ class ClusterProperties:
                 yield from self._lead(message.term, message.source)
                 if not is_elided(message):
                     yield from self.snapshot(message.source, LogBase(index, term))
-            case RequestVote():
+            case RequestVote() if not self.changes_members:
                 yield from self._vote(message.term, message.source, message.source)
             case RequestVoteReply(vote_granted=True):
                 yield from self._vote(message.term, message.source, message.destination)

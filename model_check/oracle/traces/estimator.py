@@ -37,6 +37,7 @@ from raft_ref import (
     ReadRequest,
     Restart,
     Send,
+    Term,
 )
 from raft_ref.disk import AsyncDisk
 from raft_ref.types import Members
@@ -142,6 +143,14 @@ class EstimatedServer:
         """Whether it may be a quorum by itself."""
         alone = frozenset({self.server})
         return any(self._known(each).members.is_quorum(alone) for each in self.beliefs)
+
+    def stands_as_voter(self, term: Term) -> bool:
+        """Whether it is a candidate in ``term`` that has a vote in its own configuration."""
+        return all(
+            (each.role, each.current_term) == ("candidate", term)
+            and self._known(each).members.is_voter(self.server)
+            for each in self.beliefs
+        )
 
     def having_noted(self, event: ObservedEvent) -> EstimatedServer:
         """The server after an event that has not changed its state yet, but counts as evidence."""

@@ -141,12 +141,13 @@ class _TraceMonitor:
     potential: list[TraceViolation]
     """The steps that would be violations if no line were missing, and no step came apart."""
     chains: Chains = field(default_factory=lambda: Chains(SpillingDict(), SpillingDict()))
-    properties: ClusterProperties = field(default_factory=ClusterProperties)
+    properties: ClusterProperties = field(init=False)
     servers: dict[NodeId, TracedServer] = field(default_factory=dict)
     lookahead: Lookahead = field(init=False)
     reads: TracedReads = field(init=False)
 
     def __post_init__(self) -> None:
+        self.properties = ClusterProperties(self.trace.changes_members)
         self.lookahead = Lookahead(self.trace)
         self.reads = TracedReads(self.delivery, self.trace.is_chronological)
 
@@ -275,7 +276,7 @@ class _TraceMonitor:
         """Add the messages of a step to those that may arrive, and to what was promised."""
         for sent in step.sent:
             self.delivery.add(sent, possible_messages(sent, allowed))
-            self.servers[step.server].promises.add(sent.message)
+            self.servers[step.server].promise(sent.message)
 
     def _check_broken(self, context: StepContext) -> TraceViolation | InconclusiveStep | None:
         """The violation in a step that no rule allows; None if it is a potential one."""

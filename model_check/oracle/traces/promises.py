@@ -47,13 +47,14 @@ class Promises:
     shown_vote: Term = 0
     """The last term in which a state has shown a vote."""
 
-    def add(self, message: ObservedMessage) -> None:
-        """Add the promise that a message of the server makes, if it makes one."""
+    def add(self, message: ObservedMessage, *, counts_itself: bool) -> None:
+        """Add the promise that a message of the server makes, if it makes one. A request promises
+        the server's own vote only if the server ``counts_itself`` in the election."""
         match message:
             case RequestVote() | AppendEntries() | ElidedEntries() | InstallSnapshot():
                 request = message.request if isinstance(message, ElidedEntries) else message
                 self._begin(request.term)
-                if request.term == self.term:
+                if request.term == self.term and counts_itself:
                     self.voted_for = request.source
             case RequestVoteReply(vote_granted=True):
                 self._begin(message.term)

@@ -18,6 +18,7 @@ from model_check.oracle.traces.steps import (
     ElidedEntries,
     LogBase,
     ObservedFields,
+    ObservedMessage,
     OpaqueMessage,
     Start,
     Trace,
@@ -33,6 +34,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk
+from raft_ref.features import MEMBERSHIP
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.observation.disk import last_common_index
@@ -244,6 +246,14 @@ class TracedServer:
             self.is_certain = False  # it may have lost entries that it had not acknowledged
         if isinstance(context.event, Restart) and self.estimated.may_decide_alone:
             self.is_certain = False  # or a term in which it has led
+
+    def promise(self, message: ObservedMessage) -> None:
+        """The server sends a message. If it has lost its vote, it may still be elected without it
+        (dissertation §4.2.2)."""
+        counts_itself = MEMBERSHIP.isdisjoint(self.checker.features) or (
+            self.is_certain and self.estimated.stands_as_voter(term_of(message))
+        )
+        self.promises.add(message, counts_itself=counts_itself)
 
     def go_on_from(self, step: TraceStep, event: ObservedEvent, chains: Chains) -> None:
         """Take the server to be in the state that a step shows, however it came there."""

@@ -34,6 +34,9 @@ var snapshotThreshold uint64
 // another bug of the library.
 var oldSnapshots bool
 
+// changes lets an operator add, demote and remove servers.
+var changes bool
+
 func fail(err error) {
 	fmt.Fprintln(os.Stderr, "error:", err)
 	os.Exit(1)
@@ -58,7 +61,7 @@ func main() {
 	flag.BoolVar(&slowDisks, "slow-disks", false, "let leaders crash, and the disks of new ones be slow")
 	flag.Uint64Var(&snapshotThreshold, "snapshot-threshold", 0, "take a snapshot after so many entries")
 	flag.BoolVar(&oldSnapshots, "old-snapshots", false, "also deliver snapshots that a log already reaches")
-	changes := flag.Bool("changes", false, "begin with one voter of four servers, and change the members")
+	flag.BoolVar(&changes, "changes", false, "begin with one voter of four servers, and change the members")
 	flag.Parse()
 	if *lines < 1 || flag.NArg() > 0 {
 		flag.Usage()
@@ -73,7 +76,7 @@ func main() {
 		}
 	}
 	names, voters := []string{"a", "b", "c"}, 3
-	if *changes {
+	if changes {
 		names, voters = append(names, "d"), 1
 	}
 	t := newTrace(file, *lines, names[:voters], names[voters:])
@@ -81,7 +84,7 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
-	if *changes {
+	if changes {
 		go c.operator()
 	}
 	if slowDisks {

@@ -16,7 +16,7 @@ type header struct {
 	Version  int      `json:"version"`
 	Servers  []string `json:"servers"`
 	Joining  []string `json:"joining,omitempty"`
-	Features []string `json:"features"`
+	Features []string `json:"features,omitempty"`
 	Complete []string `json:"complete"` // the events of which no line is missing
 }
 
@@ -69,7 +69,7 @@ func encode(entries ...*raft.Log) []*entry {
 			command = own[e.Type]
 		}
 		var named *members
-		if e.Type == raft.LogConfiguration {
+		if e.Type == raft.LogConfiguration && changes {
 			named = membersOf(raft.DecodeConfiguration(e.Data))
 		}
 		encoded = append(encoded, &entry{e.Term, command, named})
@@ -91,7 +91,11 @@ type trace struct {
 
 func newTrace(out io.Writer, lines int, servers, joining []string) *trace {
 	t := &trace{out: bufio.NewWriter(out), left: lines, full: make(chan struct{})}
-	t.write(header{"raft-ref", 1, servers, joining, []string{"single_server_changes"}, allEvents})
+	var features []string
+	if changes {
+		features = []string{"single_server_changes"}
+	}
+	t.write(header{"raft-ref", 1, servers, joining, features, allEvents})
 	return t
 }
 

@@ -83,7 +83,7 @@ class StepAssembler:
         """Add the next line of the server."""
         if event.name == "InitState":
             self._start(place)
-        elif self.is_starting and (event.name not in STARTING or event.role == _PRE_CANDIDATE):
+        elif self.is_starting and self._ends_start(event):
             self.is_starting = False
             self._continue(place, event)
         elif not self.is_starting:
@@ -102,6 +102,13 @@ class StepAssembler:
         is_reliable = event.name.startswith(("Become", "Send", "Commit"))
         if become is not None and is_reliable and event.role != become.replace("Become", "State"):
             raise TraceError(f"{place}: the role is {event.role}, after {become}")
+
+    def _ends_start(self, event: EtcdEvent) -> bool:
+        """Once the hard state is read, the refusal of a pre-vote from before a crash may arrive."""
+        if event.name not in STARTING or event.role == _PRE_CANDIDATE:
+            return True
+        is_read = any(each.name == "BecomeFollower" for _, each in self.steps[-1].lines)
+        return is_read and self._is_refused_pre_vote(event)
 
     def _start(self, place: Place) -> None:
         if self.steps:
