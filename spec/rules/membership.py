@@ -107,7 +107,7 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
     if step.keeps_term and not isinstance(before.role, Candidate):
         where = f"the term of the new {role_name(after.role)}"
         return Mismatch(where, f"above {before.current_term}", str(after.current_term))
-    if step.becomes_leader and after.voted_for != step.after.id:
+    if step.becomes_leader and not step.keeps_term and after.voted_for != step.after.id:
         return Mismatch("the new leader's vote", f"for S{step.after.id}, itself", vote_text(after))
     old, new = ((log.last_term, log.last_index) for log in (before.log, after.log))
     if old == new:
@@ -220,7 +220,13 @@ def members_applied(step: ObservedStep) -> Mismatch | None:
     """If a server reports its members, they are those of the last configuration that it has
     applied."""
     after = step.after
-    is_replaying = reported_members(after.state) == after.members_at(after.evidence.last_applied)
+    reported, index = reported_members(after.state), after.evidence.last_applied
+    if reported is not None and not index:
+        # After a restart, a durable state machine may be anywhere up to where it was.
+        log, index = after.state.log, after.settled_index
+        while index > log.snapshot_index and after.members_at(index) != reported:
+            index = log.configuration_index(index - 1)
+    is_replaying = reported == after.members_at(index)
     return None if is_replaying else _other_members(after)
 
 

@@ -81,6 +81,13 @@ def test_a_snapshot_for_a_restarted_server_conforms(record: Record) -> None:
     assert verdict_on(lines).verdict == "conforms"
 
 
+@pytest.mark.slow
+def test_a_server_that_joins_and_one_that_leaves_conform(record: Record) -> None:
+    lines = record("write", "join", "write", "leave", "write")
+    assert sum(b'"change"' in line for line in lines) >= 2
+    assert verdict_on(lines).verdict == "conforms"
+
+
 def test_a_vote_in_an_old_term_is_caught(record: Record) -> None:
     """A server that wants to ignore a request of a newer term still votes, in its own term."""
     violation = verdict_on(record("write", "--hasty")).violation

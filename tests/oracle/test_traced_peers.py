@@ -15,6 +15,7 @@ from model_check.oracle.traces.files import read_trace
 from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.steps import MessageArrival, Trace, endpoints_of
 from raft_ref import Index, Restart
+from spec.monitor.profiles import PAPER, PROFILES
 from tests.support.paths import PEERS
 
 pytestmark = pytest.mark.peers
@@ -52,7 +53,7 @@ def hashicorp(run_hashicorp: Run) -> Trace:
 
 def require_no_accusation(trace: Trace) -> None:
     """At least 95 % of the steps are judged, and none is a violation."""
-    found = judge_trace(trace)
+    found = judge_trace(trace, PROFILES["hashicorp"] if trace.changes_members else PAPER)
     assert found.violation is None
     assert found.matched >= 0.95 * len(trace.steps)
     assert found.matched + len(found.potential_violations) == len(trace.steps)
@@ -74,6 +75,11 @@ def test_hashicorp_is_not_accused_with_snapshots(run_hashicorp: Run) -> None:
     assert trace.steps.shows_bases
     require_no_accusation(trace)
     require_no_accusation(trace.without_claims())
+
+
+@pytest.mark.slow
+def test_hashicorp_is_not_accused_with_membership_changes(run_hashicorp: Run) -> None:
+    require_no_accusation(run_hashicorp(6000, "--changes"))
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,7 @@ from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
 from spec.monitor.profiles import ETCD
 from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
+from tests.support.paths import TRACES
 from tests.support.recorded_runs import placed
 
 Json: TypeAlias = dict[str, Any]
@@ -167,16 +168,6 @@ def test_the_hard_state_is_read_after_the_start() -> None:
     assert found.name == "RESTART-TERM"
 
 
-def test_a_trace_is_judged_up_to_an_event_that_the_rules_do_not_cover() -> None:
-    lines = random_etcd_trace(3, 250, 3)
-    number = where(lines, "SendAppendEntriesRequest")[3]
-    found = verdict_on(changed(lines, number, lambda event: event.update(name="ChangeConf")))
-    assert found.verdict == "inconclusive"
-    assert found.inconclusive is not None
-    assert found.inconclusive.step.place.number == number + 1
-    assert "membership changes" in found.inconclusive.reason
-
-
 @pytest.mark.parametrize(
     ("lines", "complaint"),
     [
@@ -236,31 +227,15 @@ def test_a_garbled_trace_gets_a_verdict_or_is_refused(seed: int, data: st.DataOb
 
 # --- traces by etcd ------------------------------------------------------------------------------
 
-KNOWN: dict[str, tuple[str, int, int | None]] = {
-    "example": ("membership changes", 207, 684),
-    "interaction_campaign": ("", 20, None),
-    "interaction_checkquorum": ("", 60, None),
-    "interaction_confchange_v1_add_single": ("membership changes", 3, 11),
-    "interaction_forget_leader_prevote_checkquorum": ("", 53, None),
-    "interaction_heartbeat_resp_recovers_from_probing": ("", 27, None),
-    "interaction_lagging_commit": ("", 39, None),
-    "interaction_prevote": ("", 48, None),
-    "interaction_probe_and_replicate": ("", 327, None),
-    "interaction_single_node": ("", 4, None),
-    "interaction_slow_follower_after_compaction": ("", 69, None),
-    "interaction_snapshot_succeed_via_app_resp": ("", 21, None),
-}
-"""By trace: a feature that the rules do not cover, the number of steps before it, and its line."""
+BY_ETCD = sorted(path.name.split(".")[0] for path in (TRACES / "by_etcd").glob("*.gz"))
+BY_ETCD.remove("interaction_confchange_disable_validation")  # it breaks MEMBERS-ONE on purpose
 
 
-@pytest.mark.parametrize("name", KNOWN)
-def test_traces_by_etcd_conform_as_far_as_the_rules_cover_them(name: str) -> None:
-    feature, steps, line = KNOWN[name]
+@pytest.mark.parametrize("name", BY_ETCD)
+def test_traces_by_etcd_conform_to_their_end(name: str) -> None:
     found = verdict_on(written_by_etcd(name))
-    assert found.violation is None
-    assert found.matched == steps
-    assert (found.inconclusive and found.inconclusive.step.place.number) == line
-    assert found.inconclusive is None or found.inconclusive.reason.endswith(feature)
+    assert (found.violation, found.reason) == (None, None)
+    assert found.matched == len(found.trace.steps)
 
 
 @pytest.mark.parametrize(

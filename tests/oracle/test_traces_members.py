@@ -344,7 +344,7 @@ def test_a_learner_of_etcd_is_judged() -> None:
     found = etcd_verdict(lines)
     assert found.verdict == "conforms"
     assert sorted(found.trace.servers) == [1, 2]
-    assert sorted(found.trace.learners) == [3]
+    assert sorted(found.trace.joining) == [3]
     assert found.matched == len(found.trace.steps)
     further = [line.replace(b'"index": 2', b'"index": 3') for line in lines]
     violation = etcd_verdict(further).violation
@@ -362,15 +362,15 @@ def test_acknowledgements_of_a_learner_of_etcd_are_not_counted() -> None:
     assert "observed S1 (S3 not counted: no vote)" in found.explanation
 
 
-@pytest.mark.parametrize("conf", [[["1", "2", "3"], []], [["1", "2"], ["1"]], [[], []]])
-def test_another_configuration_is_inconclusive(conf: list[list[str]]) -> None:
+@pytest.mark.parametrize("conf", [[["1", "2", "3"], []], [["1", "2"], ["1"]]])
+def test_a_configuration_from_before_the_trace_is_inconclusive(conf: list[list[str]]) -> None:
     lines = etcd_lines()
     number = len(lines) - 5
-    arrival = json.loads(lines[number])
-    arrival["event"]["conf"] = conf
-    lines[number] = json.dumps(arrival).encode() + b"\n"
+    ready = json.loads(lines[-2])
+    ready["event"]["conf"] = conf
+    lines[-2] = json.dumps(ready).encode() + b"\n"
     found = etcd_verdict(lines)
     assert found.verdict == "inconclusive"
     assert found.inconclusive is not None
-    assert found.inconclusive.reason.endswith("membership changes")
+    assert found.inconclusive.reason.endswith("proposed before the trace began")
     assert found.inconclusive.step.place.number == number + 1

@@ -98,7 +98,7 @@ class TracedServer:
             profile = replace(profile, departures=(*profile.departures, VOTES_LATER))
         ignored = frozenset(claims.unjudged(trace.features))
         if claims.applies_only_configurations:
-            ignored |= {apply_order.id}
+            ignored, incomplete = ignored | {apply_order.id}, frozenset()
         features = trace.features | {"snapshots"}
         checker = RuleChecker(profile, incomplete=incomplete, ignored=ignored, features=features)
         belief = (first_belief if isinstance(step.cause, Start) else belief_amid)(step, chains)
