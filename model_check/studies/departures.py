@@ -73,6 +73,17 @@ _CHANGING = (
     ),
 )
 """Both kinds of change, whichever a profile names: the rules allow both to every server."""
+_changing = partial(SearchScope, max_log=2, restarts=False)
+_AFTER_A_CHANGE = (
+    _changing(servers=2, configurations=((1, 2), (2,)), candidates=(1,)),
+    _changing(
+        max_log=3,
+        configurations=((1,), (1, 2), (1, 2, 3)),
+        candidates=(1, 2),
+        participants=((1, 3), (2, 3)),
+    ),
+)
+"""Elections in which a removed server stands, and a second change that builds on the first."""
 
 
 def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
@@ -83,6 +94,9 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
     ]
     needs = {name for each in profile.departures for name in each.keeps.needs | each.promises.needs}
     chosen = [*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ())]
+    of_changes = {"configurations" in each.keeps.needs for each in profile.safety_departures}
+    if any(of_changes):  # with fixed members, such a departure tolerates nothing
+        chosen = [*(() if all(of_changes) else chosen), *_AFTER_A_CHANGE]
     if profile.membership:
         chosen += [*_CHANGING, *map(_with_removal, filter(_has_other_feature, of_rules))]
     on_apply = ON_APPLY in (profile.membership or ())
