@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from raft_ref.events import ClientRequest, Output
+from raft_ref.events import ClientRequest, Output, Send
+from raft_ref.messages import TimeoutNow
 from raft_ref.types import Index, Log, NodeState
 from spec.observation.observed_step import ObservedStep, observe
 
@@ -27,7 +28,9 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     index = _committed_first(step, log)
     applied = tuple(each for each in step.applied if each.index <= index)
     if (index > before.commit_index or applied) and (new or index < after.commit_index):
-        return _split(step, replace(after.with_log(log), commit_index=index), applied)
+        had_vote = step.before.members.is_voter
+        handed = (Send(each) for each in step.sent(TimeoutNow) if had_vote(each.destination))
+        return _split(step, replace(after.with_log(log), commit_index=index), (*applied, *handed))
     if new and has_committed:
         appended = after.with_log(after.log.truncate_from(new[0] + 1))
         return _split(step, replace(appended, commit_index=before.commit_index), ())

@@ -7,7 +7,7 @@ from dataclasses import replace
 from raft_ref import node
 from raft_ref.extensions import transfer
 from raft_ref.messages import PreVote, TimeoutNow
-from raft_ref.types import Leader, role_name
+from raft_ref.types import Leader, Members, role_name
 from spec.describe import entry_at, servers_text
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
@@ -29,7 +29,7 @@ def transfer_target(step: ObservedStep) -> Mismatch | None:
     # A leader may step down in the step in which it hands over.
     leader = replace(step.after, state=step.before.state) if step.steps_down else step.after
     for request in step.sent(TimeoutNow):
-        if mismatch := _premature(leader, request):
+        if mismatch := _premature(leader, request, step.before.members):
             return mismatch
     before, after = step.before, step.after
     new = before.state.log.last_index + 1
@@ -63,13 +63,16 @@ def transfer_stands(step: ObservedStep) -> Mismatch | None:
     return Mismatch("the term of the TimeoutNow obeyed", f"at least {term}", str(request.term))
 
 
-def _premature(sender: MonitorState, request: TimeoutNow) -> Mismatch | None:
-    """Why the server may not send this request; None if it may."""
+def _premature(sender: MonitorState, request: TimeoutNow, earlier: Members) -> Mismatch | None:
+    """Why the server may not send this request; None if it may.
+
+    It may have sent it by the ``earlier`` members, before it applied a change in the same step.
+    """
     state, target = sender.state, request.destination
     if not isinstance(state.role, Leader) or state.current_term != request.term:
         observed = f"{role_name(state.role)} in term {state.current_term}"
         return Mismatch("the sender of the TimeoutNow", f"leader in term {request.term}", observed)
-    if not sender.members.is_voter(target):
+    if not (sender.members.is_voter(target) or earlier.is_voter(target)):
         voters = f"one of the voters {servers_text(sender.members.voters)}"
         return Mismatch("the target of the transfer", voters, f"S{target}")
     acknowledged = sender.evidence.match_index.get(target, 0)

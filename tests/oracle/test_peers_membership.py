@@ -142,6 +142,15 @@ def test_etcd_campaigns_with_an_unapplied_change_of_version_2_only(build: Build)
         assert scheduled("campaign-with-change", build("etcd"), setting).verdict == "played"
 
 
+def test_etcd_hands_over_to_a_learner_but_not_to_a_removed_server(build: Build) -> None:
+    (finding,) = scheduled("transfer-to-learner", build("etcd")).replay.findings
+    assert finding.violation.property == "TRANSFER-TARGET"
+    bounds = following("timeout 1, change 1", servers=2, max_log=2, max_term=2)
+    options = options_in(f"membership transfer {BATCHES}")
+    result = explore(build("etcd"), bounds, eager=True, options=options, profile="etcd")
+    assert result.verdict == "conforms"
+
+
 @pytest.mark.parametrize("members", ["voters 2", "voters 2 learners 1"])
 def test_a_leader_without_a_vote_answers_a_stale_read(members: str, build: Build) -> None:
     text = (PEERS / "etcd/removed-leader-reads.txt").read_text("utf-8")

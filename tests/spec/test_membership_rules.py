@@ -17,6 +17,8 @@ from raft_ref import (
     NodeState,
     Restart,
     Restore,
+    Send,
+    TimeoutNow,
 )
 from spec.monitor.checker import RuleChecker
 from spec.observation.disk import ReportedState
@@ -160,6 +162,14 @@ def test_on_append(rule: str, history: History) -> None:
 @pytest.mark.parametrize(("rule", "history"), ON_APPLY_CASES)
 def test_on_apply(rule: str, history: History) -> None:
     assert broken(history, ON_APPLY) == rule
+
+
+def test_a_leader_may_hand_over_before_it_applies_the_removal_of_the_target() -> None:
+    removal, hands_over = change("13"), Send(TimeoutNow(source=1, destination=2, term=1))
+    before, after, applies = leading(removal), leading(removal, commit=1), Apply(1, removal)
+    assert not broken((before, success(1), after, [hands_over, applies]), ON_APPLY, "transfer")
+    too_late: History = (before, success(1), after, [applies], TICK, after, [hands_over])
+    assert broken(too_late, ON_APPLY, "transfer") == "TRANSFER-TARGET"
 
 
 def test_each_rule_is_broken_by_a_history() -> None:
