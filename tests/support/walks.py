@@ -103,5 +103,6 @@ def _one_of(events: list[ServerEvent], random: Random) -> ServerEvent | None:
     for event in events:
         by_kind[type(event)].append(event)
     weights = [WEIGHTS.get(kind, 1) for kind in by_kind]
-    (chosen,) = random.choices([*by_kind.values(), [None]], [*weights, NOTHING])
+    groups: list[list[ServerEvent | None]] = [*by_kind.values(), [None]]
+    (chosen,) = random.choices(groups, [*weights, NOTHING])
     return random.choice(chosen)
