@@ -27,8 +27,8 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
         core_imports="\n".join(imports),
         test=_name_of(run.violation),
         about=_about(run.violation),
-        setup=_wrapped(f"setup = {_setup_code(setup)}", 4),
-        actions="\n".join(_wrapped(f"{action!r},", 8) for action in actions),
+        setup=_wrapped_code(f"setup = {_setup_code(setup)}", 4),
+        actions="\n".join(_wrapped_code(f"{action!r},", 8) for action in actions),
     )
 
 
@@ -145,6 +145,12 @@ def _setup_code(setup: Setup) -> str:
         if field.name == "bounds" or getattr(setup, field.name) != getattr(plain, field.name)
     ]
     return f"Setup({', '.join(given)})"
+
+
+def _wrapped_code(code: str, indentation: int) -> str:
+    """As `_wrapped`, but never within a string. A `repr` has no null character of its own."""
+    joined = re.sub(r"(['\"])(?:\\.|.)*?\1", lambda found: found[0].replace(" ", "\0"), code)
+    return _wrapped(joined, indentation).replace("\0", " ")
 
 
 def _wrapped(text: str, indentation: int) -> str:

@@ -89,7 +89,7 @@ class ChangingClusterMachine(ExtendedClusterMachine):
 
     def teardown(self) -> None:
         if hasattr(self, "run"):
-            taken = replay(self.run.system, self.run.actions)
+            taken: Any = replay(self.run.system, self.run.actions)
             steps = core_steps(taken.moments)
             broken = next(rule_violations(taken.initial, steps, self.run.bounds.checker), None)
             assert broken is None, f"{broken.rule.id} in action {broken.action}: {broken.mismatch}"
@@ -106,7 +106,7 @@ def run_clusters(examples: int, **others: Any) -> Counter[str]:
         suppress_health_check=[HealthCheck.too_slow],
         **others,
     )
-    run_state_machine_as_test(lambda: ChangingClusterMachine(reached), settings=chosen)  # type: ignore[no-untyped-call]
+    run_state_machine_as_test(lambda: ChangingClusterMachine(reached), settings=chosen)  # type: ignore[arg-type] # a factory
     return reached
 
 

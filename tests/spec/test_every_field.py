@@ -266,6 +266,7 @@ def test_traces_tell_every_part_of_a_step(of_cluster: bool) -> None:
             **dict.fromkeys(("Compact.index", "Restore.index", "Restore.term"), "the log shows it"),
             "Appended.index": CLIENTS,
             "Appended.term": CLIENTS,
+            "ChangeRefused.reason": CLIENTS,
             **{name: ROLE for kind in ROLES for name in named(kind)},
         },
     )
