@@ -78,6 +78,8 @@ class ClusterAddress:
             needed = ALL_MUTANTS[self.mutant].bounds
             given = {name: getattr(needed, name) for name in ("servers", *_OF_SERVERS)} | given
         given["learners"] = given.get("membership", "none") != "none"
+        if given.get("voters") and not given["learners"]:
+            raise AddressError("voters needs membership")
         try:
             bounds, mutant = replace(UNBOUNDED, **given), self.mutant or None
             bounds.config(1)  # which refuses extensions that do not go together

@@ -125,7 +125,11 @@ def _changes_of_members(
         for move, effects in one.steps:
             steps.setdefault(one.reason, []).append((move, f"to {label}: {effects}"))
     for reason, some in steps.items():
-        if some:
+        if len(some) == 1:
+            move, text = some[0]
+            target, _, effects = text.partition(": ")
+            yield Choice(f"Change the members {target}", ((move, effects),), reason)
+        elif some:
             yield Choice("Refused changes" if reason else "Change the members", (*some,), reason)
 
 

@@ -130,7 +130,7 @@ def setup_for(
     options = tuple(sorted(schedule.options.items()))
     adapter = Adapter(command=command, servers=servers, options=options, step_timeout=STEP_TIMEOUT)
     space = Setup(
-        bounds=replace(UNBOUNDED, servers=servers, voters=schedule.voters),
+        bounds=replace(UNBOUNDED, servers=servers, voters=schedule.voters, learners=True),
         network=network.name,
         max_in_flight=network.max_in_flight,
         loss=network.loss,

@@ -74,7 +74,7 @@ def subject_without(rule: str) -> ExploredSubject:
         servers=scope.servers,
         max_term=scope.max_term,
         max_log=scope.max_log,
-        values=scope.values,
+        values=max(scope.values, 1),
         restarts=scope.restarts,
         disk="async" if scope.asynchronous_disks else "sync",
         snapshots=scope.snapshots,

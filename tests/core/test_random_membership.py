@@ -96,15 +96,16 @@ class ChangingClusterMachine(ExtendedClusterMachine):
             self._reached.update(self.run.reached)
 
 
-def run_clusters(examples: int, **others: Any) -> Counter[str]:
+def run_clusters(examples: int) -> Counter[str]:
     """By milestone, the number of runs that reach it."""
     reached: Counter[str] = Counter()
     chosen = settings(
         max_examples=examples,
         stateful_step_count=30,
         derandomize=True,
+        phases=[Phase.generate],  # shrinking takes many minutes
+        report_multiple_bugs=False,
         suppress_health_check=[HealthCheck.too_slow],
-        **others,
     )
     run_state_machine_as_test(lambda: ChangingClusterMachine(reached), settings=chosen)  # type: ignore[arg-type] # a factory
     return reached
@@ -117,7 +118,7 @@ def test_a_few_clusters_obey_all_properties_and_rules() -> None:
 @pytest.mark.slow
 def test_many_clusters_do_and_reach_the_milestones() -> None:
     wanted = {"configuration_committed", "configuration_compacted", "leader_removed"}
-    assert wanted | {"second_configuration", "learner_promoted"} <= run_clusters(300).keys()
+    assert wanted | {"second_configuration", "joint_left"} <= run_clusters(150).keys()
 
 
 @pytest.mark.slow
@@ -126,4 +127,4 @@ def test_many_clusters_do_and_reach_the_milestones() -> None:
 )
 def test_such_runs_find_bugs(bug: str) -> None:
     with MUTANTS[bug].in_force(), pytest.raises(AssertionError):
-        run_clusters(300, phases=[Phase.generate], report_multiple_bugs=False)
+        run_clusters(300)

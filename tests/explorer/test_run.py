@@ -40,6 +40,12 @@ def test_the_run_of_a_mutant_accuses_it_and_not_the_core_beside_it(name: str) ->
     assert not page.core.position.violated
 
 
+@pytest.mark.parametrize("rule", ["MEMBERS-OWN-TERM", "CAMPAIGN-APPLIED"])
+def test_servers_without_a_rule_of_membership_open_at_their_violation(rule: str) -> None:
+    assert alarms(PAGES.page(PAGES.opened(rule)))[0] == rule
+    assert PAGES.answer(f"open={rule}", is_part=True).status == 200
+
+
 def test_the_core_refuses_the_vote_that_servers_without_the_rule_grant() -> None:
     page = PAGES.page(PAGES.opened("VOTE-UP-TO-DATE"))
     assert alarms(page) == ["VOTE-UP-TO-DATE", "LeaderCompleteness"]
