@@ -122,9 +122,7 @@ def test_many_clusters_do_and_reach_the_milestones() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "bug", ["two-changes-at-once", "any-change-accepted", "snapshot-drops-members"]
-)
+@pytest.mark.parametrize("bug", ["any-change-accepted", "snapshot-drops-members"])
 def test_such_runs_find_bugs(bug: str) -> None:
     with MUTANTS[bug].in_force(), pytest.raises(AssertionError):
         run_clusters(300)

@@ -74,7 +74,7 @@ def test_the_page_of_the_bug_draws_the_fix(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [each.id for each in BUGS if each.beam is None])
+@pytest.mark.parametrize("name", [each.id for each in BUGS if each.bounds.servers == 3])
 def test_the_core_breaks_no_rule_where_a_bug_does(name: str) -> None:
     setup = Setup(bounds=MUTANTS[name].bounds, rules=True)
     found = check(setup, means=Means(eager=True, workers=1)).exploration
