@@ -9,6 +9,17 @@ from contextlib import contextmanager
 from multiprocessing import active_children, get_context
 from threading import current_thread, main_thread
 
+LOSS = "the loss of a worker"
+"""The reason to give for `WorkerLost`, as in "stopped by ..."."""
+
+
+class WorkerLost(KeyboardInterrupt):
+    """A worker on a cluster is gone. Like a deadline, this ends the work as Ctrl-C does."""
+
+
+class ClusterUnavailable(Exception):
+    """Workers cannot be started on a cluster. The message says why, and what to do."""
+
 
 @contextmanager
 def workers(

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from model_check.kernel.engine import storage
-from model_check.kernel.engine.buffers import worker_buffers
+from model_check.kernel.engine.buffers import shape_of, worker_buffers
 from model_check.kernel.engine.compiled import Int32s
 from model_check.kernel.engine.rows import hash_row
 from model_check.kernel.engine.storage import StatePartition
@@ -14,7 +14,7 @@ from model_check.kernel.engine.symmetry import RenamingGroup
 
 
 def offer(partition: StatePartition, rows: Int32s, hashed: int | None = None) -> bool:
-    buffers = worker_buffers(RenamingGroup(rows.shape[1] - 1), 1, 1, len(rows))
+    buffers = worker_buffers(shape_of(RenamingGroup(rows.shape[1] - 1)), 1, 1, len(rows))
     buffers.rows[0], buffers.stabilizers[0], buffers.counts[0] = rows, 1, len(rows)
     buffers.hashes[0] = np.array([hashed or hash_row(row) for row in rows], np.uint64)
     return partition.insert(buffers, 0, 1 << 30, 1)

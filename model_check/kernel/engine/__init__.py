@@ -30,7 +30,7 @@ partition, and writes the successors to its own buffers, one for each owner. The
 the rows that all buffers hold for it, unless they are known. All workers wait for each other
 between phases, and the tables only change in between, on the main thread. So there are no locks,
 and the figures do not depend on the number of workers. Compiled functions release Python's global
-interpreter lock.
+interpreter lock. See `workers`; `model_check.kernel.distributed` has workers on other machines.
 
 **Symmetry.** Of each orbit, only the canonical representative is stored: the least row, compared
 number by number; with a large group, the least of those that `labelling` selects. Which state that

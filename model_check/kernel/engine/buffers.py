@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 import numpy as np
 
 from model_check.kernel.engine.compiled import Int64s
@@ -12,9 +14,22 @@ MOST_MISSES = 1 << 20
 """The number of misses that a worker can record in one phase."""
 
 
-def worker_buffers(group: RenamingGroup, workers: int, batch: int, room: int) -> Buffers:
+class GroupShape(NamedTuple):
+    """The sizes of a symmetry group, which determine those of the buffers."""
+
+    nodes: int
+    renamings: int
+    is_large: bool
+
+
+def shape_of(group: RenamingGroup) -> GroupShape:
+    """The sizes of ``group``."""
+    return GroupShape(group.origins.shape[1], len(group), group.is_large)
+
+
+def worker_buffers(group: GroupShape, workers: int, batch: int, room: int) -> Buffers:
     """The buffers of one worker, for ``batch`` rows and ``room`` successors for each owner."""
-    width = group.origins.shape[1] + 1
+    width = group.nodes + 1
     return Buffers(
         rows=np.empty((workers, room, width), np.int32),
         parents=np.empty((workers, room), np.uint32),
@@ -32,15 +47,15 @@ def worker_buffers(group: RenamingGroup, workers: int, batch: int, room: int) ->
     )
 
 
-def labelling_buffers(group: RenamingGroup) -> LabellingBuffers:
+def labelling_buffers(group: GroupShape) -> LabellingBuffers:
     """The buffers to label one row after the other."""
-    nodes = group.origins.shape[1]
+    nodes = group.nodes
     return LabellingBuffers(
         misses=np.empty((MOST_MISSES if group.is_large else 0, 3), np.int64),
         missed=np.zeros(1, np.int64),
         colours=np.empty(nodes, np.int64),
         twins=np.empty(nodes, np.int64),
-        blocks=np.empty((nodes + 1, len(group)), np.int64),
+        blocks=np.empty((nodes + 1, group.renamings), np.int64),
     )
 
 

@@ -17,6 +17,7 @@ from model_check.kernel.engine.prepared import prepare, source_stamp
 from model_check.kernel.engine.resuming import changed_system, saved_mark
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.engine.symmetry import RenamingGroup
+from model_check.kernel.engine.workers import StartWorkers, ThreadWorkers
 from model_check.kernel.explore import (
     UNLIMITED,
     AsymmetryError,
@@ -28,6 +29,7 @@ from model_check.kernel.explore import (
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import System
+from model_check.kernel.worker_processes import LOSS, WorkerLost
 from spec.property_forms import E, H, O, S
 
 MOST_NODES = 255
@@ -46,6 +48,7 @@ def explore(
     options: EngineOptions = DEFAULT,
     *,
     on_progress: Callable[[Figures], None] = ignore,
+    start_workers: StartWorkers = ThreadWorkers,
 ) -> Exploration[E, M]:
     """Explore the state space of ``system`` until a violation is found or ``budget`` is exhausted.
 
@@ -66,10 +69,12 @@ def explore(
     try:
         with _opened(options) as directory:
             prepare(deadline)
-            found = _explore(system, budget, options, on_progress, directory)
+            found = _explore(system, budget, options, on_progress, directory, start_workers)
             if found.verdict == "inconclusive" and (mark := saved_mark(directory)) is not None:
                 found.notes.append(f"the checkpoint has {sum(mark.stored):,} stored states")
             return found
+    except WorkerLost:  # while the workers were started
+        return Exploration(stopped_by=LOSS)
     except KeyboardInterrupt as interrupt:  # before the search began, or while it was saved
         return Exploration(stopped_by=deadline.interrupted(interrupt))
 
@@ -89,6 +94,7 @@ def _explore(
     options: EngineOptions,
     on_progress: Callable[[Figures], None],
     directory: CheckpointDirectory | None,
+    start_workers: StartWorkers,
 ) -> Exploration[E, M]:
     """Search with symmetry; if that turns out to be impossible, from the beginning without it."""
     saved, search = saved_mark(directory), None
@@ -96,7 +102,9 @@ def _explore(
         options = replace(options, symmetry=False)
     try:
         group = _group(system, options, budget.begun()[1])
-        search = CompiledSearch(system, group, options, budget, on_progress, directory)
+        search = CompiledSearch(
+            system, group, options, budget, on_progress, directory, start_workers
+        )
         return search.run()
     except AsymmetryError as error:
         if directory is not None and saved is not None and (search is None or not search.has_begun):
@@ -108,7 +116,7 @@ def _explore(
     if directory is not None:
         directory.commit(None, {})
     trivial = RenamingGroup(system.node.count)
-    search = CompiledSearch(system, trivial, options, budget, on_progress, directory)
+    search = CompiledSearch(system, trivial, options, budget, on_progress, directory, start_workers)
     search.found.notes.append(note)
     return search.run()
 

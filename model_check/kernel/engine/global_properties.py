@@ -6,8 +6,10 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Generic
 
+import numpy as np
+
 from model_check.kernel.engine.position import SearchPosition
-from model_check.kernel.engine.storage import StatePartition
+from model_check.kernel.engine.storage import StoredStates
 from model_check.kernel.engine.tables import Tables
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
@@ -21,18 +23,20 @@ class GlobalChecks(Generic[S, E, O, M, Q, H]):
 
     system: System[S, E, O, M, Q, H]
     tables: Tables[S, E, O, M, Q, H]
-    partitions: Sequence[StatePartition]
+    partitions: Sequence[StoredStates]
     check_deadline: Callable[[], None]
 
     def check_new_states(self, at: SearchPosition) -> None:
         """Check all states that were stored since the last call."""
         monitor = self.system.monitor
         for owner, partition in enumerate(self.partitions):
-            for place in range(at.checked[owner], partition.stored):
+            first, end = at.checked[owner], partition.stored
+            rows, parents = partition.rows(np.arange(first, end)), partition.parents_of(first, end)
+            for row, parent in zip(rows, parents, strict=True):
                 self.check_deadline()
-                violation = monitor.check_global(self.tables.states_of(partition.row(place)))
+                violation = monitor.check_global(self.tables.states_of(row))
                 if violation is not None:
-                    at.record_violation(monitor.rank(violation), int(partition.parents[place]))
+                    at.record_violation(monitor.rank(violation), int(parent))
                     at.global_violations += 1
             at.checked[owner] = partition.stored
 

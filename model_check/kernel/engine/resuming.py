@@ -37,7 +37,7 @@ from model_check.kernel.checkpoints import (
 )
 from model_check.kernel.engine.compiled import Int64s
 from model_check.kernel.engine.position import SearchPosition
-from model_check.kernel.engine.storage import CHUNK, StatePartition
+from model_check.kernel.engine.storage import CHUNK, StoredStates
 from model_check.kernel.engine.tables import Tables, packed_misses, unpacked_misses
 from model_check.kernel.explore import Figures
 from model_check.kernel.network import Q
@@ -70,7 +70,7 @@ def saved_mark(directory: CheckpointDirectory | None) -> SearchMark | None:
     return None if position is None else msgspec.convert(position, SearchMark)
 
 
-def save_partition(partition: StatePartition, stored: int, path: Path, valid: Extent) -> Extent:
+def save_partition(partition: StoredStates, stored: int, path: Path, valid: Extent) -> Extent:
     """Extend the log of a partition to its first ``stored`` rows."""
 
     def chunks() -> Iterator[bytes]:
@@ -78,14 +78,14 @@ def save_partition(partition: StatePartition, stored: int, path: Path, valid: Ex
             end = min(first + CHUNK, stored)
             records = np.empty((end - first, partition.width + 1), "<u4")
             records[:, :-1] = partition.rows(np.arange(first, end))
-            records[:, -1] = partition.parents[first:end]
+            records[:, -1] = partition.parents_of(first, end)
             yield records.tobytes()
 
     return append_log(path, valid, chunks())
 
 
 def load_partition(
-    partition: StatePartition, path: Path, valid: Extent, check_deadline: Callable[[], None]
+    partition: StoredStates, path: Path, valid: Extent, check_deadline: Callable[[], None]
 ) -> None:
     """Fill an empty partition, whose rows are wide enough, from its log.
 
@@ -107,7 +107,7 @@ class Checkpointer(Generic[S, E, O, M, Q, H]):
         self,
         directory: CheckpointDirectory,
         tables: Tables[S, E, O, M, Q, H],
-        partitions: Sequence[StatePartition],
+        partitions: Sequence[StoredStates],
     ) -> None:
         self._directory = directory
         self._tables = tables

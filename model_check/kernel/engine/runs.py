@@ -11,7 +11,7 @@ from typing import Generic
 
 from model_check.kernel.actions import Action
 from model_check.kernel.engine.layout import NO_PARENT
-from model_check.kernel.engine.storage import StatePartition
+from model_check.kernel.engine.storage import StoredStates
 from model_check.kernel.engine.tables import Tables
 from model_check.kernel.explore import require_first
 from model_check.kernel.monitor import Violation
@@ -28,7 +28,7 @@ class Runs(Generic[S, E, O, M, Q, H]):
         self,
         system: System[S, E, O, M, Q, H],
         tables: Tables[S, E, O, M, Q, H],
-        partitions: Sequence[StatePartition],
+        partitions: Sequence[StoredStates],
     ) -> None:
         self._system = system
         self._tables = tables
@@ -71,7 +71,7 @@ class Runs(Generic[S, E, O, M, Q, H]):
 
     def _parent(self, number: int) -> int:
         place, owner = divmod(number, len(self._partitions))
-        return int(self._partitions[owner].parents[place])
+        return int(self._partitions[owner].parents_of(place, place + 1)[0])
 
     def _row(self, number: int) -> tuple[int, ...]:
         place, owner = divmod(number, len(self._partitions))

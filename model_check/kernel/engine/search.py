@@ -9,29 +9,26 @@ another one writes. See `model_check.kernel.engine` for the whole picture.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Generic
 
 import numpy as np
 
 from model_check.kernel.checkpoints import CheckpointDirectory, Checkpoints
-from model_check.kernel.contracts import ContractError
 from model_check.kernel.engine.beam import chosen
-from model_check.kernel.engine.buffers import take_misses, worker_buffers
+from model_check.kernel.engine.buffers import shape_of
 from model_check.kernel.engine.compiled import Int32s, Int64s
 from model_check.kernel.engine.global_properties import GlobalChecks
-from model_check.kernel.engine.kernels import expand
-from model_check.kernel.engine.layout import NO_PARENT, KernelTables
+from model_check.kernel.engine.layout import NO_PARENT
 from model_check.kernel.engine.position import SearchPosition
 from model_check.kernel.engine.resuming import Checkpointer, saved_mark
 from model_check.kernel.engine.rows import hash_row
 from model_check.kernel.engine.runs import Runs
-from model_check.kernel.engine.storage import HIGHEST_NUMBER, StorageBudget, cores
+from model_check.kernel.engine.storage import HIGHEST_NUMBER, cores
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.engine.tables import Tables
-from model_check.kernel.engine.workers import in_parallel
+from model_check.kernel.engine.workers import StartWorkers, ThreadWorkers, WorkerSetup
 from model_check.kernel.explore import (
     RESUMING,
     AsymmetryError,
@@ -41,10 +38,10 @@ from model_check.kernel.explore import (
     Figures,
     verdict,
 )
-from model_check.kernel.machine import memory_used
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import System
+from model_check.kernel.worker_processes import LOSS, WorkerLost
 from spec.property_forms import E, H, O, S
 
 BATCH = 1 << 14
@@ -98,6 +95,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         budget: Budget,
         on_progress: Callable[[Figures], None],
         directory: CheckpointDirectory | None = None,
+        start_workers: StartWorkers = ThreadWorkers,
     ) -> None:
         self.found: Exploration[E, M] = Exploration(violation=system.initial_violation())
         self._started = time.monotonic()
@@ -115,15 +113,22 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         threads = options.workers or cores()
         owners = threads if self._saved is None else len(self._saved.stored)
         self.found.workers = min(threads, owners)
-        self._room = StorageBudget(budget)
-        self.partitions = self._room.partitions(system.node.count + 1, owners)
+        setup = WorkerSetup(
+            group=shape_of(group),
+            owners=owners,
+            batch=BATCH,
+            room=ROOM,
+            keeps_delivered=system.network.keeps_delivered,
+            forget=options.forget,
+            eager=options.eager,
+        )
+        self._workers = start_workers(setup, self._budget, self.found)
+        self.partitions = self._workers.partitions
         self.runs = Runs(system, self.tables, self.partitions)
         self._global = GlobalChecks(system, self.tables, self.partitions, self._deadline.check)
         self._checkpointer = (
             None if directory is None else Checkpointer(directory, self.tables, self.partitions)
         )
-        self._buffers = [worker_buffers(group, owners, BATCH, ROOM) for _ in range(owners)]
-        self._pool = ThreadPoolExecutor(self.found.workers)
         self._at = SearchPosition()
         self.has_begun = False
         """Whether the initial state is stored, or the checkpoint restored."""
@@ -136,14 +141,28 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         """Search until the end, and return the result."""
         found = self.found
         try:
+            self._run()
+        except WorkerLost:
+            found.stopped_by = LOSS
+            if self._at.is_violated:
+                found.notes.append("a step violates a property, but the run to it was lost")
+        finally:
+            self._workers.close()
+        self._update_figures()
+        found.verdict = verdict(found)
+        return found
+
+    def _run(self) -> None:
+        found = self.found
+        try:
             self._begin()
             self._search()
             if found.stopped_by is None:
                 self._check_assumptions()
+        except WorkerLost:
+            raise  # nothing can be saved without its partition
         except KeyboardInterrupt as interrupt:
             found.stopped_by = self._deadline.interrupted(interrupt)
-        finally:
-            self._pool.shutdown()
         if self._checkpointer is not None and found.stopped_by and not self._at.is_violated:
             with self._deadline.finishing():
                 self._checkpointer.save()
@@ -153,9 +172,6 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             with self._deadline.finishing():
                 found.violation, found.actions = self.runs.run_to_violation(*self._at.violation)
             found.depth = len(found.actions)
-        self._update_figures()
-        found.verdict = verdict(found)
-        return found
 
     def _check_assumptions(self) -> None:
         """Check the contracts that the search relied on, as far as that is possible.
@@ -190,14 +206,11 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         self.has_begun = True
 
     def _store_initial(self, row: Int32s) -> None:
-        buffers, hashed = self._buffers[0], hash_row(row)
-        owner = int(hashed) % len(self.partitions)
-        buffers.rows[owner, 0] = row
-        buffers.parents[owner, 0] = NO_PARENT
-        buffers.hashes[owner, 0] = hashed
-        buffers.stabilizers[owner, 0] = len(self._group)
-        buffers.counts[owner] = 1
-        self._store()
+        partition = self.partitions[int(hash_row(row)) % len(self.partitions)]
+        partition.widen(self.tables.widths)  # every partition has room for one row
+        partition.append(row[np.newaxis], np.array([NO_PARENT], np.uint32))
+        partition.states = 1
+        partition.reindex()
         self._at.first, self._at.end = [0] * len(self.partitions), self._stored()
         self._at.checked = self._stored()  # by `System.initial_violation`
 
@@ -245,42 +258,23 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
         Rows that lacked an entry in a table are expanded again once it has been filled in.
         """
-        while any(len(batch) for batch in batches) and self.found.stopped_by is None:
-            tables = self.tables.kernel_tables()
-
-            def work(worker: int, batch: Int64s, tables: KernelTables = tables) -> tuple[int, ...]:
-                return expand(
-                    tables,
-                    self._buffers[worker],
-                    self.partitions[worker].rows(batch),
-                    batch,
-                    worker,
-                    self._system.network.keeps_delivered,
-                    self._options.forget,
-                    len(self._group),
-                    self._options.eager,
-                )
-
-            results, seconds = in_parallel(self._pool, work, batches)
-            self.found.kernels.expanding += seconds
-            misses: list[Int64s] = []
-            for worker, (taken, deferred, missed, transitions) in enumerate(results):
-                buffers = self._buffers[worker]
-                if len(batches[worker]) and not taken and not missed and not buffers.counts.any():
-                    raise ContractError(f"more than {ROOM} actions are possible in one state")
-                self._at.expanded += taken - deferred
-                self._at.transitions += transitions
-                misses += buffers.misses[:missed], take_misses(buffers.labelling)
-                again = buffers.deferred[:deferred], batches[worker][taken:]
-                batches[worker] = np.concatenate(again)
-            self._record_milestones()
-            self._record_violations()
+        found, at, tables = self.found, self._at, self.tables
+        while any(len(batch) for batch in batches) and found.stopped_by is None:
+            results = self._workers.expand(tables.kernel_tables(), tables.widths, batches)
+            for batch, result in zip(batches, results, strict=True):
+                at.expanded += len(batch) - len(result.left)
+                at.transitions += result.transitions
+                at.record_violation(*result.violation)
+                found.kernels.probes += result.successors
+                for milestone in tables.milestones(result.reached):
+                    found.reached.setdefault(milestone, found.depth + 1)
+            batches = [result.left for result in results]
+            # First, since workers in other processes are storing meanwhile.
+            self._fill(np.concatenate([result.misses for result in results]))
             self._store()
             if self._system.monitor.has_global_properties:
-                self._global.check_new_states(self._at)
-            self._fill(np.concatenate(misses))
+                self._global.check_new_states(at)
             self._deadline.check()
-            self._check_room()
             self._update_figures()
             self._on_progress(self.found)
 
@@ -290,49 +284,12 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             self._checkpointer.record(misses)
 
     def _store(self) -> None:
-        """Let each partition store its rows from the buffers, and empty these."""
-        offered = sum(int(buffers.counts.sum()) for buffers in self._buffers)
-        most, owners = self._budget.max_states or HIGHEST_NUMBER, range(len(self.partitions))
-        widths, renamings = self.tables.widths, len(self._group)
-
-        def store(_: int, in_turn: Iterable[int]) -> bool:
-            is_complete = True
-            for owner in in_turn:
-                partition = self.partitions[owner]
-                limit = most - sum(self._stored()) + partition.stored
-                is_complete &= partition.widen(widths) and all(
-                    partition.insert(found, owner, limit, renamings) for found in self._buffers
-                )
-            return is_complete
-
-        # Near the budget, one after the other, so that exactly as many are stored as it allows.
-        # Never on this thread, where an interrupt could leave rows half widened.
-        is_near = sum(self._stored()) + offered > most
-        tasks = [list(owners)] if is_near else [[owner] for owner in owners]
-        complete, seconds = in_parallel(self._pool, store, tasks)
-        self.found.kernels.probes += offered
-        self.found.kernels.storing += seconds
-        for buffers in self._buffers:
-            buffers.counts[:] = 0
-        if not all(complete):
+        why_full, most = self._workers.store(), self._budget.max_states or HIGHEST_NUMBER
+        if why_full is None:
+            self.found.stopped_by = self._workers.exhausted()
+        else:
             is_spent = sum(self._stored()) >= most
-            self.found.stopped_by = (
-                f"the budget of {most} states" if is_spent else self._room.why_full(self.partitions)
-            )
-
-    # --- results -----------------------------------------------------------------------------
-
-    def _record_milestones(self) -> None:
-        for buffers in self._buffers:
-            for milestone in self.tables.milestones(int(buffers.reached[0])):
-                self.found.reached.setdefault(milestone, self.found.depth + 1)
-
-    def _record_violations(self) -> None:
-        for buffers in self._buffers:
-            self._at.record_violation(*buffers.violation.tolist())
-
-    def _check_room(self) -> None:
-        self.found.stopped_by = self.found.stopped_by or self._room.exhausted(self.partitions)
+            self.found.stopped_by = f"the budget of {most} states" if is_spent else why_full
 
     def _update_figures(self) -> None:
         found, partitions = self.found, self.partitions
@@ -351,7 +308,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         found.is_shortest = not found.is_reduced and not self._at.skipped
         found.core_calls = self.tables.steps.calls
         found.state_bytes = sum(partition.bytes_used for partition in partitions)
-        found.memory_bytes = memory_used()
+        found.memory_bytes = self._workers.memory_used()
 
 
 def _array(places: range | Int64s) -> Int64s:

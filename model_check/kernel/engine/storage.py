@@ -8,6 +8,7 @@ import shutil
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Protocol
 
 import numpy as np
 import psutil
@@ -40,7 +41,38 @@ CHUNK = 1 << 16
 """
 
 
-class StatePartition:
+class StoredStates(Protocol):
+    """A `StatePartition` as the search sees it. It may be in another process."""
+
+    width: int
+    stored: int
+    states: int
+
+    @property
+    def bytes_used(self) -> int:
+        """See `StatePartition.bytes_used`."""
+
+    def rows(self, places: Int64s) -> Int32s:
+        """The rows at these places."""
+
+    def row(self, place: int) -> Int32s:
+        """The row at this place."""
+        return self.rows(np.array([place])).ravel()
+
+    def parents_of(self, first: int, end: int) -> UInt32s:
+        """The parents of the rows from ``first`` up to ``end``."""
+
+    def widen(self, widths: Sequence[int]) -> bool:
+        """See `StatePartition.widen`."""
+
+    def append(self, rows: Int32s, parents: UInt32s) -> bool:
+        """See `StatePartition.append`."""
+
+    def reindex(self) -> None:
+        """See `StatePartition.reindex`."""
+
+
+class StatePartition(StoredStates):
     """The states that one worker owns. Only that worker writes to it.
 
     Address space for rows and parents is reserved once, as much as the memory budget allows. The
@@ -81,9 +113,9 @@ class StatePartition:
         unpack(self._rows, places, rows)
         return rows
 
-    def row(self, place: int) -> Int32s:
-        """The row at this place."""
-        return self.rows(np.array([place])).ravel()
+    def parents_of(self, first: int, end: int) -> UInt32s:
+        """The parents of the rows from ``first`` up to ``end``."""
+        return self.parents[first:end]
 
     def widen(self, widths: Sequence[int]) -> bool:
         """Give the numbers of each row so many bits, no fewer than before, if there is room."""
@@ -157,16 +189,16 @@ class StorageBudget:
         self._of_memory = describe_memory_limit(self._memory)
         self._of_rows = f"the free space in {self._spill}" if self._spill else self._of_memory
 
-    def partitions(self, width: int, count: int) -> list[StatePartition]:
-        """Empty partitions that share the room."""
+    def partitions(self, width: int, count: int, owners: int) -> list[StatePartition]:
+        """``count`` empty partitions that share the room, of ``owners`` in the whole search."""
         size = self._memory if self._spill is None else shutil.disk_usage(self._spill).free
-        most = HIGHEST_NUMBER // count
+        most = HIGHEST_NUMBER // owners
         share = min(size // count, 4 * width * most)
         return [StatePartition(width, share, most, self._spill) for _ in range(count)]
 
-    def why_full(self, partitions: Sequence[StatePartition]) -> str:
+    def why_full(self, partitions: Sequence[StatePartition], owners: int) -> str:
         """Why a partition has no room for a row, as in "stopped by ..."."""
-        if any(each.stored == HIGHEST_NUMBER // len(partitions) for each in partitions):
+        if any(each.stored == HIGHEST_NUMBER // owners for each in partitions):
             return "the limit of 2**32 stored states"
         return self._of_rows
 

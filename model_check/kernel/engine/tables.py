@@ -16,7 +16,7 @@ import numpy as np
 from model_check.kernel.engine import layout
 from model_check.kernel.engine.arrays import GrowingArray, Lookup, numbers
 from model_check.kernel.engine.base_columns import BaseColumns
-from model_check.kernel.engine.buffers import labelling_buffers, take_misses
+from model_check.kernel.engine.buffers import labelling_buffers, shape_of, take_misses
 from model_check.kernel.engine.compiled import Int32s, Int64s
 from model_check.kernel.engine.component_steps import component_of
 from model_check.kernel.engine.derived import derive
@@ -63,7 +63,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
         self._memories_after, self._pair_ranks = Lookup(), Lookup()
         self._memory_images = numbers(len(group.generators))
         self._memory_colours = GrowingArray(system.node.count, np.int64)
-        self._labelling = labelling_buffers(group)
+        self._labelling = labelling_buffers(shape_of(group))
         self._derived = empty_tables(system.node.count, group)
 
     def milestones(self, reached: int) -> list[str]:
