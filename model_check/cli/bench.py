@@ -19,7 +19,7 @@ from model_check.cli.output import (
     write_json,
 )
 from model_check.cli.subcommands import subcommand_follows
-from model_check.present.json.bench import BenchReport
+from model_check.present.json.bench import BenchReport, RayBenchReport
 from model_check.present.text.tables import show_table
 from model_check.studies.bench import (
     SIZES,
@@ -30,6 +30,7 @@ from model_check.studies.bench import (
     measure,
 )
 from model_check.studies.bench_engine import ProfiledSearch, profile_engine
+from model_check.studies.bench_ray import TimedSearch, compare_with_threads
 from model_check.studies.tlc import TlcMissing, require_tlc
 
 LEAST_STORED = 10_000
@@ -123,6 +124,58 @@ def cluster_command(*, clients: tuple[int, ...], seconds: float, json_path: Path
 
         bench_cluster(clients, seconds, json_path)
     return 0
+
+
+@bench_command.command("ray")
+@click.option(
+    "--size",
+    type=click.Choice(SIZES),
+    default="medium",
+    help="small: 100,000 states. medium: 10 million. large: 100 million.",
+)
+@json_option
+def ray_command(*, size: Size, json_path: Path | None) -> int:
+    """Compare Ray's actors with threads on this machine (needs raft-ref[ray]).
+
+    Two threads, two actors and one actor do the same search. A speed is states a second, as a
+    share of those of the threads.
+
+    Exit codes: 0 measured; 2 usage, or it could not be measured.
+    """
+    require_writable(json_path)
+    prepare_explorer()
+    with live_progress(STARTING) as on_progress:
+        searches = list(compare_with_threads(size, on_progress))
+    if write_json(RayBenchReport(searches=searches), json_path):
+        show_table(_table_of_ray(searches))
+    return 0
+
+
+def _table_of_ray(searches: Sequence[TimedSearch]) -> Table:
+    threads = searches[0]
+    whole = threads.starting + threads.seconds
+    columns = [
+        {
+            "start, s": f"{each.starting:.1f}",
+            "search, s": f"{each.seconds:.1f}",
+            "search, processor s": f"{each.processor_seconds:.1f}",
+            "  in kernels": f"{each.kernels.expanding + each.kernels.storing:.1f}",
+            "  in the command's process": f"{each.driver_seconds:.1f}",
+            "speed, wall clock": f"{threads.seconds / each.seconds:.2f}",
+            "  with the start": f"{whole / (each.starting + each.seconds):.2f}",
+            "speed, processor time": f"{threads.processor_seconds / each.processor_seconds:.2f}",
+            "supersteps on Ray": f"{each.kernels.supersteps:,}",
+            "rows sent, bytes a state": f"{each.kernels.row_bytes / each.states:.0f}",
+            "tables sent, MB an actor": f"{each.kernels.table_bytes / 1e6:.0f}",
+        }
+        for each in searches
+    ]
+    table = Table(
+        f"{threads.states:,} states", *(f"{each.engine}, {each.workers}" for each in searches)
+    )
+    for name in columns[0]:
+        table.add_row(name, *(column[name] for column in columns))
+    return table
 
 
 def _require_tlc() -> None:

@@ -11,7 +11,7 @@ import click
 from model_check.cli.options import DurationOption, given, refuse, with_options
 from model_check.kernel.checkpoints import DEFAULT_INTERVAL, Checkpoints, read_manifest
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means
+from model_check.raft.check import COMPILED_ENGINES, Means
 from model_check.raft.option import options_of
 
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -70,8 +70,8 @@ def checkpoints_from(context: click.Context, means: Means) -> Checkpoints | None
     if new is None and old is None:
         refuse(given(context, ["every"]), "needs --checkpoint or --resume")
         return None
-    if means.engine != "compiled":
-        refuse(given(context, ["checkpoint", "resume"]), "needs --engine compiled")
+    if means.engine not in COMPILED_ENGINES:
+        refuse(given(context, ["checkpoint", "resume"]), "needs --engine compiled or ray")
     if new is not None and old is not None and new.resolve() != old.resolve():
         refuse(["--resume"], "keeps saving in its own directory: leave out --checkpoint")
     return Checkpoints(old or new, every, resume=old is not None)

@@ -180,14 +180,14 @@ def conform_command(context: click.Context, /, *, workers: int | None, **_: obje
     budget of two minutes: runs are played, then small spaces are explored (see raft-ref check rungs
     --of adapter). Every violated property and rule is shown with a run to it.
 
-    With --schedules, --walks, --seed, --servers, --voters, --property or --no-rules, this is
-    raft-ref conform play instead.
+    With --schedules, --walks, --seed, --servers, --voters, --property, --no-rules or --engine, this
+    is raft-ref conform play instead.
 
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     of_play = ("schedules", "walks", "seed", "servers", "voters", "properties", "rules")
-    if not is_ladder(context, of_play):
+    if not is_ladder(context, (*of_play, "engine", "address")):
         assert conform_play_command.callback is not None
         return int(conform_play_command.callback(**context.params))
     sinks, setup, deadline = sinks_from(context), foreign_setup(context), ladder_deadline(context)
@@ -219,7 +219,7 @@ def conform_command(context: click.Context, /, *, workers: int | None, **_: obje
 @common_options
 @options_from(Bounds, *(name for name in options_of(Bounds) if name not in OF_THE_CORE))
 @options_from(Setup, "network", "max_in_flight", "loss")
-@options_from(Means, "engine", "workers", "eager", "reduce")
+@options_from(Means, "engine", "address", "workers", "eager", "reduce")
 @beam_options
 @budget_options
 @click.option(

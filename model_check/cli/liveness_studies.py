@@ -21,7 +21,8 @@ from model_check.cli.options import (
     options_from,
     with_ids,
 )
-from model_check.cli.output import in_turn, live_status, require_writable, write_json
+from model_check.cli.output import live_status, require_writable, write_json
+from model_check.cli.spreading import search_each, spreading_options
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES
@@ -54,6 +55,7 @@ from model_check.studies.liveness.table import LivenessCell
 @click.command("liveness known")
 @id_option
 @max_seconds_option
+@spreading_options
 @json_option
 def known_command(
     *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
@@ -65,7 +67,7 @@ def known_command(
     chosen = with_ids(ids, KNOWN_CASES, "case", "liveness known")
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
-    cells = list(in_turn(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline))
+    cells = list(search_each(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline))
     found = list(zip(chosen, cells, strict=False))
     if write_json(known_report(found, deadline.ended), json_path):
         show_study(text.known_table(found), cells if ids else (), deadline)
@@ -78,6 +80,7 @@ def known_command(
 @click.command("mutants liveness")
 @id_option
 @max_seconds_option
+@spreading_options
 @json_option
 def liveness_mutants_command(
     *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
@@ -95,7 +98,9 @@ def liveness_mutants_command(
     deadline = deadline_of(max_seconds)
     runs = run_liveness_bugs([each for each in chosen if isinstance(each, LivenessBug)], deadline)
     others = [each for each in chosen if isinstance(each, StepBug)]
-    by_step = [*in_turn(others, "{.id}", lambda bug, left, _: run_step_bug(bug, left), deadline)]
+    by_step = [
+        *search_each(others, "{.id}", lambda bug, left, _: run_step_bug(bug, left), deadline)
+    ]
     counts = Counter([run.verdict for run in runs] + [run.verdict for run in by_step])
     report = LivenessBugsReport(
         stopped_by=deadline.ended,
@@ -117,7 +122,9 @@ def liveness_mutants_command(
 
 def run_liveness_bugs(bugs: Sequence[LivenessBug], deadline: Deadline) -> list[LivenessBugRun]:
     """Check each mutant in turn, until the deadline."""
-    return [*in_turn(bugs, "{.id}", lambda bug, budget, _: run_liveness_bug(bug, budget), deadline)]
+    return [
+        *search_each(bugs, "{.id}", lambda bug, budget, _: run_liveness_bug(bug, budget), deadline)
+    ]
 
 
 def show_study(table: Table, cells: Iterable[LivenessCell], deadline: Deadline) -> None:

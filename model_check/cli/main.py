@@ -31,6 +31,7 @@ from model_check.cli.command import Commands, ImportedCommands
 from model_check.kernel.checkpoints import CheckpointError
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.deadline import OutOfTime
+from model_check.kernel.worker_processes import ClusterUnavailable
 from spec.monitor.profiles import ProfileError
 
 EXIT_USAGE = 2
@@ -116,7 +117,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         return EXIT_INCONCLUSIVE
     except ContractError as error:  # such as a modified core that reads the clock
         _complain(f"raft-ref: cannot be explored: {error}")
-    except (CheckpointError, ProfileError) as error:
+    except (CheckpointError, ClusterUnavailable, ProfileError) as error:
         _complain(f"raft-ref: {error}")
     except OSError as error:  # such as a full disk under standard output
         _silence_stdout()

@@ -16,7 +16,8 @@ from model_check.cli.options import (
     max_seconds_option,
     with_ids,
 )
-from model_check.cli.output import in_turn, require_writable, usable, write_json
+from model_check.cli.output import require_writable, usable, write_json
+from model_check.cli.spreading import search_each, spreading_options
 from model_check.cli.subcommands import subcommand_follows
 from model_check.present.json.mutants import mutant_list_report, mutants_report
 from model_check.present.text.tables import show_table
@@ -33,6 +34,7 @@ from spec.properties import PROPERTY_NAMES
     type=click.Choice(PROPERTY_NAMES),
     help="Leave this property out of the specification: which bugs survive then?",
 )
+@spreading_options
 @json_option
 @click.option(
     "--html",
@@ -69,7 +71,7 @@ def mutants_command(
             html_path.mkdir(parents=True, exist_ok=True)
     deadline = deadline_of(max_seconds)
     explore = partial(run_mutant, without=without)
-    runs = list(in_turn(chosen, "{.id}", explore, deadline))
+    runs = list(search_each(chosen, "{.id}", explore, deadline))
     stopped_by = deadline.ended
     if write_json(mutants_report(runs, without, stopped_by), json_path):
         show_table(_table(runs))

@@ -24,7 +24,7 @@ from model_check.kernel.explore import Beam, Budget
 from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.present.text.runs import Rendering
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, Setup
+from model_check.raft.check import COMPILED_ENGINES, Means, Setup
 from model_check.raft.option import Option, options_of
 from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS
 
@@ -123,6 +123,8 @@ def _option_from(name: str, declared: Option, kind: object, default: object) -> 
         return click.option(
             "--property", name, type=choice, multiple=True, metavar="NAME", help=declared.help
         )
+    if kind == str | None:
+        return click.option(f"--{flag}", help=declared.help)
     if kind in (bool, bool | None):
         flag, of_type = f"{flag}/--no-{flag}", None
     else:
@@ -260,8 +262,8 @@ def means_from(context: click.Context) -> Means:
     if params["search"] == "bfs":
         refuse(given(context, ["width", "seed"]), "needs --search beam")
         return Means(**chosen)
-    if params["engine"] != "compiled":
-        raise click.UsageError("--search beam needs --engine compiled")
+    if params["engine"] not in COMPILED_ENGINES:
+        raise click.UsageError("--search beam needs --engine compiled or ray")
     return Means(**chosen, beam=Beam(width=params["width"], seed=params["seed"]))
 
 

@@ -17,7 +17,8 @@ from model_check.cli.options import (
     max_seconds_option,
     with_ids,
 )
-from model_check.cli.output import in_turn, require_writable, usable, write_json
+from model_check.cli.output import require_writable, usable, write_json
+from model_check.cli.spreading import search_each, spreading_options
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.describe import changes, describe_action, describe_output
@@ -136,6 +137,7 @@ def _profiles_table() -> Table:
     "FILE.lock, without which --profile FILE is refused.",
 )
 @max_seconds_option
+@spreading_options
 @json_option
 def sufficient_command(
     *, path: Path | None, max_seconds: float | None, json_path: Path | None
@@ -150,7 +152,7 @@ def sufficient_command(
     deadline = deadline_of(max_seconds)
     if path is not None:
         return _judge_departures(path, deadline, json_path)
-    explored = list(in_turn(SUFFICIENT, "{}", find_sufficiency, deadline))
+    explored = list(search_each(SUFFICIENT, "{}", find_sufficiency, deadline))
     report = sufficiency_report(explored, deadline.ended)
     begun = f"{len(explored)} of {len(SUFFICIENT)} searches"
     _show(sufficiency_table(explored), report, json_path, begun)
@@ -167,7 +169,9 @@ def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) ->
         raise click.ClickException(str(error)) from None
     require_writable(lock)
     explored = []
-    for each in in_turn(scopes_for(profile), "{}", partial(explore_departures, profile), deadline):
+    for each in search_each(
+        scopes_for(profile), "{}", partial(explore_departures, profile), deadline
+    ):
         explored.append(each)
         if each.exploration.verdict != "holds":
             break
@@ -202,6 +206,7 @@ def _lock_text(result: ExploredProfile) -> str:
 @rules_command.command("necessary")
 @id_option
 @max_seconds_option
+@spreading_options
 @json_option
 def necessary_command(
     *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
@@ -218,7 +223,7 @@ def necessary_command(
     chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
     bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.serves_liveness}
     of_safety = [each for each in chosen if not each.serves_liveness]
-    runs = list(in_turn(of_safety, "without {.id}", find_need, deadline))
+    runs = list(search_each(of_safety, "without {.id}", find_need, deadline))
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], deadline)
     cycles = dict(zip(bugs, found, strict=False))
     if write_json(necessity_report(runs, deadline.ended, cycles), json_path):

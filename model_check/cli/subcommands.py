@@ -15,5 +15,6 @@ def subcommand_follows(context: click.Context) -> bool:
     """
     name = context.invoked_subcommand
     if name is not None:
-        refuse(given(context, context.params), f"must come after the subcommand {name}")
+        names = [str(each.name) for each in context.command.params]
+        refuse(given(context, names), f"must come after the subcommand {name}")
     return name is not None

@@ -93,13 +93,17 @@ class Beam:
 
 @dataclass(slots=True, kw_only=True)
 class KernelCounters:
-    """The work of the compiled explorer's kernels in this process."""
+    """The work of the compiled explorer's kernels since the search was started or resumed."""
 
     probes: int = 0
     """The successors that were looked up among the stored states."""
     expanding: float = 0.0
     storing: float = 0.0
     """Both in processor seconds."""
+    supersteps: int = 0
+    row_bytes: int = 0
+    table_bytes: int = 0
+    """On Ray only: the supersteps, the bytes between all actors, and those of tables to each."""
 
 
 @dataclass(slots=True, kw_only=True)

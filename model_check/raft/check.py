@@ -41,11 +41,16 @@ from spec.monitor.profiles import PAPER, profile_named
 from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
 from spec.property_forms import E, O, Property, S
 
-EngineName: TypeAlias = Literal["compiled", "reference", "symbolic"]
+EngineName: TypeAlias = Literal["compiled", "reference", "symbolic", "ray"]
 NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
 RaftReplay: TypeAlias = Replay[NodeState, ServerEvent, Output, Message]
 
 ENGINE_NAMES: tuple[EngineName, ...] = get_args(EngineName)
+COMPILED_ENGINES: tuple[EngineName, ...] = ("compiled", "ray")
+ADDRESS_HELP = (
+    "With --engine ray: the cluster that this machine belongs to, as HOST:PORT or auto. By "
+    "default, one is started here, and ends with the command."
+)
 NETWORK_NAMES: tuple[NetworkName, ...] = get_args(NetworkName)
 
 
@@ -213,40 +218,41 @@ class Means:
         choices=ENGINE_NAMES,
         help="compiled: fast. reference: plain Python, which defines what the compiled one must "
         "find. symbolic: keeps the messages in flight in decision diagrams; for --network fifo and "
-        "once.",
+        "once. ray: the compiled one on a Ray cluster; needs raft-ref[ray].",
     )
+    address: str | None = option(None, help=ADDRESS_HELP, needs=("engine ray",))
     workers: int | None = option(
         None,
         least=1,
         help="Number of parallel workers; by default, one per processor. With more than 1, it may "
         "depend on timing which of several counterexamples is found.",
-        needs=("engine compiled",),
+        needs=("engine compiled or ray",),
     )
     symmetry: bool | None = option(
         None,
         help="Store states that differ only by renaming servers and commands once. On by default "
         "where possible.",
-        needs=("engine compiled",),
+        needs=("engine compiled or ray",),
     )
     eager: bool = option(
         False,
         help="Servers send at once all that they could send without changing state. The verdict is "
         "the same, with far fewer states; a counterexample may not be the shortest.",
-        needs=("engine compiled", "network replayable or once"),
+        needs=("engine compiled or ray", "network replayable or once"),
     )
     """States, transitions and depths are then those of the reduced space."""
     forget: bool = option(
         False,
         help="Drop messages that can no longer affect their receiver. As with --eager, with which "
         "it goes well.",
-        needs=("engine compiled", "network replayable or once"),
+        needs=("engine compiled or ray", "network replayable or once"),
     )
     """Likewise."""
     reduce: bool = option(
         False,
         help="Use the reductions that suit the network, and say which. The verdict is the same; a "
         "counterexample may not be the shortest.",
-        needs=("engine compiled",),
+        needs=("engine compiled or ray",),
     )
     beam: Beam | None = None
     """Which states of each level the compiled engine follows; None for all of them."""
@@ -256,7 +262,7 @@ class Means:
     @property
     def needs_single_states(self) -> bool:
         """Whether it asks for something that the symbolic engine cannot do."""
-        return self.beam is not None or bool(self.symmetry)
+        return self.beam is not None or bool(self.symmetry) or self.engine == "ray"
 
     def engine_of(self, found: Figures) -> EngineName:
         """The engine that has ``found`` these figures; ``reduce`` may have chosen it."""
@@ -281,7 +287,7 @@ def check(
     """
     budget, deadline = budget.begun()
     if means.checkpoints is not None:
-        if means.engine != "compiled":
+        if means.engine not in COMPILED_ENGINES:
             raise ValueError("checkpoints need the compiled engine")
         means = replace(means, checkpoints=replace(means.checkpoints, subject=setup.identity()))
     found = explore_system(setup.system(), budget, means, on_progress)
@@ -337,6 +343,10 @@ def _explore_system(
         beam=means.beam,
         checkpoints=means.checkpoints,
     )
+    if means.engine == "ray":
+        from model_check.kernel.distributed.explorer import explore as on_ray
+
+        return on_ray(system, budget, options, address=means.address, on_progress=on_progress)
     return explorer.explore(system, budget, options, on_progress=on_progress)
 
 

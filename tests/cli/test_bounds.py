@@ -72,7 +72,8 @@ def test_an_option_is_refused_without_the_one_that_it_needs(
     without = {
         "network fifo": ["--network", "once"],
         "network replayable or once": ["--network", "fifo"],
-        "engine compiled": ["--engine", "reference"],
+        "engine ray": [],
+        "engine compiled or ray": ["--engine", "reference"],
         "disk async": ["--disk", "sync"],
         "reads": [],
         "membership": [],

@@ -9,8 +9,8 @@ import os
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, wait
-from contextlib import closing
+from concurrent.futures import Executor, Future, wait
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
 from functools import partial
 
@@ -187,13 +187,23 @@ def _in_order(
 ) -> Iterator[_JobDone]:
     """The results of all jobs in their order, whichever worker finishes first."""
     count = plan.workers or os.cpu_count() or 1
-    if count == 1:
+    if count == 1 and plan.engine == "local":
         for job in jobs(plan, setup.adapter.servers, deadline):
             with deadline.phase(PLAYING):
                 done = _play(job, player, deadline.check)
             yield done
         return
-    with workers(count, partial(_set_up, setup)) as pool:
+    with ExitStack() as stack:
+        pool: Executor
+        if plan.engine == "ray":
+            from model_check.kernel.distributed.pool import actor_pool
+
+            actors = stack.enter_context(
+                actor_pool(plan.address, plan.workers, partial(_set_up, setup))
+            )
+            pool, count = actors, actors.count
+        else:
+            pool = stack.enter_context(workers(count, partial(_set_up, setup)))
         pending: deque[Future[_JobDone | AdapterFailed]] = deque()
         for job in jobs(plan, setup.adapter.servers, deadline):
             with leaving_interrupts_to_the_parent():

@@ -23,6 +23,7 @@ from model_check.oracle.play.reads import read_runs
 from model_check.oracle.play.snapshots import snapshot_runs
 from model_check.oracle.play.walks import BATCH, random_walks
 from model_check.raft.bounds import Bounds
+from model_check.raft.check import ADDRESS_HELP
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import option
@@ -67,6 +68,12 @@ class Plan:
         "processor.",
     )
     """The findings do not depend on it."""
+    engine: str = option(
+        "local",
+        choices=("local", "ray"),
+        help="Where the adapters play. ray: on a Ray cluster, each of whose nodes needs COMMAND.",
+    )
+    address: str | None = option(None, help=ADDRESS_HELP, needs=("engine ray",))
     features: frozenset[str] = frozenset()
     """The features that the implementation declares."""
     voters: int | None = None

@@ -11,6 +11,7 @@ from msgspec import Meta, field
 from model_check.present.json.report import Report
 from model_check.studies.bench import Comparison, Measurement, Size
 from model_check.studies.bench_engine import ProfiledSearch
+from model_check.studies.bench_ray import TimedSearch
 
 
 class MeasuredReport(Report, frozen=True, kw_only=True):
@@ -18,6 +19,13 @@ class MeasuredReport(Report, frozen=True, kw_only=True):
 
     python: str = field(default_factory=platform.python_version)
     machine: str = field(default_factory=platform.machine)
+
+
+class RayBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """Ray's actors and threads, measured on one machine."""
+
+    command: Literal["bench ray"] = "bench ray"
+    searches: Sequence[TimedSearch]
 
 
 class BenchReport(MeasuredReport, frozen=True, kw_only=True):

@@ -1,0 +1,71 @@
+"""``--engine ray`` for commands that do many independent searches."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import Any, TypeVar
+
+import click
+
+from model_check.cli.options import CountOption, given, refuse, with_options
+from model_check.cli.output import in_turn, live_status, prepare_explorer
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.explore import Budget, Figures, ignore
+from model_check.raft.check import ADDRESS_HELP
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+Q = TypeVar("Q")
+A = TypeVar("A")
+
+
+def spreading_options(command: _F) -> _F:
+    """Give ``command`` the options that `search_each` reads."""
+    option = partial(click.option, expose_value=False, callback=_keep)
+    return with_options(
+        command,
+        option(
+            "--engine",
+            type=click.Choice(["local", "ray"]),
+            default="local",
+            help="local: one search after the other. ray: many at once, on a Ray cluster.",
+        ),
+        option("--address", help=ADDRESS_HELP),
+        option(
+            "--workers",
+            type=CountOption(1),
+            help="With --engine ray: number of searches at once; by default, one per processor.",
+        ),
+    )
+
+
+def _keep(context: click.Context, option: click.Parameter, value: object) -> None:
+    context.meta.setdefault(__name__, {})[option.name] = value
+
+
+def search_each(
+    questions: Sequence[Q],
+    described: str,
+    find: Callable[[Q, Budget, Callable[[Figures], None]], A],
+    deadline: Deadline,
+) -> Iterator[A]:
+    """As `in_turn`, on the engine that the options of the current command choose."""
+    context = click.get_current_context()
+    chosen = context.meta[__name__]
+    if chosen["engine"] != "ray":
+        refuse(given(context, ["address", "workers"]), "needs --engine ray")
+    if chosen["engine"] != "ray" or not questions:
+        yield from in_turn(questions, described, find, deadline)
+        return
+    from model_check.kernel.distributed.pool import actor_pool
+
+    try:
+        with enforced(deadline), actor_pool(chosen["address"], chosen["workers"]) as pool:
+            prepare_explorer()
+            futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
+            for number, (each, future) in enumerate(zip(questions, futures, strict=True), start=1):
+                with live_status(f"{number} of {len(questions)}: {described.format(each)}"):
+                    found = future.result()
+                yield found
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)

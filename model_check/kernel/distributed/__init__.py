@@ -1,0 +1,21 @@
+"""The compiled search on the machines of a Ray cluster. It needs ``raft-ref[ray]``.
+
+The search is `model_check.kernel.engine.search` itself, with other workers. The *driver*, the
+process of the command, has the system, the tables and the position. Each partition is an *actor*,
+which sees only numbers. So neither the system nor its values are ever serialized.
+
+**A superstep.** The driver publishes what has changed in the tables (`increments`). Each actor
+expands a batch, and leaves a *parcel* of successors for each other actor in Ray's object store; the
+driver passes on only references. Each actor then stores its parcels in the order of their senders.
+It begins while later senders still expand, and meanwhile the driver fills in the misses.
+
+**The order** of batches and of insertions is that of threads. So n actors number all states as n
+threads do: they find the same counterexample, and resume each other's checkpoints.
+
+**Loss.** Ray never restarts an actor here, since it would come back empty, and states would be
+counted twice. Any loss ends the search as a whole, and `explorer` resumes it from its checkpoint.
+Checkpoints pass through the driver, so that the machines need no shared file system.
+
+Read `explorer`, `driver`, then `actor`. `connection` starts or joins a cluster. `pool` spreads
+independent calls, such as whole searches, over one.
+"""

@@ -1,0 +1,130 @@
+"""The actor that owns one partition of the states."""
+
+from __future__ import annotations
+
+import socket
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+import numpy as np
+import ray
+
+from model_check.kernel.contracts import T
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.distributed.increments import TableIncrement, TableReplica
+from model_check.kernel.engine.buffers import worker_buffers
+from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s, UInt64s
+from model_check.kernel.engine.prepared import prepare, source_stamp
+from model_check.kernel.engine.storage import StorageBudget
+from model_check.kernel.engine.workers import WorkerSetup, expand_batch
+from model_check.kernel.explore import Budget
+from model_check.kernel.machine import memory_limit, memory_used
+
+
+class Parcel(NamedTuple):
+    """The successors that one actor has found for another: the first columns of `Buffers`."""
+
+    rows: Int32s
+    parents: UInt32s
+    hashes: UInt64s
+    stabilizers: Int32s
+
+
+class StoredBatch(NamedTuple):
+    """The report of an actor at the end of a superstep."""
+
+    stored: int
+    new_states: int
+    bytes_used: int
+    memory: int
+    why_full: str | None
+    exhausted: str | None
+    """Both as `StorageBudget` says."""
+    expanding: float
+    storing: float
+    """Both in processor seconds of this superstep."""
+    received: int
+    """The bytes of its parcels."""
+
+
+class PartitionActor:
+    """A partition, a copy of the tables, and buffers. Ray runs the driver's calls in order."""
+
+    def __init__(self, setup: WorkerSetup) -> None:
+        self._setup = setup
+        self._replica = TableReplica()
+        self._buffers = worker_buffers(setup.group, setup.owners, setup.batch, setup.room)
+        self._inbox = worker_buffers(setup.group, 1, 0, setup.room)
+        self._expanding = 0.0
+
+    def identify(self) -> tuple[str, str]:
+        """The name of this machine, and the version of the explorer on it."""
+        return socket.gethostname(), source_stamp()
+
+    def compile(self) -> None:
+        """Compile the kernels, unless this machine has them."""
+        prepare(Deadline())
+
+    def begin(self, owner: int, budget: Budget, sharing: int) -> None:
+        """Create the partition. By default, it gets one of ``sharing`` parts of the memory."""
+        memory, setup = budget.max_memory or memory_limit(None) // sharing, self._setup
+        self._owner, self._room = owner, StorageBudget(replace(budget, max_memory=memory))
+        (self._partition,) = self._room.partitions(setup.group.nodes + 1, 1, setup.owners)
+
+    def call(self, method: Callable[..., T], *arguments: object) -> T:
+        """Call a method of the partition."""
+        writable = (each.copy() if isinstance(each, np.ndarray) else each for each in arguments)
+        return method(self._partition, *writable)
+
+    def expand(self, increment: TableIncrement, batch: Int64s) -> tuple[object, ...]:
+        """Returns an `ExpandedBatch`, then by owner a `Parcel`; None for this actor itself."""
+        self._replica.apply(increment)
+        tables, buffers, started = self._replica.tables(), self._buffers, time.thread_time()
+        result = expand_batch(
+            self._setup, tables, buffers, self._partition, self._owner, batch.copy()
+        )
+        self._expanding = time.thread_time() - started
+        columns = [getattr(buffers, name) for name in Parcel._fields]
+        parcels = (
+            None if owner == self._owner else Parcel(*(each[owner, :count] for each in columns))
+            for owner, count in enumerate(buffers.counts)
+        )
+        return result, *parcels
+
+    def store(self, parcels: list[Any], widths: Sequence[int], limit: int) -> StoredBatch:
+        """Store the rows of the parcels with these references, up to ``limit`` rows in total."""
+        partition, renamings = self._partition, self._setup.group.renamings
+        ray.wait(parcels, num_returns=len(parcels), timeout=0)  # begins to fetch all of them
+        before, seconds, received = partition.states, 0.0, 0
+        fits = partition.widen(widths)
+        for sender, reference in enumerate(parcels):
+            buffers, place = self._buffers, sender
+            if sender != self._owner:
+                buffers, place = self._inbox, 0
+                received += self._receive(ray.get(reference))
+            started = time.thread_time()
+            fits = fits and partition.insert(buffers, place, limit, renamings)
+            seconds += time.thread_time() - started
+        return StoredBatch(
+            stored=partition.stored,
+            new_states=partition.states - before,
+            bytes_used=partition.bytes_used,
+            memory=memory_used(),
+            why_full=None if fits else self._room.why_full([partition], self._setup.owners),
+            exhausted=self._room.exhausted([partition]),
+            expanding=self._expanding,
+            storing=seconds,
+            received=received,
+        )
+
+    def _receive(self, parcel: Parcel) -> int:
+        """Copy a parcel to the inbox, and return its size.
+
+        Ray's arrays are read-only, and numba would compile the kernels again for these.
+        """
+        self._inbox.counts[0] = len(parcel.rows)
+        for name, column in parcel._asdict().items():
+            getattr(self._inbox, name)[0, : len(column)] = column
+        return sum(column.nbytes for column in parcel)

@@ -1,0 +1,163 @@
+"""Starts or joins a Ray cluster, places actors on it, and waits for their answers."""
+
+from __future__ import annotations
+
+import logging
+import os
+import signal
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from importlib.util import find_spec
+from math import ceil
+from tempfile import TemporaryDirectory
+from threading import current_thread, main_thread
+from typing import Any
+from unittest.mock import patch
+
+import psutil
+
+from model_check.kernel.engine.storage import cores
+from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
+
+POLL_INTERVAL = 0.1
+"""Seconds between two checks of the deadline."""
+STARTS = 3
+"""The number of attempts to start a private cluster: Ray gives a busy machine only 30 seconds."""
+_PRIVATE = {
+    "RAY_USAGE_STATS_ENABLED": "0",
+    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # on every system: listen on loopback only
+    "RAY_memory_monitor_refresh_ms": "0",  # the search keeps its own budget
+    # For a busy machine. By default, workers have a low priority, and little time to start.
+    "RAY_worker_niceness": "0",
+    "RAY_agent_register_timeout_ms": "600000",
+    "RAY_worker_register_timeout_seconds": "600",
+}
+
+
+@contextmanager
+def connected(address: str | None) -> Iterator[None]:
+    """Use the cluster at ``address``, or else a private one, which ends with the context.
+
+    If this process is already connected, that connection is used, and kept.
+
+    Raises:
+        ClusterUnavailable: if the cluster cannot be started or reached.
+    """
+    if find_spec("ray") is None:
+        raise ClusterUnavailable("Ray is not installed: pip install 'raft-ref[ray]'")
+    if address is not None and "://" in address:
+        raise ClusterUnavailable(
+            f"{address} is not auto or HOST:PORT; run on a node of the cluster"
+        )
+    with ExitStack() as stack:
+        if address is None:
+            stack.enter_context(private_settings())
+        import ray  # only now, since it reads its settings on import
+
+        attempts = STARTS if address is None else 1
+        while not ray.is_initialized():
+            attempts -= 1
+            try:
+                stack.enter_context(_session(address))
+            except Exception as error:  # Ray raises this very class, too
+                if not attempts:
+                    what = "start Ray" if address is None else f"reach Ray at {address}"
+                    raise ClusterUnavailable(f"cannot {what}: {error}") from error
+        yield
+
+
+@contextmanager
+def private_settings() -> Iterator[None]:
+    """A cluster that is started in this context does not use the network."""
+    # Even without dashboard and usage statistics, Ray's API server asks the metadata services of
+    # three clouds where it runs. No option turns that off, and nothing here needs that server.
+    with patch.dict(os.environ, _PRIVATE), patch("ray._private.node.Node.start_api_server"):
+        yield
+
+
+@contextmanager
+def _session(address: str | None) -> Iterator[None]:
+    import ray
+
+    with ExitStack() as stack:
+        options: dict[str, Any] = {}
+        if address is None:
+            # Not in TMPDIR, which may be too long for the path of a socket.
+            files = TemporaryDirectory(
+                prefix="raft-ref-ray-", dir="/tmp", ignore_cleanup_errors=True
+            )
+            options = {"num_cpus": cores(), "num_gpus": 0, "include_dashboard": False}
+            # On one machine, a node that is slow to answer is not lost.
+            options["_system_config"] = {"health_check_failure_threshold": 1_000_000}
+            options["_temp_dir"] = stack.enter_context(files)
+        others, on_term = set(psutil.Process().children()), signal.getsignal(signal.SIGTERM)
+        try:
+            ray.init(
+                address or "local", logging_level=logging.CRITICAL, log_to_driver=False, **options
+            )
+        finally:
+            stack.callback(_shut_down, set(psutil.Process().children()) - others)
+            if current_thread() is main_thread():
+                signal.signal(signal.SIGTERM, on_term)  # Ray's handler exits without results
+        yield
+
+
+def _shut_down(started: set[psutil.Process]) -> None:
+    """Disconnect, and end these processes and their descendants, for which Ray does not wait."""
+    import ray
+
+    for process in list(started):
+        with suppress(psutil.NoSuchProcess):
+            started.update(process.children(recursive=True))
+    try:
+        ray.shutdown()
+    finally:
+        for process in started:
+            with suppress(psutil.NoSuchProcess):
+                process.kill()
+        psutil.wait_procs(started, timeout=1)
+
+
+def processors() -> int:
+    """The number of processors in the cluster; 1 if it has yet to grow."""
+    import ray
+
+    return max(1, int(ray.cluster_resources().get("CPU", 0)))
+
+
+def start_actors(kind: type, count: int, *arguments: object, **options: Any) -> list[Any]:
+    """Start actors, spread over the nodes. If there are too few processors, they share them."""
+    import ray
+
+    share = 1000 // ceil(count / processors()) / 1000
+    options = {"num_cpus": share, "scheduling_strategy": "SPREAD", **options}
+    remote: Any = ray.remote(**options)(kind)
+    return [remote.remote(*arguments) for _ in range(count)]
+
+
+def end_actors(actors: Sequence[Any]) -> None:
+    """Kill actors, whatever they are doing."""
+    import ray
+
+    for actor in actors:
+        ray.kill(actor)
+
+
+def answers(references: Sequence[Any], check: Callable[[], None] = lambda: None) -> list[Any]:
+    """The results of remote calls, or their first exception. ``check`` is called while waiting.
+
+    Raises:
+        WorkerLost: if an actor, a node or an object is gone.
+    """
+    import ray
+    from ray.exceptions import GetTimeoutError, RayError, RayTaskError
+
+    while True:
+        try:
+            return ray.get(list(references), timeout=POLL_INTERVAL)
+        except GetTimeoutError:
+            check()
+        except RayError as error:
+            if isinstance(error, RayTaskError) and not isinstance(error.cause, RayError):
+                raise error.cause from error
+            raise WorkerLost(LOSS) from error

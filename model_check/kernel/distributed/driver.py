@@ -1,0 +1,175 @@
+"""The driver's side of a superstep."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Any, cast
+
+import ray
+
+from model_check.kernel.contracts import T
+from model_check.kernel.distributed.actor import PartitionActor, StoredBatch
+from model_check.kernel.distributed.connection import answers, end_actors, processors, start_actors
+from model_check.kernel.distributed.increments import TableReplica
+from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s
+from model_check.kernel.engine.layout import KernelTables
+from model_check.kernel.engine.prepared import source_stamp
+from model_check.kernel.engine.storage import (
+    HIGHEST_NUMBER,
+    StatePartition,
+    StorageBudget,
+    StoredStates,
+)
+from model_check.kernel.engine.workers import ExpandedBatch, WorkerSetup
+from model_check.kernel.explore import Budget, Figures
+from model_check.kernel.machine import memory_used
+from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
+
+
+class RemotePartition(StoredStates):
+    """The partition of an actor. The counters are kept here, so that they survive its loss."""
+
+    def __init__(self, actor: Any, width: int) -> None:
+        self._actor = actor
+        self.width, self.stored, self.states = width, 0, 0
+        self.last: StoredBatch | None = None
+
+    @property
+    def bytes_used(self) -> int:
+        return 0 if self.last is None else self.last.bytes_used
+
+    def rows(self, places: Int64s) -> Int32s:
+        return self._call(StatePartition.rows, places).copy()
+
+    def parents_of(self, first: int, end: int) -> UInt32s:
+        return self._call(StatePartition.parents_of, first, end)
+
+    def widen(self, widths: Sequence[int]) -> bool:
+        return self._call(StatePartition.widen, widths)
+
+    def append(self, rows: Int32s, parents: UInt32s) -> bool:
+        fits = self._call(StatePartition.append, rows, parents)
+        self.stored += len(rows) if fits else 0
+        return fits
+
+    def reindex(self) -> None:
+        self._call(StatePartition.reindex)
+
+    def _call(self, method: Callable[..., T], *arguments: object) -> T:
+        return cast(T, answers([self._actor.call.remote(method, *arguments)])[0])
+
+
+class ActorWorkers:
+    """`SearchWorkers` that are actors of the connected cluster.
+
+    Raises:
+        ClusterUnavailable: if a machine has another version of the explorer.
+    """
+
+    def __init__(self, setup: WorkerSetup, budget: Budget, found: Figures) -> None:
+        self._setup, self._counters, self._deadline = setup, found.kernels, budget.begun()[1]
+        self._most = budget.max_states or HIGHEST_NUMBER
+        self._room = StorageBudget(replace(budget, spill=None))  # for the tables
+        self._replica, self._is_stale = TableReplica(), True
+        self._storing: dict[int, Any] = {}
+        """By owner: the reference to its report, while it stores."""
+        self._processors = processors()
+        self._actors = start_actors(PartitionActor, setup.owners, setup)
+        self.partitions = [RemotePartition(each, setup.group.nodes + 1) for each in self._actors]
+        found.workers = setup.owners
+        try:
+            with self._deadline.phase("waiting for the workers on Ray"):
+                self._begin(replace(budget, deadline=None))
+        except BaseException:
+            self.close()
+            raise
+
+    def _begin(self, budget: Budget) -> None:
+        def check() -> None:
+            self._deadline.check()
+            if processors() < self._processors:  # some actors might never find a place
+                raise WorkerLost(LOSS)
+
+        identities = answers([actor.identify.remote() for actor in self._actors], check)
+        for machine, stamp in identities:
+            if stamp != source_stamp():
+                raise ClusterUnavailable(
+                    f"{machine} has another version of raft-ref: install the same one on all nodes"
+                )
+        one_a_machine = dict(zip(identities, self._actors, strict=True)).values()
+        answers([actor.compile.remote() for actor in one_a_machine], check)
+        begun = [
+            actor.begin.remote(owner, budget, identities.count(identities[owner]))
+            for owner, actor in enumerate(self._actors)
+        ]
+        answers(begun, check)
+
+    def expand(
+        self, tables: KernelTables, widths: Sequence[int], batches: Sequence[Int64s]
+    ) -> list[ExpandedBatch]:
+        owners, increment = self._setup.owners, self._publish(tables)
+        calls = [
+            actor.expand.options(num_returns=1 + owners).remote(increment, batch)
+            for actor, batch in zip(self._actors, batches, strict=True)
+        ]
+        reports, *parcels = zip(*calls, strict=True)
+
+        def begin_storing(*, in_turn: bool) -> None:
+            for owner, actor in enumerate(self._actors):
+                if in_turn:
+                    self._await_stores()
+                limit = self._spare() + self.partitions[owner].stored
+                self._storing[owner] = actor.store.remote(list(parcels[owner]), widths, limit)
+
+        # Near the budget, one after the other, so that exactly as many are stored as it allows.
+        may_be_near = self._most < HIGHEST_NUMBER and self._spare() < owners**2 * self._setup.room
+        if not may_be_near:
+            begin_storing(in_turn=False)
+        results: list[ExpandedBatch] = answers(reports, self._deadline.check)
+        if may_be_near:
+            begin_storing(in_turn=sum(each.successors for each in results) > self._spare())
+        self._is_stale = any(len(each.misses) for each in results)
+        self._counters.supersteps += 1
+        return results
+
+    def _publish(self, tables: KernelTables) -> object:
+        """The increment of the tables, or a reference to it."""
+        if not self._is_stale:
+            return {}
+        increment = self._replica.increment_to(tables)
+        self._replica.apply(increment)
+        arrays = (each for change in increment.values() for each in change if each is not None)
+        self._counters.table_bytes += sum(each.nbytes for each in arrays)
+        return ray.put(increment)
+
+    def _spare(self) -> int:
+        return self._most - sum(partition.stored for partition in self.partitions)
+
+    def _await_stores(self) -> None:
+        reports: list[StoredBatch] = answers(list(self._storing.values()), self._deadline.check)
+        for owner, report in zip(self._storing, reports, strict=True):
+            partition = self.partitions[owner]
+            partition.last, partition.stored = report, report.stored
+            partition.states += report.new_states
+            self._counters.expanding += report.expanding
+            self._counters.storing += report.storing
+            self._counters.row_bytes += report.received
+        self._storing.clear()
+
+    def _reports(self) -> list[StoredBatch]:
+        return [each.last for each in self.partitions if each.last is not None]
+
+    def store(self) -> str | None:
+        self._await_stores()
+        return next((each.why_full for each in self._reports() if each.why_full), None)
+
+    def exhausted(self) -> str | None:
+        of_actors = (each.exhausted for each in self._reports() if each.exhausted)
+        return next(of_actors, self._room.exhausted([]))
+
+    def memory_used(self) -> int:
+        return memory_used() + sum(each.memory for each in self._reports())
+
+    def close(self) -> None:
+        end_actors(self._actors)

@@ -1,0 +1,60 @@
+"""The compiled explorer on Ray, which goes on from its checkpoint when a worker is lost."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import replace
+
+from model_check.kernel.checkpoints import read_manifest
+from model_check.kernel.distributed.connection import connected, processors
+from model_check.kernel.engine import explorer
+from model_check.kernel.engine.search import EngineOptions
+from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
+from model_check.kernel.network import Q
+from model_check.kernel.node import M
+from model_check.kernel.system import System
+from model_check.kernel.worker_processes import LOSS
+from spec.property_forms import E, H, O, S
+
+MOST_ATTEMPTS = 5
+"""How often a search is resumed from the same checkpoint: it may itself be what kills workers."""
+
+
+def explore(
+    system: System[S, E, O, M, Q, H],
+    budget: Budget = UNLIMITED,
+    options: EngineOptions = explorer.DEFAULT,
+    *,
+    address: str | None = None,
+    on_progress: Callable[[Figures], None] = ignore,
+) -> Exploration[E, M]:
+    """As `model_check.kernel.engine.explorer.explore`; for ``address`` see `connected`.
+
+    Raises:
+        ClusterUnavailable: if the workers cannot be started.
+    """
+    budget, deadline = budget.begun()
+    with ExitStack() as stack:
+        with deadline.phase("connecting to Ray"):
+            stack.enter_context(connected(address))
+        from model_check.kernel.distributed.driver import ActorWorkers  # imports Ray
+
+        options = replace(options, workers=options.workers or processors())
+        resumed_from: list[object] = []
+        while True:
+            found = explorer.explore(
+                system, budget, options, on_progress=on_progress, start_workers=ActorWorkers
+            )
+            if found.stopped_by != LOSS or options.checkpoints is None or deadline.ended:
+                break
+            position = read_manifest(options.checkpoints.directory).position
+            if resumed_from.count(position) == MOST_ATTEMPTS:
+                break
+            resumed_from.append(position)
+            options = replace(options, checkpoints=replace(options.checkpoints, resume=True))
+        if resumed_from:
+            found.notes.append(f"returns to the checkpoint after {LOSS}: {len(resumed_from)}")
+        with deadline.finishing():
+            stack.close()
+    return found

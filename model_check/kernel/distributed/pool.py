@@ -1,0 +1,86 @@
+"""Independent calls on a Ray cluster, behind the interface of `concurrent.futures`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from queue import SimpleQueue
+from threading import Event
+from typing import Any, cast
+
+from model_check.kernel.contracts import T
+from model_check.kernel.distributed.connection import (
+    answers,
+    connected,
+    end_actors,
+    processors,
+    start_actors,
+)
+
+RETRIES = 3
+"""How often a call is repeated after the loss of its worker. Then it raises `WorkerLost`."""
+
+
+class _CallingActor:
+    def __init__(self, initializer: Callable[[], None] | None) -> None:
+        if initializer is not None:
+            initializer()
+
+    def call(self, function: Callable[[], T]) -> T:
+        return function()
+
+
+class ActorExecutor(Executor):
+    """Gives each call to the next idle actor. It must do no harm to repeat a call."""
+
+    def __init__(self, actors: Sequence[Any]) -> None:
+        self.count = len(actors)
+        self._actors = actors
+        self._waiting, self._closed = ThreadPoolExecutor(self.count), Event()
+        self._idle: SimpleQueue[Any] = SimpleQueue()
+        for actor in actors:
+            self._idle.put(actor)
+
+    def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
+        """Have ``fn`` called on the cluster."""
+        return self._waiting.submit(self._call, partial(fn, *args, **kwargs))
+
+    def close(self) -> None:
+        """Cancel all calls, and kill the actors."""
+        self._closed.set()
+        self._waiting.shutdown(cancel_futures=True)
+        end_actors(self._actors)
+
+    def _call(self, function: Callable[[], T]) -> T:
+        actor = self._idle.get()
+        try:
+            return cast(T, answers([actor.call.remote(function)], self._require_open)[0])
+        finally:
+            self._idle.put(actor)
+
+    def _require_open(self) -> None:
+        if self._closed.is_set():
+            raise CancelledError
+
+
+@contextmanager
+def actor_pool(
+    address: str | None, count: int | None, initializer: Callable[[], None] | None = None
+) -> Iterator[ActorExecutor]:
+    """As `model_check.kernel.worker_processes.workers`; by default, one for each processor.
+
+    Raises:
+        ClusterUnavailable: as `connected` does.
+    """
+    with connected(address):
+        # They reserve nothing, so that the actors of a lost node find a place on the others.
+        options = {"num_cpus": 0, "max_restarts": -1, "max_task_retries": RETRIES}
+        pool = ActorExecutor(
+            start_actors(_CallingActor, count or processors(), initializer, **options)
+        )
+        try:
+            yield pool
+        finally:
+            pool.close()

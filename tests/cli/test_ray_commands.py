@@ -1,0 +1,128 @@
+"""``--engine ray`` changes no result, and leaves no process behind."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+from uuid import uuid4
+
+import psutil
+import pytest
+
+from model_check.cli.main import run
+from model_check.kernel.checkpoints import MANIFEST, read_manifest
+from tests.support.paths import ROOT
+
+MARK = "RAFT_REF_TEST_COMMAND"
+PATIENCE = 600
+ADAPTER = ("--", sys.executable, str(ROOT / "tests/peers/toy/adapter.py"))
+
+
+def marked(mark: str) -> Iterator[psutil.Process]:
+    for process in psutil.process_iter():
+        with suppress(psutil.Error):
+            if process.environ().get(MARK) == mark:
+                yield process
+
+
+@contextmanager
+def started(*arguments: str) -> Iterator[subprocess.Popen[bytes]]:
+    """Start a command. All its processes must end by themselves, whoever their parent is then."""
+    mark = uuid4().hex
+    environment = os.environ | {MARK: mark, "SPT_NOENV": "1"}  # process titles must not erase it
+    command = [sys.executable, "-m", "model_check", *arguments]
+    with subprocess.Popen(  # noqa: S603
+        command, env=environment, stdout=subprocess.PIPE, process_group=0
+    ) as child:
+        try:
+            yield child
+            end = time.monotonic() + PATIENCE
+            while left := list(marked(mark)):
+                assert time.monotonic() < end, left
+                time.sleep(0.1)
+        finally:
+            for process in marked(mark):
+                with suppress(psutil.NoSuchProcess):
+                    process.kill()
+
+
+def report_of(words: str, *more: str) -> Any:
+    """The report of a command, without what depends on the machine."""
+
+    def stable(fields: dict[str, Any]) -> dict[str, Any]:
+        varying = ("second", "bytes", "engine")
+        return {key: fields[key] for key in fields if not any(word in key for word in varying)}
+
+    with started(*words.split(), "--json", "-", *more) as child:
+        output = child.communicate(timeout=PATIENCE)[0]
+    assert child.returncode == 0
+    return json.loads(output, object_hook=stable)
+
+
+@pytest.mark.ray
+def test_a_small_search() -> None:
+    words = "check --servers 2 --restarts --workers 2"
+    assert report_of(f"{words} --engine ray") == report_of(words)
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "words",
+    [
+        "conform explore --servers 2 --workers 2",
+        "conform play --schedules random --walks 25 --workers 2",
+        "mutants --id vote-forgets-voted-for",
+        "rules necessary --id VOTE-ONCE",
+        "liveness known --id chain",
+    ],
+)
+def test_other_commands_report_the_same(words: str) -> None:
+    more = ADAPTER if words.startswith("conform") else ()
+    assert report_of(f"{words} --engine ray", *more) == report_of(words, *more)
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGKILL"])
+def test_a_signal_ends_a_cluster_that_used_only_loopback(name: str, tmp_path: Path) -> None:
+    words = "check --max-term 3 --engine ray --workers 2 --json - --every 0.1 --checkpoint"
+    with started(*words.split(), str(tmp_path)) as child:
+        while not (tmp_path / MANIFEST).exists() or read_manifest(tmp_path).position is None:
+            assert child.poll() is None
+            time.sleep(0.1)
+        for process in psutil.Process(child.pid).children(recursive=True):
+            with suppress(psutil.NoSuchProcess):
+                assert not any(word.endswith("dashboard.py") for word in process.cmdline())
+                assert all("127.0.0.1" in str(each.laddr) for each in process.net_connections())
+        send = os.killpg if name == "SIGINT" else os.kill  # as a terminal does
+        send(child.pid, signal.Signals[name])
+        output = child.communicate(timeout=PATIENCE)[0]
+    if name != "SIGKILL":
+        assert (child.returncode, json.loads(output)["stopped_by"]) == (4, "an interrupt")
+
+
+@pytest.mark.parametrize(
+    ("words", "complaint"),
+    [
+        ("check --address auto", "--address needs --engine ray"),
+        ("mutants --workers 2", "--workers needs --engine ray"),
+        ("mutants --engine ray list", "must come after the subcommand"),
+        ("check --engine ray", "pip install 'raft-ref[ray]'"),
+        ("mutants --engine ray", "pip install 'raft-ref[ray]'"),
+    ],
+)
+def test_usage_errors(
+    words: str, complaint: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "ray", None)
+    assert run(words.split()) == 2
+    assert complaint in capsys.readouterr().err
