@@ -124,7 +124,7 @@ def _option_from(name: str, declared: Option, kind: object, default: object) -> 
             "--property", name, type=choice, multiple=True, metavar="NAME", help=declared.help
         )
     if kind == str | None:
-        return click.option(f"--{flag}", help=declared.help)
+        return click.option(f"--{flag}", default=default, help=declared.help)
     if kind in (bool, bool | None):
         flag, of_type = f"{flag}/--no-{flag}", None
     else:

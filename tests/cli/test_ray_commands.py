@@ -81,7 +81,7 @@ def test_a_small_search() -> None:
         "conform explore --servers 2 --workers 2",
         "conform play --schedules random --walks 25 --workers 2",
         "mutants --id vote-forgets-voted-for",
-        "rules necessary --id VOTE-ONCE",
+        "rules necessary --id TERM-MONOTONIC",
         "liveness known --id chain",
     ],
 )

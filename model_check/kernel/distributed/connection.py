@@ -5,6 +5,8 @@ from __future__ import annotations
 import logging
 import os
 import signal
+import subprocess
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from importlib.util import find_spec
@@ -16,6 +18,7 @@ from unittest.mock import patch
 
 import psutil
 
+from model_check.kernel.distributed import watchdog
 from model_check.kernel.engine.storage import cores
 from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
 
@@ -96,19 +99,34 @@ def _session(address: str | None) -> Iterator[None]:
                 address or "local", logging_level=logging.CRITICAL, log_to_driver=False, **options
             )
         finally:
-            stack.callback(_shut_down, set(psutil.Process().children()) - others)
+            started = _with_descendants(set(psutil.Process().children()) - others)
+            if address is None:
+                stack.enter_context(_watching(options["_temp_dir"], started))
+            stack.callback(_shut_down, started)
             if current_thread() is main_thread():
                 signal.signal(signal.SIGTERM, on_term)  # Ray's handler exits without results
         yield
+
+
+def _with_descendants(processes: set[psutil.Process]) -> set[psutil.Process]:
+    found = set(processes)
+    for process in processes:
+        with suppress(psutil.NoSuchProcess):
+            found.update(process.children(recursive=True))
+    return found
+
+
+def _watching(directory: str, processes: set[psutil.Process]) -> subprocess.Popen[bytes]:
+    command = [sys.executable, watchdog.__file__, directory, *(str(each.pid) for each in processes)]
+    # In a group of its own, which Ctrl-C does not reach.
+    return subprocess.Popen(command, stdin=subprocess.PIPE, process_group=0)  # noqa: S603
 
 
 def _shut_down(started: set[psutil.Process]) -> None:
     """Disconnect, and end these processes and their descendants, for which Ray does not wait."""
     import ray
 
-    for process in list(started):
-        with suppress(psutil.NoSuchProcess):
-            started.update(process.children(recursive=True))
+    started = _with_descendants(started)
     try:
         ray.shutdown()
     finally:
