@@ -1,7 +1,8 @@
-"""The memory that a search uses, and may use."""
+"""The memory and the processors that a search uses, and may use."""
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import psutil
@@ -46,3 +47,10 @@ _LIMITS = (
 def _number_in(path: Path) -> int | None:
     text = path.read_text("ascii").strip()
     return int(text) if text.isdigit() else None
+
+
+def cores() -> int:
+    """The number of processors that this process may use."""
+    if hasattr(os, "sched_getaffinity"):
+        return len(os.sched_getaffinity(0))
+    return os.cpu_count() or 1

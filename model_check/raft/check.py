@@ -224,8 +224,8 @@ class Means:
     workers: int | None = option(
         None,
         least=1,
-        help="Number of parallel workers; by default, one per processor. With more than 1, it may "
-        "depend on timing which of several counterexamples is found.",
+        help="Number of parallel workers; by default, one per processor. Only a beam search, or a "
+        "large search with --eager, depends on it.",
         needs=("engine compiled or ray",),
     )
     symmetry: bool | None = option(

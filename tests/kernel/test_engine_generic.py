@@ -17,7 +17,14 @@ from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Fifo, Network, Once, Replayable
 from model_check.kernel.system import System
 from spec.property_forms import Property
-from tests.support.engines import assert_replays, by_reference, compiled, named, summary
+from tests.support.engines import (
+    assert_replays,
+    by_reference,
+    compiled,
+    first_shortest_run,
+    named,
+    summary,
+)
 from tests.support.random_systems import (
     Dice,
     NoSuchHistory,
@@ -65,6 +72,7 @@ def test_both_explorers_agree_on_random_systems(random_system: RandomSystem, wor
     assert summary(found) == summary(expected)
     if found.violation is not None:
         assert_replays(system, found)
+        assert found.actions[:-1] == first_shortest_run(system)
 
 
 @pytest.mark.slow
@@ -80,6 +88,7 @@ def test_symmetry_reduction_changes_no_figure(random_system: RandomSystem, worke
     assert found.orbits <= found.states
     if found.violation is not None:
         assert_replays(system, found)
+        assert found.actions[:-1] == first_shortest_run(system)
 
 
 @pytest.mark.slow

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple, cast
+from unittest.mock import patch
 
 import pytest
 
+from model_check.kernel.actions import Action
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.engine import explorer
+from model_check.kernel.engine.runs import deliveries_first
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, explore
 from model_check.kernel.interning import InternedSystem
@@ -55,6 +58,13 @@ def by_reference(system: System[S, E, O, M, Q, H], budget: Budget = UNLIMITED) -
     translated = cast("Exploration[E, M]", found)
     actions = [interned.original(action) for action in found.actions]
     return replace(translated, actions=actions, core_calls=interned.core_calls)
+
+
+def first_shortest_run(system: System[S, E, O, M, Q, H]) -> list[Action[E, M]]:
+    """The reference explorer's run up to the violating step, if it tries deliveries first."""
+    successors = system.successors
+    with patch.object(system, "successors", lambda at: iter(deliveries_first(successors(at)))):
+        return explore(system).actions[:-1]
 
 
 def compiled(

@@ -9,8 +9,9 @@ expands a batch, and leaves a *parcel* of successors for each other actor in Ray
 driver passes on only references. Each actor then stores its parcels in the order of their senders.
 It begins while later senders still expand, and meanwhile the driver fills in the misses.
 
-**The order** of batches and of insertions is that of threads. So n actors number all states as n
-threads do: they find the same counterexample, and resume each other's checkpoints.
+**The order** of a search matters only with eager steps or a beam. Then batches and insertions are
+those of threads, so n actors number all states as n threads do. Otherwise, batches are larger.
+Actors and threads resume each other's checkpoints.
 
 **Loss.** Ray never restarts an actor here, since it would come back empty, and states would be
 counted twice. Any loss ends the search as a whole, and `explorer` resumes it from its checkpoint.

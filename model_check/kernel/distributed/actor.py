@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import time
 from collections.abc import Callable, Sequence
+from copy import deepcopy
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -14,11 +15,13 @@ import ray
 from model_check.kernel.contracts import T
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.distributed.increments import TableIncrement, TableReplica
+from model_check.kernel.engine.ancestors import TargetRows
 from model_check.kernel.engine.buffers import worker_buffers
 from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s, UInt64s
 from model_check.kernel.engine.prepared import prepare, source_stamp
 from model_check.kernel.engine.storage import StorageBudget
-from model_check.kernel.engine.workers import WorkerSetup, expand_batch
+from model_check.kernel.engine.tables import distinct_misses
+from model_check.kernel.engine.workers import WorkerSetup, expand_batch, predecessors_in
 from model_check.kernel.explore import Budget
 from model_check.kernel.machine import memory_limit, memory_used
 
@@ -78,20 +81,27 @@ class PartitionActor:
         writable = (each.copy() if isinstance(each, np.ndarray) else each for each in arguments)
         return method(self._partition, *writable)
 
-    def expand(self, increment: TableIncrement, batch: Int64s) -> tuple[object, ...]:
+    def expand(self, increment: TableIncrement, batch: range | Int64s) -> tuple[object, ...]:
         """Returns an `ExpandedBatch`, then by owner a `Parcel`; None for this actor itself."""
         self._replica.apply(increment)
         tables, buffers, started = self._replica.tables(), self._buffers, time.thread_time()
-        result = expand_batch(
-            self._setup, tables, buffers, self._partition, self._owner, batch.copy()
-        )
+        places = np.arange(batch.start, batch.stop) if isinstance(batch, range) else batch.copy()
+        result = expand_batch(self._setup, tables, buffers, self._partition, self._owner, places)
         self._expanding = time.thread_time() - started
         columns = [getattr(buffers, name) for name in Parcel._fields]
         parcels = (
             None if owner == self._owner else Parcel(*(each[owner, :count] for each in columns))
             for owner, count in enumerate(buffers.counts)
         )
-        return result, *parcels
+        return result._replace(misses=distinct_misses(result.misses)), *parcels
+
+    def predecessors(self, increment: TableIncrement, places: range, targets: TargetRows) -> Int32s:
+        """See `predecessors_in`."""
+        self._replica.apply(increment)
+        tables, writable = self._replica.tables(), deepcopy(targets)
+        return predecessors_in(
+            self._setup, tables, self._buffers, self._partition, places, writable
+        )
 
     def store(self, parcels: list[Any], widths: Sequence[int], limit: int) -> StoredBatch:
         """Store the rows of the parcels with these references, up to ``limit`` rows in total."""

@@ -2,32 +2,38 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import os
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from importlib.util import find_spec
 from math import ceil
 from tempfile import TemporaryDirectory
 from threading import current_thread, main_thread
 from typing import Any
-from unittest.mock import patch
 
 import psutil
 
 from model_check.kernel.distributed import watchdog
-from model_check.kernel.engine.storage import cores
+from model_check.kernel.machine import cores
 from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
 
 POLL_INTERVAL = 0.1
 """Seconds between two checks of the deadline."""
 STARTS = 3
 """The number of attempts to start a private cluster: Ray gives a busy machine only 30 seconds."""
+_USERS = "RAFT_REF_ENVIRONMENT"
+"""The variable in which workers inherit the user's own values of the following ones."""
 _PRIVATE = {
     "RAY_USAGE_STATS_ENABLED": "0",
+    # Even so, Ray asks the metadata services of three clouds where it runs, and no option turns
+    # that off. A proxy at the discard port keeps these requests on this machine.
+    "http_proxy": "http://127.0.0.1:9",
+    "no_proxy": "127.0.0.1,localhost",
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # on every system: listen on loopback only
     "RAY_memory_monitor_refresh_ms": "0",  # the search keeps its own budget
     # For a busy machine. By default, workers have a low priority, and little time to start.
@@ -53,29 +59,59 @@ def connected(address: str | None) -> Iterator[None]:
             f"{address} is not auto or HOST:PORT; run on a node of the cluster"
         )
     with ExitStack() as stack:
-        if address is None:
-            stack.enter_context(private_settings())
-        import ray  # only now, since it reads its settings on import
+        with private_settings() if address is None else nullcontext():
+            import ray  # only now, since it reads its settings on import
 
-        attempts = STARTS if address is None else 1
-        while not ray.is_initialized():
-            attempts -= 1
-            try:
-                stack.enter_context(_session(address))
-            except Exception as error:  # Ray raises this very class, too
-                if not attempts:
-                    what = "start Ray" if address is None else f"reach Ray at {address}"
-                    raise ClusterUnavailable(f"cannot {what}: {error}") from error
+            attempts = STARTS if address is None else 1
+            while not ray.is_initialized():
+                attempts -= 1
+                try:
+                    stack.enter_context(_session(address))
+                except Exception as error:  # Ray raises this very class, too
+                    if not attempts:
+                        what = "start Ray" if address is None else f"reach Ray at {address}"
+                        raise ClusterUnavailable(f"cannot {what}: {error}") from error
         yield
 
 
 @contextmanager
 def private_settings() -> Iterator[None]:
     """A cluster that is started in this context does not use the network."""
-    # Even without dashboard and usage statistics, Ray's API server asks the metadata services of
-    # three clouds where it runs. No option turns that off, and nothing here needs that server.
-    with patch.dict(os.environ, _PRIVATE), patch("ray._private.node.Node.start_api_server"):
+    before = {name: os.environ.get(name) for name in (*_PRIVATE, _USERS)}
+    _set_variables(_PRIVATE | {_USERS: json.dumps(before)})
+    try:
         yield
+    finally:
+        _set_variables(before)
+
+
+def restore_environment() -> None:
+    """In a worker: undo `private_settings`, which the user's programs must not inherit."""
+    _set_variables(json.loads(os.environ.get(_USERS, "{}")))
+
+
+def _set_variables(values: Mapping[str, str | None]) -> None:
+    for name, value in values.items():
+        if value is None:
+            os.environ.pop(name, None)
+        else:
+            os.environ[name] = value
+
+
+@contextmanager
+def simulated_nodes(count: int) -> Iterator[Any]:
+    """Use a private ``ray.cluster_utils.Cluster``. Each node has a processor and its own store."""
+    with private_settings(), ExitStack() as stack:
+        from ray.cluster_utils import Cluster
+
+        with _starting(stack) as directory:
+            nodes = Cluster(shutdown_at_exit=False)
+            head = {"include_dashboard": False, "temp_dir": directory}
+            for options in [head, *[{}] * (count - 1)]:
+                nodes.add_node(num_cpus=1, object_store_memory=1 << 29, **options)
+        stack.callback(nodes.shutdown)
+        with connected(nodes.address):
+            yield nodes
 
 
 @contextmanager
@@ -83,29 +119,32 @@ def _session(address: str | None) -> Iterator[None]:
     import ray
 
     with ExitStack() as stack:
-        options: dict[str, Any] = {}
-        if address is None:
-            # Not in TMPDIR, which may be too long for the path of a socket.
-            files = TemporaryDirectory(
-                prefix="raft-ref-ray-", dir="/tmp", ignore_cleanup_errors=True
-            )
-            options = {"num_cpus": cores(), "num_gpus": 0, "include_dashboard": False}
-            # On one machine, a node that is slow to answer is not lost.
-            options["_system_config"] = {"health_check_failure_threshold": 1_000_000}
-            options["_temp_dir"] = stack.enter_context(files)
-        others, on_term = set(psutil.Process().children()), signal.getsignal(signal.SIGTERM)
-        try:
-            ray.init(
-                address or "local", logging_level=logging.CRITICAL, log_to_driver=False, **options
-            )
-        finally:
-            started = _with_descendants(set(psutil.Process().children()) - others)
+        with _starting(stack) as directory:
+            options: dict[str, Any] = {"logging_level": logging.CRITICAL, "log_to_driver": False}
             if address is None:
-                stack.enter_context(_watching(options["_temp_dir"], started))
-            stack.callback(_shut_down, started)
-            if current_thread() is main_thread():
-                signal.signal(signal.SIGTERM, on_term)  # Ray's handler exits without results
+                options |= {"num_cpus": cores(), "num_gpus": 0, "include_dashboard": False}
+                # On one machine, a node that is slow to answer is not lost.
+                options["_system_config"] = {"health_check_failure_threshold": 1_000_000}
+                options["_temp_dir"] = directory
+            ray.init(address or "local", **options)
         yield
+
+
+@contextmanager
+def _starting(stack: ExitStack) -> Iterator[str]:
+    """A directory for Ray. It ends with ``stack``, as do all processes started in this context."""
+    # Not in TMPDIR, which may be too long for the path of a socket.
+    files = TemporaryDirectory(prefix="raft-ref-ray-", dir="/tmp", ignore_cleanup_errors=True)
+    directory = stack.enter_context(files)
+    others, on_term = set(psutil.Process().children()), signal.getsignal(signal.SIGTERM)
+    try:
+        yield directory
+    finally:
+        started = _with_descendants(set(psutil.Process().children()) - others)
+        stack.enter_context(_watching(directory, started))
+        stack.callback(_shut_down, started)
+        if current_thread() is main_thread():
+            signal.signal(signal.SIGTERM, on_term)  # Ray's handler exits without results
 
 
 def _with_descendants(processes: set[psutil.Process]) -> set[psutil.Process]:
@@ -149,7 +188,7 @@ def start_actors(kind: type, count: int, *arguments: object, **options: Any) -> 
 
     share = 1000 // ceil(count / processors()) / 1000
     options = {"num_cpus": share, "scheduling_strategy": "SPREAD", **options}
-    remote: Any = ray.remote(**options)(kind)
+    remote: Any = ray.remote(enable_task_events=False, **options)(kind)
     return [remote.remote(*arguments) for _ in range(count)]
 
 
@@ -172,7 +211,7 @@ def answers(references: Sequence[Any], check: Callable[[], None] = lambda: None)
 
     while True:
         try:
-            return ray.get(list(references), timeout=POLL_INTERVAL)
+            return list(ray.get(list(references), timeout=POLL_INTERVAL))
         except GetTimeoutError:
             check()
         except RayError as error:

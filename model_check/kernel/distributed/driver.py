@@ -6,14 +6,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any, cast
 
+import numpy as np
 import ray
 
 from model_check.kernel.contracts import T
 from model_check.kernel.distributed.actor import PartitionActor, StoredBatch
 from model_check.kernel.distributed.connection import answers, end_actors, processors, start_actors
-from model_check.kernel.distributed.increments import TableReplica
+from model_check.kernel.distributed.increments import TablePublisher
+from model_check.kernel.engine.ancestors import TargetRows
 from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s
-from model_check.kernel.engine.layout import KernelTables
 from model_check.kernel.engine.prepared import source_stamp
 from model_check.kernel.engine.storage import (
     HIGHEST_NUMBER,
@@ -21,7 +22,8 @@ from model_check.kernel.engine.storage import (
     StorageBudget,
     StoredStates,
 )
-from model_check.kernel.engine.workers import ExpandedBatch, WorkerSetup
+from model_check.kernel.engine.tables import distinct_misses
+from model_check.kernel.engine.workers import AnyTables, ExpandedBatch, WorkerSetup
 from model_check.kernel.explore import Budget, Figures
 from model_check.kernel.machine import memory_used
 from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
@@ -67,11 +69,15 @@ class ActorWorkers:
         ClusterUnavailable: if a machine has another version of the explorer.
     """
 
-    def __init__(self, setup: WorkerSetup, budget: Budget, found: Figures) -> None:
+    def __init__(
+        self, setup: WorkerSetup, tables: AnyTables, budget: Budget, found: Figures
+    ) -> None:
         self._setup, self._counters, self._deadline = setup, found.kernels, budget.begun()[1]
         self._most = budget.max_states or HIGHEST_NUMBER
         self._room = StorageBudget(replace(budget, spill=None))  # for the tables
-        self._replica, self._is_stale = TableReplica(), True
+        self._tables, self._publisher = tables, TablePublisher()
+        self._misses: Int64s | None = np.empty((0, 3), np.int64)
+        """Those of the last superstep; None if the actors' tables are up to date."""
         self._storing: dict[int, Any] = {}
         """By owner: the reference to its report, while it stores."""
         self._processors = processors()
@@ -105,12 +111,10 @@ class ActorWorkers:
         ]
         answers(begun, check)
 
-    def expand(
-        self, tables: KernelTables, widths: Sequence[int], batches: Sequence[Int64s]
-    ) -> list[ExpandedBatch]:
-        owners, increment = self._setup.owners, self._publish(tables)
+    def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
+        owners, widths, increment = self._setup.owners, self._tables.widths, self._publish()
         calls = [
-            actor.expand.options(num_returns=1 + owners).remote(increment, batch)
+            actor.expand.options(num_returns=1 + owners).remote(increment, _compact(batch))
             for actor, batch in zip(self._actors, batches, strict=True)
         ]
         reports, *parcels = zip(*calls, strict=True)
@@ -129,18 +133,27 @@ class ActorWorkers:
         results: list[ExpandedBatch] = answers(reports, self._deadline.check)
         if may_be_near:
             begin_storing(in_turn=sum(each.successors for each in results) > self._spare())
-        self._is_stale = any(len(each.misses) for each in results)
+        misses = np.concatenate([each.misses for each in results])
+        self._misses = misses if len(misses) else None
         self._counters.supersteps += 1
         return results
 
-    def _publish(self, tables: KernelTables) -> object:
+    def predecessors(self, places: Sequence[range], targets: TargetRows) -> list[Int32s]:
+        increment, shared = self._publish(), ray.put(targets)
+        calls = [
+            actor.predecessors.remote(increment, own, shared)
+            for actor, own in zip(self._actors, places, strict=True)
+        ]
+        return answers(calls, self._deadline.check)
+
+    def _publish(self) -> object:
         """The increment of the tables, or a reference to it."""
-        if not self._is_stale:
+        if self._misses is None:
             return {}
-        increment = self._replica.increment_to(tables)
-        self._replica.apply(increment)
-        arrays = (each for change in increment.values() for each in change if each is not None)
-        self._counters.table_bytes += sum(each.nbytes for each in arrays)
+        tables, misses, self._misses = self._tables, distinct_misses(self._misses), None
+        increment = self._publisher.increment(tables.kernel_tables(), tables.rows_used(), misses)
+        parts = (each for change in increment.values() for each in change)
+        self._counters.table_bytes += sum(getattr(each, "nbytes", 0) for each in parts)
         return ray.put(increment)
 
     def _spare(self) -> int:
@@ -173,3 +186,10 @@ class ActorWorkers:
 
     def close(self) -> None:
         end_actors(self._actors)
+
+
+def _compact(batch: Int64s) -> range | Int64s:
+    """Ascending places as a range if they have no gaps: that needs no object in the store."""
+    if len(batch) and batch[-1] - batch[0] + 1 == len(batch):
+        return range(batch[0], batch[-1] + 1)
+    return batch

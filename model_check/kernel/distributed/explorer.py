@@ -17,6 +17,8 @@ from model_check.kernel.system import System
 from model_check.kernel.worker_processes import LOSS
 from spec.property_forms import E, H, O, S
 
+BATCH_FACTOR = 8
+"""Batches are larger than those of threads, since each superstep costs some remote calls."""
 MOST_ATTEMPTS = 5
 """How often a search is resumed from the same checkpoint: it may itself be what kills workers."""
 
@@ -41,6 +43,8 @@ def explore(
         from model_check.kernel.distributed.driver import ActorWorkers  # imports Ray
 
         options = replace(options, workers=options.workers or processors())
+        if not (options.eager or options.beam):  # their figures depend on the order of the search
+            options = replace(options, batch_factor=BATCH_FACTOR)
         resumed_from: list[object] = []
         while True:
             found = explorer.explore(

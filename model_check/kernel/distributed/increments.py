@@ -1,75 +1,129 @@
 """Copies of the kernel tables, which are kept up to date by increments.
 
-Compiled functions write to the tables all over, and keep no record of it. So the driver has a copy
-of its own, and an increment is the difference to that.
+Compiled functions keep no record of what they write. The two largest tables need none: `entries`
+only grows at its end, and the new keys of `received` are the misses that were just filled in. For
+the others, the driver keeps a copy, and sends the difference to that.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
 import numpy.typing as npt
 
-from model_check.kernel.engine.compiled import Int64s
-from model_check.kernel.engine.layout import GroupTables, KernelTables, LabellingTables
+from model_check.kernel.engine.compiled import UNKNOWN, Int64s
+from model_check.kernel.engine.growing import move_received, received_rows
+from model_check.kernel.engine.layout import (
+    MISS_RECEIVED,
+    GroupTables,
+    KernelTables,
+    LabellingTables,
+)
+
+_Array: TypeAlias = npt.NDArray[Any]
 
 _NESTED = {"symmetry": LabellingTables, "group": GroupTables}
+_APPEND_ONLY = frozenset(
+    ("local", "outbox", "inbox", "views", "entries", "entry_reached", "remaining_targets")
+)
 
 
 class ArrayChange(NamedTuple):
     """New values in one table."""
 
-    places: Int64s | None
-    """Positions in the flattened table; None if it has grown, and is replaced."""
-    values: npt.NDArray[Any]
+    shape: tuple[int, ...]
+    places: slice | Int64s | None
+    """Positions in the flattened table; None for `received`, whose rows have keys."""
+    values: _Array
 
 
-TableIncrement: TypeAlias = dict[int, ArrayChange]
-"""By the number of a table."""
+TableIncrement: TypeAlias = dict[str, ArrayChange]
+"""By the name of a table."""
 
 
 class TableReplica:
     """A copy of the tables. Its arrays are writable, as those that the kernels are compiled for."""
 
     def __init__(self) -> None:
-        self._arrays: dict[int, npt.NDArray[Any]] = {}
-
-    def increment_to(self, tables: KernelTables) -> TableIncrement:
-        """The changes that make this copy equal to ``tables``, with which they may share memory."""
-        increment = {}
-        for number, new in enumerate(_arrays_of(tables)):
-            old = self._arrays.get(number)
-            if old is None or old.shape != new.shape:
-                increment[number] = ArrayChange(None, new)
-            elif len(places := np.flatnonzero(old != new)):
-                increment[number] = ArrayChange(places, new.take(places))
-        return increment
+        self._arrays: dict[str, _Array] = {}
 
     def apply(self, increment: TableIncrement) -> None:
         """Make these changes."""
-        for number, (places, values) in increment.items():
+        for name, (shape, places, values) in increment.items():
+            array = self.grown(name, shape, values.dtype)
             if places is None:
-                self._arrays[number] = values.copy()
+                move_received(values.copy(), array)
             else:
-                self._arrays[number].put(places, values)
+                array.reshape(-1)[places] = values
+
+    def grown(self, name: str, shape: tuple[int, ...], dtype: np.dtype[Any]) -> _Array:
+        """A table, extended to ``shape`` by `UNKNOWN`."""
+        old = self._arrays.get(name)
+        if old is None or old.shape != shape:
+            new = self._arrays[name] = np.full(shape, np.array(UNKNOWN).astype(dtype))
+            if old is not None and name == "received":
+                move_received(old, new)
+            elif old is not None:
+                new[: len(old)] = old
+        return self._arrays[name]
 
     def tables(self) -> KernelTables:
         """The tables, after at least one increment."""
-        values = (each if each.ndim else each.item() for each in self._arrays.values())
 
-        def fields(names: tuple[str, ...]) -> Iterator[Any]:
-            for name in names:
-                nested: Any = _NESTED.get(name)
-                yield next(values) if nested is None else nested(*fields(nested._fields))
+        def value(name: str, kind: Any) -> Any:
+            if kind is not None:
+                return kind(*(value(each, _NESTED.get(each)) for each in kind._fields))
+            return self._arrays[name] if self._arrays[name].ndim else self._arrays[name].item()
 
-        return KernelTables(*fields(KernelTables._fields))
+        return KernelTables(*value("", KernelTables))
 
 
-def _arrays_of(tables: tuple[object, ...]) -> Iterator[npt.NDArray[Any]]:
-    for each in tables:
-        if isinstance(each, tuple):
+class TablePublisher:
+    """Makes the increments. Each replica must apply all of them, in order."""
+
+    def __init__(self) -> None:
+        self._copy = TableReplica()
+        self._sent: dict[str, tuple[tuple[int, ...], int]] = {}
+        """By table: its shape at the last increment, and the number of values in use."""
+
+    def increment(
+        self, tables: KernelTables, used: Mapping[str, int], misses: Int64s
+    ) -> TableIncrement:
+        """The changes since the last call, after which ``misses`` were filled in.
+
+        ``used`` is the number of rows in use, where that is known.
+        """
+        increment = {}
+        for name, array in _arrays_of(tables):
+            shape, before = self._sent.get(name, (None, 0))
+            values = (array[: used[name]] if name in used else array).reshape(-1)
+            if name == "received":
+                rows = _new_rows(array, None if shape is None else misses)
+                change = ArrayChange(array.shape, None, rows)
+            elif name in _APPEND_ONLY:
+                change = ArrayChange(array.shape, slice(before, len(values)), values[before:])
+            else:
+                old = self._copy.grown(name, array.shape, array.dtype).reshape(-1)
+                places = np.flatnonzero(old[: len(values)] != values)
+                change = ArrayChange(array.shape, places, values[places])
+                old[places] = change.values
+            if len(change.values) or shape != array.shape:
+                increment[name] = change
+            self._sent[name] = array.shape, len(values)
+        return increment
+
+
+def _new_rows(received: Int64s, misses: Int64s | None) -> Int64s:
+    if misses is None:
+        return received.compress(received[:, 0] != UNKNOWN, axis=0)
+    return received_rows(received, misses[misses[:, 0] == MISS_RECEIVED])
+
+
+def _arrays_of(tables: NamedTuple) -> Iterator[tuple[str, _Array]]:
+    for name, each in tables._asdict().items():
+        if name in _NESTED:
             yield from _arrays_of(each)
         else:
-            yield np.asarray(each)
+            yield name, np.asarray(each)

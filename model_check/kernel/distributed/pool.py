@@ -16,6 +16,7 @@ from model_check.kernel.distributed.connection import (
     connected,
     end_actors,
     processors,
+    restore_environment,
     start_actors,
 )
 
@@ -25,6 +26,7 @@ RETRIES = 3
 
 class _CallingActor:
     def __init__(self, initializer: Callable[[], None] | None) -> None:
+        restore_environment()
         if initializer is not None:
             initializer()
 

@@ -52,6 +52,6 @@ To read the code, begin with `layout`. Then follow the search from the outside i
 (options, symmetry group), `search` (levels, batches, phases), `kernels` and `rows` (one row and its
 successors), `storage`, `insertion` and `packing` (the state store). The tables are built by
 `tables`, `derived`, `derived_images`, `component_steps` and `base_columns`, from the numbers in
-`values`, `steps` and `property_tables`. `runs` reconstructs counterexamples. `compiled`,
-`intrinsics`, `prepared` and `compiling` deal with the compiler.
+`values`, `steps` and `property_tables`. `ancestors` and `runs` reconstruct counterexamples.
+`compiled`, `intrinsics`, `prepared` and `compiling` deal with the compiler.
 """

@@ -40,6 +40,7 @@ def worker_buffers(group: GroupShape, workers: int, batch: int, room: int) -> Bu
         deferred=np.empty(batch, np.int64),
         reached=np.zeros(2, np.int64),
         violation=np.array([NO_VIOLATION, NO_PARENT], np.int64),
+        ranks=np.full(batch, NO_VIOLATION, np.int32),
         enabled=np.empty(((width - 1) ** 2, 4), np.int64),
         scratch=np.empty((2, width), np.int32),
         counts_before=np.empty(workers, np.int64),

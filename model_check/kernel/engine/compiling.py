@@ -13,7 +13,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TypeVar, cast
 
-from model_check.kernel.engine.growing import SMALLEST, empty_tables, with_room
+import numpy as np
+
+from model_check.kernel.engine.growing import SMALLEST, empty_tables, received_rows, with_room
 from model_check.kernel.engine.prepared import directory, is_prepared, marker, source_stamp
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.engine.symmetry import RenamingGroup
@@ -46,7 +48,10 @@ def compile_everything() -> None:
     search = CompiledSearch(system, group, EngineOptions(workers=1), UNLIMITED, ignore)
     search.run()
     search.partitions[0].reindex()
-    with_room(empty_tables(node.count, group), SMALLEST + 1)
+    grown = with_room(empty_tables(node.count, group), SMALLEST + 1)
+    received_rows(grown.received, np.zeros((1, 3), np.int64))
+    rows = search.partitions[0].rows(np.arange(1))
+    search.tables.targets(rows).may_follow(rows, search.tables.kernel_tables().local)
 
 
 @contextmanager

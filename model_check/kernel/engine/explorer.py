@@ -84,7 +84,7 @@ def _opened(options: EngineOptions) -> AbstractContextManager[CheckpointDirector
     if options.checkpoints is None:
         return nullcontext()
     subject = asdict(replace(options, checkpoints=None))
-    del subject["workers"], subject["checkpoints"]
+    del subject["workers"], subject["checkpoints"], subject["batch_factor"]
     return opened(options.checkpoints, subject | {"the version of the explorer": source_stamp()})
 
 

@@ -69,6 +69,11 @@ _COUNTED = {
 """By table: the position in `DerivedTables.counts` of the number of its rows."""
 
 
+def rows_used(tables: DerivedTables) -> dict[str, int]:
+    """By table, except for hash tables: the number of rows in use."""
+    return {name: int(tables.counts[counted]) for name, counted in _COUNTED.items()}
+
+
 def with_room(tables: DerivedTables, room: int) -> DerivedTables:
     """The same tables, each with room for at least ``room`` more rows."""
     grown = {}
@@ -108,3 +113,16 @@ def move_received(old: Int64s, new: Int64s) -> None:
             free = find_received(new, key >> 32, key & 0xFFFFFFFF)
             for column in range(4):
                 new[free, column] = old[slot, column]
+
+
+def received_rows(received: Int64s, misses: Int64s) -> Int64s:
+    """The rows of `KernelTables.received` that answer these misses."""
+    slots = np.empty(len(misses), np.int64)
+    _find_slots(received, misses, slots)
+    return received[slots]
+
+
+@compiled
+def _find_slots(received: Int64s, misses: Int64s, slots: Int64s) -> None:
+    for at in range(misses.shape[0]):
+        slots[at] = find_received(received, misses[at, 1], misses[at, 2])

@@ -387,6 +387,8 @@ def expand(
             continue
         transitions += (1 if is_eager else row_transitions - over_limit) * orbit
         buffers.reached[0] = buffers.reached[1]
-        if lowest < buffers.violation[0]:
-            buffers.violation[0], buffers.violation[1] = lowest, parent
+        if lowest < NO_VIOLATION:
+            buffers.ranks[taken] = lowest
+            if lowest < buffers.violation[0]:
+                buffers.violation[0], buffers.violation[1] = lowest, parent
     return batch.shape[0], deferred, missed, transitions

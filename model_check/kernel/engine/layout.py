@@ -182,6 +182,8 @@ class Buffers(NamedTuple):
     """A bit for each milestone reached; then the same, including the row that is being expanded."""
     violation: Int64s
     """The lowest rank of a violation, and the row from which the violating step starts."""
+    ranks: Int32s
+    """By row of the batch: the lowest rank of a violation by its steps, if there is one."""
     enabled: Int64s
     """Scratch: the lists of steps enabled in a row, each as its first entry, the end of its
     entries, the node, and the sender. There is room for one list for each pair of nodes: see

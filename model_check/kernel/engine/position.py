@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections.abc import Iterable
+from copy import copy
+from dataclasses import dataclass, field, fields
 
 from model_check.kernel.engine.layout import NO_PARENT, NO_VIOLATION
 
@@ -14,6 +16,8 @@ class SearchPosition:
     first: list[int] = field(default_factory=list)
     end: list[int] = field(default_factory=list)
     """The current level is the places from `first` up to here."""
+    levels: list[int] = field(default_factory=list)
+    """The `first` of all earlier levels, one after the other."""
     done: int = 0
     """The number of chosen states of the level that each partition has expanded, if it has them."""
     expanded: int = 0
@@ -23,6 +27,8 @@ class SearchPosition:
     violation: tuple[int, int] = (int(NO_VIOLATION), NO_PARENT)
     """The lowest rank of a violation, and the number of the state where the violating step
     starts."""
+    violators: list[int] = field(default_factory=list)
+    """The numbers of all states from which a step violates the property of that rank."""
     checked: list[int] = field(default_factory=list)
     """The number of states on which the global properties were checked."""
     global_violations: int = 0
@@ -32,6 +38,16 @@ class SearchPosition:
         """Whether a violating step was found."""
         return self.violation[0] < NO_VIOLATION
 
-    def record_violation(self, rank: int, number: int) -> None:
-        """Record a step of this rank from the state with this number."""
+    def record_violation(self, rank: int, number: int, others: Iterable[int] = ()) -> None:
+        """Record steps of this rank from the state with this number, and from ``others``."""
+        if rank < self.violation[0]:
+            self.violators = []
         self.violation = min(self.violation, (rank, number))
+        if rank == self.violation[0] < NO_VIOLATION:
+            self.violators += (number, *others)
+
+    def copy(self) -> SearchPosition:
+        """A copy that shares no list. Faster than ``deepcopy``, which visits each number."""
+        return SearchPosition(
+            **{each.name: copy(getattr(self, each.name)) for each in fields(self)}
+        )

@@ -19,7 +19,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from copy import deepcopy
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Generic
@@ -129,7 +128,7 @@ class Checkpointer(Generic[S, E, O, M, Q, H]):
     def mark(self, position: SearchPosition, found: Figures) -> None:
         """Mark the end of a batch, and save it if that is due."""
         self._mark = SearchMark(
-            position=deepcopy(position),
+            position=position.copy(),
             stored=[partition.stored for partition in self._partitions],
             states=[partition.states for partition in self._partitions],
             journal_bytes=len(self._journal),

@@ -6,10 +6,11 @@ the system itself, by expanding each parent.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Generic
 
-from model_check.kernel.actions import Action
+from model_check.kernel.actions import Action, Deliver
+from model_check.kernel.engine.compiled import Int32s
 from model_check.kernel.engine.layout import NO_PARENT
 from model_check.kernel.engine.storage import StoredStates
 from model_check.kernel.engine.tables import Tables
@@ -17,8 +18,13 @@ from model_check.kernel.explore import require_first
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
-from model_check.kernel.system import State, System
+from model_check.kernel.system import State, Successor, System
 from spec.property_forms import E, H, O, S
+
+
+def deliveries_first(steps: Iterable[Successor[E, M, S, Q, H]]) -> list[Successor[E, M, S, Q, H]]:
+    """A run is easier to read if one exchange of messages ends before the next one begins."""
+    return sorted(steps, key=lambda step: not isinstance(step[0], Deliver))
 
 
 class Runs(Generic[S, E, O, M, Q, H]):
@@ -38,7 +44,25 @@ class Runs(Generic[S, E, O, M, Q, H]):
 
     def run_to_violation(self, rank: int, number: int) -> tuple[Violation, list[Action[E, M]]]:
         """A run to a violation of this rank, by a step from the state with this number."""
-        actions, state = self.run_to(number)
+        return self._violating(rank, *self.run_to(number))
+
+    def first_run_through(
+        self, rank: int, ancestors: Sequence[Int32s]
+    ) -> tuple[Violation, list[Action[E, M]]]:
+        """The first run to a violation of this rank, in the order of `deliveries_first`.
+
+        ``ancestors`` are the rows that such runs pass, for each level after the initial state.
+        """
+        actions, state = [], self._system.initial()
+        for rows in ancestors:
+            steps = deliveries_first(self._system.successors(state))
+            action, state = self._step_to(state, steps, set(map(tuple, rows.tolist())))
+            actions.append(action)
+        return self._violating(rank, actions, state)
+
+    def _violating(
+        self, rank: int, actions: list[Action[E, M]], state: State[S, Q, H]
+    ) -> tuple[Violation, list[Action[E, M]]]:
         candidates = (
             (action, violation)
             for action, _, violation, _ in self._system.successors(state)
@@ -58,16 +82,23 @@ class Runs(Generic[S, E, O, M, Q, H]):
             path.append(self._parent(path[-1]))
         actions, state = self._known.setdefault(path.pop(), ([], self._system.initial()))
         for each in reversed(path):
-            row = self._row(each)
-            candidates = (
-                (action, after)
-                for action, after, violation, _ in self._system.successors(state)
-                if violation is None and self._row_of(after) == row
-            )
-            action, state = require_first(candidates, state)
+            action, state = self._step_to(state, self._system.successors(state), {self._row(each)})
             actions = [*actions, action]
             self._known[each] = actions, state
         return actions, state
+
+    def _step_to(
+        self,
+        state: State[S, Q, H],
+        steps: Iterable[Successor[E, M, S, Q, H]],
+        rows: set[tuple[int, ...]],
+    ) -> tuple[Action[E, M], State[S, Q, H]]:
+        candidates = (
+            (action, after)
+            for action, after, violation, _ in steps
+            if violation is None and after is not state and self._row_of(after) in rows
+        )
+        return require_first(candidates, state)
 
     def _parent(self, number: int) -> int:
         place, owner = divmod(number, len(self._partitions))

@@ -25,7 +25,7 @@ from model_check.kernel.engine.position import SearchPosition
 from model_check.kernel.engine.resuming import Checkpointer, saved_mark
 from model_check.kernel.engine.rows import hash_row
 from model_check.kernel.engine.runs import Runs
-from model_check.kernel.engine.storage import HIGHEST_NUMBER, cores
+from model_check.kernel.engine.storage import HIGHEST_NUMBER
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.engine.tables import Tables
 from model_check.kernel.engine.workers import StartWorkers, ThreadWorkers, WorkerSetup
@@ -38,6 +38,7 @@ from model_check.kernel.explore import (
     Figures,
     verdict,
 )
+from model_check.kernel.machine import cores
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import System
@@ -49,6 +50,8 @@ BATCH = 1 << 14
 GENERATORS_OF_BATCH = 120
 """With more generators than this, batches are smaller, since each row takes longer and the deadline
 is only checked between batches."""
+BATCHES_BACK = 16
+"""The number of batches that a worker searches for ancestors at a time. It expands few of them."""
 ROOM = 1 << 19
 """The number of rows in a worker's buffer for one owner."""
 
@@ -74,6 +77,8 @@ class EngineOptions:
     """The beam search to use; None for a complete search."""
     checkpoints: Checkpoints | None = None
     """Where to save the search, or to resume it from."""
+    batch_factor: int = 1
+    """A batch has this many times `BATCH` rows."""
 
     def __post_init__(self) -> None:
         if self.workers is not None and self.workers < 1:
@@ -106,6 +111,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         )
         self._group = group
         self._batch = BATCH * GENERATORS_OF_BATCH // max(len(group.generators), GENERATORS_OF_BATCH)
+        self._batch *= options.batch_factor
         self._options = options
         self._on_progress = on_progress
         self._saved = saved_mark(directory)
@@ -116,13 +122,13 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         setup = WorkerSetup(
             group=shape_of(group),
             owners=owners,
-            batch=BATCH,
+            batch=BATCH * options.batch_factor,
             room=ROOM,
             keeps_delivered=system.network.keeps_delivered,
             forget=options.forget,
             eager=options.eager,
         )
-        self._workers = start_workers(setup, self._budget, self.found)
+        self._workers = start_workers(setup, self.tables, self._budget, self.found)
         self.partitions = self._workers.partitions
         self.runs = Runs(system, self.tables, self.partitions)
         self._global = GlobalChecks(system, self.tables, self.partitions, self._deadline.check)
@@ -153,12 +159,14 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         return found
 
     def _run(self) -> None:
-        found = self.found
+        found, ancestors = self.found, None
         try:
             self._begin()
             self._search()
             if found.stopped_by is None:
                 self._check_assumptions()
+                if self._at.is_violated and not self._at.skipped:
+                    ancestors = self._ancestors()
         except WorkerLost:
             raise  # nothing can be saved without its partition
         except KeyboardInterrupt as interrupt:
@@ -170,8 +178,32 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             found.stopped_by = f"the width of the beam, which skipped {self._at.skipped:,} states"
         if self._at.is_violated:
             with self._deadline.finishing():
-                found.violation, found.actions = self.runs.run_to_violation(*self._at.violation)
+                rank, number = self._at.violation
+                found.violation, found.actions = (
+                    self.runs.run_to_violation(rank, number)
+                    if ancestors is None
+                    else self.runs.first_run_through(rank, ancestors)
+                )
             found.depth = len(found.actions)
+
+    def _ancestors(self) -> list[Int32s]:
+        """For each level after the first: its rows on shortest runs to the violation."""
+        at, count = self._at, len(self.partitions)
+        places, owners = np.divmod(np.unique(at.violators), count)
+        starts = np.reshape(at.levels + at.first, (-1, count))
+        depth = int(starts[:, owners[0]].searchsorted(places[0], "right")) - 1
+        parts = [each.rows(places[owners == owner]) for owner, each in enumerate(self.partitions)]
+        found = []
+        for before in reversed(range(depth)):
+            found.append(np.concatenate(parts))
+            targets, parts = self.tables.targets(found[-1]), []
+            level = list(map(range, starts[before], starts[before + 1]))
+            step = BATCHES_BACK * self._batch
+            for done in range(0, max(map(len, level)), step):
+                self._deadline.check()
+                some = [each[done : done + step] for each in level]
+                parts += self._workers.predecessors(some, targets)
+        return found[::-1]
 
     def _check_assumptions(self) -> None:
         """Check the contracts that the search relied on, as far as that is possible.
@@ -234,6 +266,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
                 self._global.check_level_again(at, level)
             if at.end == self._stored():
                 return
+            at.levels += at.first
             at.first, at.end, at.done = at.end, self._stored(), 0
             found.depth += 1
 
@@ -260,11 +293,11 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         """
         found, at, tables = self.found, self._at, self.tables
         while any(len(batch) for batch in batches) and found.stopped_by is None:
-            results = self._workers.expand(tables.kernel_tables(), tables.widths, batches)
+            results = self._workers.expand(batches)
             for batch, result in zip(batches, results, strict=True):
                 at.expanded += len(batch) - len(result.left)
                 at.transitions += result.transitions
-                at.record_violation(*result.violation)
+                at.record_violation(result.violation[0], result.violation[1], result.violators)
                 found.kernels.probes += result.successors
                 for milestone in tables.milestones(result.reached):
                     found.reached.setdefault(milestone, found.depth + 1)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import mmap
-import os
 import shutil
 import tempfile
 from collections.abc import Sequence
@@ -234,10 +233,3 @@ def _empty_index(buckets: int) -> HashIndex:
     space = np.zeros((buckets + 1) * line, np.uint8)
     tags = space[-space.ctypes.data % line :][: buckets * line]
     return HashIndex(tags, tags.view(np.uint32))
-
-
-def cores() -> int:
-    """The number of processors that this process may use."""
-    if hasattr(os, "sched_getaffinity"):
-        return len(os.sched_getaffinity(0))
-    return os.cpu_count() or 1

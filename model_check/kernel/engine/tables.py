@@ -14,13 +14,14 @@ from typing import Generic, cast
 import numpy as np
 
 from model_check.kernel.engine import layout
+from model_check.kernel.engine.ancestors import TargetRows, target_rows
 from model_check.kernel.engine.arrays import GrowingArray, Lookup, numbers
 from model_check.kernel.engine.base_columns import BaseColumns
 from model_check.kernel.engine.buffers import labelling_buffers, shape_of, take_misses
 from model_check.kernel.engine.compiled import Int32s, Int64s
 from model_check.kernel.engine.component_steps import component_of
 from model_check.kernel.engine.derived import derive
-from model_check.kernel.engine.growing import empty_tables, with_room
+from model_check.kernel.engine.growing import empty_tables, rows_used, with_room
 from model_check.kernel.engine.layout import KernelTables, LabellingTables
 from model_check.kernel.engine.property_tables import PropertyTables
 from model_check.kernel.engine.rows import canonical
@@ -107,6 +108,15 @@ class Tables(Generic[S, E, O, M, Q, H]):
         counts = [components] * self._node.count + [len(self._values.memories)]
         return [count.bit_length() for count in counts]
 
+    def targets(self, rows: Int32s) -> TargetRows:
+        """Stored rows, prepared for the search for their predecessors."""
+        values = self._values
+
+        def orbit_of(local: Number) -> Int32s:
+            return values.local_images[local] if values.is_symmetric else np.array([local])
+
+        return target_rows(rows, self._derived.local, orbit_of)
+
     def views_of(self, rows: Int32s) -> Int32s:
         """The part of each row that properties see: the views of the nodes, and the memory."""
         views = self._derived.views[rows[:, :-1]]
@@ -164,6 +174,10 @@ class Tables(Generic[S, E, O, M, Q, H]):
             is_labelled=self._group.is_large,
         )
 
+    def rows_used(self) -> dict[str, int]:
+        """By derived table, except for hash tables: the number of rows in use."""
+        return rows_used(self._derived)
+
     def checksum(self) -> int:
         """A checksum of all that the system has answered. The derived tables follow from that."""
         self._base.tables()  # both enter what is pending
@@ -179,7 +193,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
 
     def fill(self, misses: Int64s) -> None:
         """Fill in the entries that the search missed."""
-        requests = _distinct(misses)
+        requests = distinct_misses(misses)
         of_properties = np.isin(requests[:, 0], _OF_PROPERTIES)
         for kind, high, low in requests[of_properties].tolist():
             self._check_deadline()
@@ -213,7 +227,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
                 misses,
                 deferred,
             )
-            base_misses = _distinct(misses[:missed]).tolist()
+            base_misses = distinct_misses(misses[:missed]).tolist()
             self._node.prefetch(self._base.missed_steps(base_misses))
             for miss in base_misses:
                 self._check_deadline()
@@ -228,7 +242,7 @@ _OF_PROPERTIES = (layout.MISS_MEMORY, layout.MISS_PAIR, layout.MISS_MEMORY_IMAGE
 """The kinds of misses that do not concern components."""
 
 
-def _distinct(misses: Int64s) -> Int64s:
+def distinct_misses(misses: Int64s) -> Int64s:
     """The distinct misses in ascending order, which does not depend on the workers' timing."""
     return unpacked_misses(packed_misses(misses))
 

@@ -6,26 +6,30 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
-from typing import NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeAlias, TypeVar
 
 import numpy as np
 
 from model_check.kernel.contracts import ContractError
+from model_check.kernel.engine.ancestors import TargetRows
 from model_check.kernel.engine.buffers import GroupShape, take_misses, worker_buffers
-from model_check.kernel.engine.compiled import Int64s
+from model_check.kernel.engine.compiled import Int32s, Int64s
 from model_check.kernel.engine.kernels import expand
-from model_check.kernel.engine.layout import Buffers, KernelTables
+from model_check.kernel.engine.layout import NO_VIOLATION, Buffers, KernelTables
 from model_check.kernel.engine.storage import (
+    CHUNK,
     HIGHEST_NUMBER,
     StatePartition,
     StorageBudget,
     StoredStates,
 )
+from model_check.kernel.engine.tables import Tables
 from model_check.kernel.explore import Budget, Figures
 from model_check.kernel.machine import memory_used
 
 A = TypeVar("A")
 T = TypeVar("T")
+AnyTables: TypeAlias = Tables[Any, Any, Any, Any, Any, Any]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,6 +56,8 @@ class ExpandedBatch(NamedTuple):
     reached: int
     violation: list[int]
     """Both as in `Buffers`."""
+    violators: list[int]
+    """The numbers of the states of this batch that have a step of that rank."""
 
 
 class SearchWorkers(Protocol):
@@ -65,13 +71,14 @@ class SearchWorkers(Protocol):
     def partitions(self) -> Sequence[StoredStates]:
         """By owner."""
 
-    def expand(
-        self, tables: KernelTables, widths: Sequence[int], batches: Sequence[Int64s]
-    ) -> list[ExpandedBatch]:
-        """Expand a batch of each partition. ``widths`` suffice for the successors."""
+    def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
+        """Expand a batch of each partition."""
 
     def store(self) -> str | None:
         """Finish storing the successors. Returns why some had no room, as in "stopped by ..."."""
+
+    def predecessors(self, places: Sequence[range], targets: TargetRows) -> list[Int32s]:
+        """`predecessors_in` each partition. The search cannot go on after this."""
 
     def exhausted(self) -> str | None:
         """See `StorageBudget.exhausted`."""
@@ -83,7 +90,7 @@ class SearchWorkers(Protocol):
         """End the workers."""
 
 
-StartWorkers: TypeAlias = Callable[[WorkerSetup, Budget, Figures], SearchWorkers]
+StartWorkers: TypeAlias = Callable[[WorkerSetup, AnyTables, Budget, Figures], SearchWorkers]
 """Starts workers, which add the time of their kernels to the figures."""
 
 
@@ -114,6 +121,10 @@ def expand_batch(
     )
     if len(batch) and not taken and not missed and not buffers.counts.any():
         raise ContractError(f"more than {setup.room} actions are possible in one state")
+    violators = batch[:0]
+    if buffers.violation[0] < NO_VIOLATION:
+        violators = batch[buffers.ranks[: len(batch)] == buffers.violation[0]]
+        buffers.ranks[:] = NO_VIOLATION
     return ExpandedBatch(
         left=np.concatenate((buffers.deferred[:deferred], batch[taken:])),
         misses=np.concatenate((buffers.misses[:missed], take_misses(buffers.labelling))),
@@ -121,14 +132,40 @@ def expand_batch(
         successors=int(buffers.counts.sum()),
         reached=int(buffers.reached[0]),
         violation=buffers.violation.tolist(),
+        violators=(violators * setup.owners + owner).tolist(),
     )
+
+
+def predecessors_in(
+    setup: WorkerSetup,
+    tables: KernelTables,
+    buffers: Buffers,
+    partition: StatePartition,
+    places: range,
+    targets: TargetRows,
+) -> Int32s:
+    """The rows at ``places``, all expanded before, that have a successor among ``targets``."""
+    found = [np.empty(0, np.int64)]
+    for first in places[::CHUNK]:
+        left = np.arange(first, min(first + CHUNK, places.stop))
+        left = left[targets.may_follow(partition.rows(left), tables.local)]
+        while len(left):
+            result = expand_batch(setup, tables, buffers, partition, 0, left[: setup.batch])
+            assert not len(result.misses)
+            left = np.concatenate((result.left, left[setup.batch :]))
+            for owner, count in enumerate(buffers.counts):
+                hits = targets.among(buffers.rows[owner, :count])
+                found.append(buffers.parents[owner, hits].astype(np.int64) // setup.owners)
+    return partition.rows(np.unique(np.concatenate(found)))
 
 
 class ThreadWorkers:
     """`SearchWorkers` that are threads of this process, and read each other's buffers."""
 
-    def __init__(self, setup: WorkerSetup, budget: Budget, found: Figures) -> None:
-        self._setup, self._counters = setup, found.kernels
+    def __init__(
+        self, setup: WorkerSetup, tables: AnyTables, budget: Budget, found: Figures
+    ) -> None:
+        self._setup, self._tables, self._counters = setup, tables, found.kernels
         self._most = budget.max_states or HIGHEST_NUMBER
         self._room = StorageBudget(budget)
         self.partitions = self._room.partitions(setup.group.nodes + 1, setup.owners, setup.owners)
@@ -139,16 +176,14 @@ class ThreadWorkers:
         self._widths: Sequence[int] = ()
         self._pool = ThreadPoolExecutor(found.workers)
 
-    def expand(
-        self, tables: KernelTables, widths: Sequence[int], batches: Sequence[Int64s]
-    ) -> list[ExpandedBatch]:
+    def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
         """Let each thread expand its batch into its buffers."""
+        tables, self._widths = self._tables.kernel_tables(), self._tables.widths
 
         def work(owner: int, batch: Int64s) -> ExpandedBatch:
             buffers, partition = self._buffers[owner], self.partitions[owner]
             return expand_batch(self._setup, tables, buffers, partition, owner, batch)
 
-        self._widths = widths
         results, seconds = in_parallel(self._pool, work, batches)
         self._counters.expanding += seconds
         return results
@@ -174,6 +209,16 @@ class ThreadWorkers:
         complete, seconds = in_parallel(self._pool, store, tasks)
         self._counters.storing += seconds
         return None if all(complete) else self._room.why_full(self.partitions, len(owners))
+
+    def predecessors(self, places: Sequence[range], targets: TargetRows) -> list[Int32s]:
+        """Let each thread look in its partition."""
+        tables = self._tables.kernel_tables()
+
+        def work(owner: int, own: range) -> Int32s:
+            buffers, partition = self._buffers[owner], self.partitions[owner]
+            return predecessors_in(self._setup, tables, buffers, partition, own, targets)
+
+        return in_parallel(self._pool, work, places)[0]
 
     def _spare(self) -> int:
         return self._most - sum(partition.stored for partition in self.partitions)

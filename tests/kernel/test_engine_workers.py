@@ -1,0 +1,68 @@
+"""The result of a search does not depend on its workers, nor on where their tables are."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+import pytest
+
+from model_check.kernel.distributed.increments import TablePublisher, TableReplica
+from model_check.kernel.engine import growing, search
+from model_check.kernel.engine.compiled import Int64s
+from model_check.kernel.engine.explorer import explore
+from model_check.kernel.engine.search import EngineOptions
+from model_check.kernel.engine.workers import ExpandedBatch, ThreadWorkers, expand_batch
+from model_check.kernel.explore import UNLIMITED
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import NETWORK_NAMES, NetworkName, Setup
+from model_check.raft.mutants import MUTANTS
+from tests.kernel.test_engine_checkpoints import CASES, result
+from tests.support.engines import first_shortest_run
+
+
+@pytest.mark.parametrize("network", NETWORK_NAMES)
+def test_the_counterexample_is_the_first_shortest_run(
+    network: NetworkName, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(search, "BATCH", 4)
+    monkeypatch.setattr(search, "BATCHES_BACK", 2)
+    bounds = Bounds(max_log=0)
+    system = Setup(bounds=bounds, network=network, mutant="vote-forgets-voted-for").system()
+    expected = first_shortest_run(system)
+    assert expected
+    for options in (
+        EngineOptions(workers=1),
+        EngineOptions(workers=2, symmetry=False),
+        EngineOptions(workers=3, forget=network != "fifo"),
+    ):
+        assert explore(system, UNLIMITED, options).actions[:-1] == expected
+
+
+def test_eager_steps_keep_the_counterexample_if_each_level_is_one_batch() -> None:
+    bug = MUTANTS["leader-truncates-on-rejection"]
+    system = Setup(bounds=bug.bounds, mutant=bug.id, properties=tuple(bug.violable)).system()
+    one, three = (explore(system, UNLIMITED, EngineOptions(workers=n, eager=True)) for n in (1, 3))
+    assert one.actions == three.actions != []
+
+
+@pytest.mark.parametrize("name", ["reduced", "fifo", "violated"])
+def test_a_replica_can_replace_the_tables(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(growing, "SMALLEST", 8)  # so that they grow
+    publisher, replica = TablePublisher(), TableReplica()
+
+    class Replicated(ThreadWorkers):
+        misses: Int64s = np.empty((0, 3), np.int64)
+
+        def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
+            own, self._widths = self._tables, self._tables.widths
+            replica.apply(publisher.increment(own.kernel_tables(), own.rows_used(), self.misses))
+            parts = zip(self._buffers, self.partitions, range(2), batches, strict=True)
+            results = [expand_batch(self._setup, replica.tables(), *each) for each in parts]
+            before, self.misses = self.misses, np.concatenate([each.misses for each in results])
+            assert {*map(tuple, before)}.isdisjoint(map(tuple, self.misses))
+            return results
+
+    system, options = CASES[name]
+    found = explore(system, UNLIMITED, options, start_workers=Replicated)
+    assert result(found) == result(explore(system, UNLIMITED, options))
