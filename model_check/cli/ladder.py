@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import Future
 from pathlib import Path
 from typing import Any, TypeVar, get_args
 
@@ -12,6 +13,7 @@ from rich.table import Table
 
 from model_check.cli.options import deadline_of, given, refuse, with_options
 from model_check.cli.output import prepare_explorer, require_writable, usable
+from model_check.cli.spreading import chosen_pool, is_spread, spreading_options
 from model_check.kernel.deadline import Deadline
 from model_check.present.text.ladder import describe_last_rung
 from model_check.present.text.summary import describe_bounds
@@ -19,7 +21,7 @@ from model_check.present.text.tables import show_table
 from model_check.raft.check import Setup
 from model_check.studies.ladder.climb import Climb, F, Subject, climb
 from model_check.studies.ladder.detection import KNOWN_BUGS, MatrixCell, detection, ladder
-from model_check.studies.ladder.measure import measure_cell, measure_matrix
+from model_check.studies.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.studies.ladder.rungs import DEPTHS, RUNG_FEATURES, RUNGS, Rung, SubjectKind
 
 _C = TypeVar("_C", bound=Callable[..., Any])
@@ -126,6 +128,7 @@ def rungs_command(*, kind: SubjectKind) -> int:
 
 @click.command("mutants detection")
 @_kind_option
+@spreading_options
 @click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
 def detection_command(*, kind: SubjectKind, path: Path) -> int:
     """Measure which rung finds which known bug, and in which order the rungs find them soonest.
@@ -145,19 +148,31 @@ def detection_command(*, kind: SubjectKind, path: Path) -> int:
             f"{path} has other contents: {error}; choose another file"
         ) from None
     known = {(cell.rung, cell.mutant): cell for cell in stored}
-    prepare_explorer()
+    pool = click.get_current_context().with_resource(chosen_pool()) if is_spread() else None
+    begun: dict[CellKey, Future[MatrixCell]] = {}
+
+    def prefetch(keys: Sequence[CellKey]) -> None:
+        if pool is not None:
+            for rung, mutant in keys[: pool.count]:
+                if (rung.name, mutant) not in known and (rung, mutant) not in begun:
+                    begun[rung, mutant] = pool.submit(_measured, kind, rung, mutant)
 
     def measure(rung: Rung, mutant: str | None) -> MatrixCell:
         if (rung.name, mutant) in known:
             return known[rung.name, mutant]
         click.echo(f"{rung.name} on {mutant or 'the unchanged core'}", err=True)
-        cell = measure_cell(kind, rung, mutant)
+        cell = _measured(kind, rung, mutant) if pool is None else begun[rung, mutant].result()
         with path.open("ab") as file:
             file.write(msgspec.json.encode(cell) + b"\n")
         return cell
 
-    cells = list(measure_matrix(RUNGS[kind], KNOWN_BUGS, measure))
+    cells = list(measure_matrix(RUNGS[kind], KNOWN_BUGS, measure, prefetch=prefetch))
     path.write_bytes(msgspec.json.Encoder().encode_lines(cells))
     found = {cell.mutant for cell in cells if cell.found_by}
     click.echo(f"the rungs find {len(found)} of the {len(KNOWN_BUGS)} known bugs")
     return 0
+
+
+def _measured(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCell:
+    prepare_explorer()  # on the machine that measures, and before its clock starts
+    return measure_cell(kind, rung, mutant)

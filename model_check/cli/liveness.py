@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
@@ -22,7 +23,9 @@ from model_check.cli.options import (
     with_options,
 )
 from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.spreading import is_spread, search_each, spreading_options
 from model_check.kernel.explore import Budget
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.liveness import TimedAdapter
@@ -96,6 +99,7 @@ def _common_options(max_states: int) -> Callable[[_F], _F]:
             help="Stop exploring a graph when it has this many states.",
         ),
         max_seconds_option,
+        spreading_options,
         json_option,
         click.option(
             "--html",
@@ -151,7 +155,9 @@ def liveness_command(
     if all(each.servers.has_term_quotient for each in columns):
         refuse(given(context, ["terms_before", "terms_after"]), "needs --features with noop")
     subject = "the core" if mutant is None else f"the mutant {mutant}"
-    return _check(context, request, f"{subject}, with the features: {'; '.join(sets)}", columns)
+    subject += f", with the features: {'; '.join(sets)}"
+    on_worker = partial(_workers_cores, request.assumptions.servers, sets, mutant)
+    return _check(context, request, subject, columns, on_worker)
 
 
 @click.command("conform liveness")
@@ -177,7 +183,8 @@ def conform_liveness_command(context: click.Context, /, **_: object) -> int:
             timers = ", ".join(["election_timeout", "heartbeat_timeout", *servers.offered])
             subject = f"{name}; its only timers: {timers}; election timers reset as in Figure 2"
             column = LivenessColumn(name, servers, "conform liveness", arguments)
-            return _check(context, request, subject, [column])
+            on_worker = partial(_workers_adapter, adapter, name, column.command, arguments)
+            return _check(context, request, subject, [column], on_worker)
     except AdapterFailed as failed:
         setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
         report = failure_report("conform liveness", failed)
@@ -219,11 +226,36 @@ def _request_from(context: click.Context) -> _TableRequest:
     return _TableRequest(assumed, topologies, which, budget)
 
 
+# A worker on Ray makes its own columns, and keeps the steps that they know for its next topology.
+@cache
+def _workers_cores(servers: int, sets: tuple[str, ...], mutant: str | None) -> list[LivenessColumn]:
+    return [core_column(servers, each, mutant) for each in sets]
+
+
+@cache
+def _workers_adapter(
+    adapter: Adapter, name: str, command: str, arguments: tuple[str, ...]
+) -> list[LivenessColumn]:
+    servers = TimedAdapter(adapter, Learner(adapter, workers=1))
+    return [LivenessColumn(name, servers, command, arguments)]
+
+
 def _check(
-    context: click.Context, request: _TableRequest, subject: str, columns: Sequence[LivenessColumn]
+    context: click.Context,
+    request: _TableRequest,
+    subject: str,
+    columns: Sequence[LivenessColumn],
+    on_worker: Callable[[], Sequence[LivenessColumn]],
 ) -> int:
-    with live_status("starting") as update:
-        rows = table_rows(request.topologies, columns, request.assumptions, request.budget, update)
+    assumptions, topologies = request.assumptions, request.topologies
+    (budget, deadline), limit = request.budget.begun(), replace(request.budget, deadline=None)
+
+    def row_of(topology: Topology, *_: object) -> list[LivenessCell]:
+        return table_rows([topology], on_worker(), assumptions, limit)[0]
+
+    rows = [*search_each(topologies, "dead links {}", row_of, deadline)] if is_spread() else []
+    with live_status("starting") as update:  # those that Ray has left are inconclusive at once
+        rows += table_rows(topologies[len(rows) :], columns, assumptions, budget, update)
     table = LivenessTable(subject, request.description, rows)
     if write_json(liveness_report(columns[0].command, table), context.params["json_path"]):
         click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))

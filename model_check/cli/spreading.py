@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, TypeVar
 
 import click
 
 from model_check.cli.options import CountOption, given, refuse, with_options
-from model_check.cli.output import in_turn, live_status, prepare_explorer
+from model_check.cli.output import in_turn, live_status
 from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.distributed.pool import ActorExecutor, actor_pool
 from model_check.kernel.explore import Budget, Figures, ignore
 from model_check.raft.check import ADDRESS_HELP
 
@@ -20,7 +22,7 @@ A = TypeVar("A")
 
 
 def spreading_options(command: _F) -> _F:
-    """Give ``command`` the options that `search_each` reads."""
+    """Give ``command`` the options that the functions below read."""
     option = partial(click.option, expose_value=False, callback=_keep)
     return with_options(
         command,
@@ -43,6 +45,21 @@ def _keep(context: click.Context, option: click.Parameter, value: object) -> Non
     context.meta.setdefault(__name__, {})[option.name] = value
 
 
+def is_spread() -> bool:
+    """Whether the options of the current command choose Ray."""
+    context = click.get_current_context()
+    if context.meta[__name__]["engine"] == "ray":
+        return True
+    refuse(given(context, ["address", "workers"]), "needs --engine ray")
+    return False
+
+
+def chosen_pool() -> AbstractContextManager[ActorExecutor]:
+    """The workers on Ray that the options of the current command choose."""
+    chosen = click.get_current_context().meta[__name__]
+    return actor_pool(chosen["address"], chosen["workers"])
+
+
 def search_each(
     questions: Sequence[Q],
     described: str,
@@ -50,18 +67,11 @@ def search_each(
     deadline: Deadline,
 ) -> Iterator[A]:
     """As `in_turn`, on the engine that the options of the current command choose."""
-    context = click.get_current_context()
-    chosen = context.meta[__name__]
-    if chosen["engine"] != "ray":
-        refuse(given(context, ["address", "workers"]), "needs --engine ray")
-    if chosen["engine"] != "ray" or not questions:
+    if not is_spread() or not questions:
         yield from in_turn(questions, described, find, deadline)
         return
-    from model_check.kernel.distributed.pool import actor_pool
-
     try:
-        with enforced(deadline), actor_pool(chosen["address"], chosen["workers"]) as pool:
-            prepare_explorer()
+        with enforced(deadline), chosen_pool() as pool:
             futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
             for number, (each, future) in enumerate(zip(questions, futures, strict=True), start=1):
                 with live_status(f"{number} of {len(questions)}: {described.format(each)}"):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeAlias
@@ -126,9 +127,17 @@ def conform(
         TableError: if ``table`` is not a table of this adapter.
     """
     budget, deadline = budget.begun()
-    with deadline.phase("starting the adapter"):
-        first = Learner(setup.adapter, means.workers, table, deadline=deadline)
-    with first as learner:
+    with ExitStack() as stack:
+        remote, workers = None, means.workers
+        if means.engine == "ray":
+            from model_check.kernel.distributed.pool import actor_pool
+
+            with deadline.phase("connecting to Ray"):
+                remote = stack.enter_context(actor_pool(means.address, workers))
+            workers = remote.count
+        with deadline.phase("starting the adapter"):
+            learner = Learner(setup.adapter, workers, table, deadline=deadline, remote=remote)
+        stack.enter_context(learner)
         setup = setup.declaring(learner.table.init.features)
         return _ConformanceCheck(setup, learner, budget, means, on_progress).result()
 

@@ -8,19 +8,25 @@ its events. That is verified, not assumed: every repeated step must have the sam
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor, wait
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import Executor, Future, ThreadPoolExecutor, wait
+from functools import cache
 from pathlib import Path
 from threading import Event
+from typing import TypeAlias
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, StepFailed
-from model_check.oracle.adapter.observed import ObservedState
+from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply
+from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply, InitOk
 from model_check.oracle.learn.difference import difference
 from model_check.oracle.learn.table import LearntStep, LocalEvent, Table
 from raft_ref import NodeId
+
+_Past: TypeAlias = list[tuple[ForeignEvent, LearntStep]]
+_PastOf: TypeAlias = Callable[[NodeId, ObservedState], _Past]
+"""As `Table.history`."""
 
 
 class Learner:
@@ -38,8 +44,13 @@ class Learner:
         table_path: Path | None = None,
         *,
         deadline: Deadline | None = None,
+        remote: Executor | None = None,
     ) -> None:
-        """``workers`` is by default the number of processors."""
+        """``workers`` is by default the number of processors.
+
+        They are threads, or else the processes of ``remote``, each of which starts the adapter.
+        """
+        self._remote = remote
         self._adapter = adapter
         self._deadline = deadline or Deadline()
         self._closing = Event()
@@ -86,12 +97,7 @@ class Learner:
         # event that changes nothing, the server is already in the state that the next one needs.
         size = -(-len(unknown) // self._workers)
         shares = [unknown[start : start + size] for start in range(0, len(unknown), size)]
-        while len(self._clusters) < len(shares):
-            self._clusters.append(_RepeatingCluster(self._adapter, self._closing))
-        futures = [
-            self._pool.submit(cluster.learn, self.table, share)
-            for cluster, share in zip(self._clusters, shares, strict=False)
-        ]
+        futures = self._submit(shares)
         self._await(futures)
         for share, future in zip(shares, futures, strict=True):
             for key, learnt in zip(share, future.result(), strict=True):
@@ -101,6 +107,22 @@ class Learner:
                 except AdapterProtocolError as error:  # it contradicts a reply of another process
                     raise AdapterFailed(str(error)) from None
         self.table.save()
+
+    def _submit(self, shares: list[list[LocalEvent]]) -> list[Future[list[EventReply | str]]]:
+        table = self.table
+        if self._remote is not None and sum(map(len, shares)) > 1:  # one is quicker to ask here
+            starts = ({key[:2] for key in share} for share in shares)
+            histories = ({start: table.history(*start) for start in each} for each in starts)
+            return [
+                self._remote.submit(_learn_remotely, self._adapter, table.init, *each)
+                for each in zip(histories, shares, strict=True)
+            ]
+        while len(self._clusters) < len(shares):
+            self._clusters.append(_RepeatingCluster(self._adapter, self._closing))
+        return [
+            self._pool.submit(cluster.learn, table, table.history, share)
+            for cluster, share in zip(self._clusters, shares, strict=False)
+        ]
 
     def _await(self, futures: Sequence[Future[list[EventReply | str]]]) -> None:
         """Wait for all ``futures``.
@@ -116,6 +138,22 @@ class Learner:
             raise
 
 
+def _learn_remotely(
+    adapter: Adapter,
+    init: InitOk,
+    histories: dict[tuple[NodeId, ObservedState], _Past],
+    keys: Sequence[LocalEvent],
+) -> list[EventReply | str]:
+    """Learn in a worker process. It needs nothing from earlier calls, so it can be replaced."""
+    return _cluster_of(adapter).learn(Table(init, {}), lambda *start: histories[start], keys)
+
+
+@cache
+def _cluster_of(adapter: Adapter) -> _RepeatingCluster:
+    """The adapter of this worker process, with which it ends."""
+    return _RepeatingCluster(adapter, Event())
+
+
 class _RepeatingCluster:
     """An adapter process that can put each of its servers into any state of the table."""
 
@@ -126,13 +164,15 @@ class _RepeatingCluster:
         self._states: dict[NodeId, ObservedState] = {}
         """The current state of each server; a server that must be reset first is missing."""
 
-    def learn(self, table: Table, keys: Sequence[LocalEvent]) -> list[EventReply | str]:
+    def learn(
+        self, table: Table, past: _PastOf, keys: Sequence[LocalEvent]
+    ) -> list[EventReply | str]:
         """For each of ``keys`` the reply, or how the server failed; fewer if the learner closes."""
-        return [self._learn(table, key) for key in keys if not self._closing.is_set()]
+        return [self._learn(table, past, key) for key in keys if not self._closing.is_set()]
 
-    def _learn(self, table: Table, key: LocalEvent) -> EventReply | str:
+    def _learn(self, table: Table, past: _PastOf, key: LocalEvent) -> EventReply | str:
         try:
-            return self._perform(table, key)
+            return self._perform(table, past, key)
         except StepFailed as failed:
             if self._closing.is_set():  # it failed because its process was killed
                 raise
@@ -142,7 +182,7 @@ class _RepeatingCluster:
         # A new process shows whether the server always fails on this event.
         self._start_again()
         try:
-            reply = self._perform(table, key)
+            reply = self._perform(table, past, key)
         except StepFailed as failed:
             if not failed.is_last:  # it fails on an event on which it did not fail before
                 raise failed.as_adapters_fault() from None
@@ -164,7 +204,7 @@ class _RepeatingCluster:
         self.process.close()
         self.process, self._states = self._adapter.start(), {}
 
-    def _perform(self, table: Table, key: LocalEvent) -> EventReply:
+    def _perform(self, table: Table, past: _PastOf, key: LocalEvent) -> EventReply:
         """Put a server into a state, cause an event, and return the reply to it.
 
         Raises:
@@ -173,8 +213,8 @@ class _RepeatingCluster:
         """
         node, before, event = key
         in_place = self._states.pop(node, None) == before
-        history = [] if in_place else table.history(node, before)
-        events = [past for past, _ in history] + [event]
+        history = [] if in_place else past(node, before)
+        events = [earlier for earlier, _ in history] + [event]
         *replies, reply = self.process.perform(node, events, from_start=not in_place)
         expected = [] if in_place else [LearntStep(table.initial[node - 1])]
         expected += [step for _, step in history]

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from typing import Any, TypeAlias, get_args
 
 from model_check.kernel.deadline import INTERRUPT, Deadline
+from model_check.kernel.explore import ignore
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.setup import ForeignSetup
@@ -26,6 +27,7 @@ from model_check.studies.ladder.foreign import foreign_subject
 from model_check.studies.ladder.rungs import Rung, Stage, SubjectKind
 from model_check.studies.mutant_adapter import COMMAND
 
+CellKey: TypeAlias = tuple[Rung, str | None]
 MeasureCell: TypeAlias = Callable[[Rung, str | None], MatrixCell]
 
 LIMIT = 120.0
@@ -78,9 +80,13 @@ def measure_matrix(
     bugs: Sequence[str],
     measure: MeasureCell,
     is_tried: Callable[[Rung, str], bool] = is_worth_trying,
+    prefetch: Callable[[Sequence[CellKey]], None] = ignore,
 ) -> Iterator[MatrixCell]:
-    """The cells of all rungs but the deep ones, rung by rung in the best order."""
-    cells: dict[tuple[Rung, str | None], MatrixCell] = {}
+    """The cells of all rungs but the deep ones, rung by rung in the best order.
+
+    Before each cell, ``prefetch`` gets that cell, and those that are likely to follow.
+    """
+    cells: dict[CellKey, MatrixCell] = {}
 
     def open_to(rung: Rung) -> list[str]:
         """The remaining bugs that ``rung`` finds, or may find."""
@@ -91,14 +97,18 @@ def measure_matrix(
         seconds = max(cells[rung, None].seconds, 0.01)
         return len(open_to(rung)) / seconds, -seconds
 
+    def measure_first(keys: Sequence[CellKey]) -> None:
+        prefetch(keys)
+        cells[keys[0]] = measure(*keys[0])
+
     for stage in get_args(Stage):
         left = [each for each in rungs if each.stage == stage != "deep"]
-        cells |= {(rung, None): measure(rung, None) for rung in left}
+        for first in range(len(left)):
+            measure_first([(rung, None) for rung in left[first:]])
         while left:
             best = max(left, key=at_best)
-            untried = next((bug for bug in open_to(best) if (best, bug) not in cells), None)
-            if untried is not None:
-                cells[best, untried] = measure(best, untried)
+            if untried := [(best, bug) for bug in open_to(best) if (best, bug) not in cells]:
+                measure_first(untried)
                 continue
             left.remove(best)
             found = open_to(best)
