@@ -137,8 +137,8 @@ def cluster_command(*, clients: tuple[int, ...], seconds: float, json_path: Path
 def ray_command(*, size: Size, json_path: Path | None) -> int:
     """Compare Ray's actors with threads on this machine (needs raft-ref[ray]).
 
-    Two threads, two actors and one actor do the same search. A speed is states a second, as a
-    share of those of the threads.
+    Two threads, two actors, one actor, and actors on two and three simulated nodes do the same
+    search. A speed is states a second, as a share of those of the threads.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
@@ -156,6 +156,8 @@ def _table_of_ray(searches: Sequence[TimedSearch]) -> Table:
     whole = threads.starting + threads.seconds
     columns = [
         {
+            "workers": str(each.workers),
+            "nodes": str(each.nodes),
             "start, s": f"{each.starting:.1f}",
             "search, s": f"{each.seconds:.1f}",
             "search, processor s": f"{each.processor_seconds:.1f}",
@@ -170,9 +172,7 @@ def _table_of_ray(searches: Sequence[TimedSearch]) -> Table:
         }
         for each in searches
     ]
-    table = Table(
-        f"{threads.states:,} states", *(f"{each.engine}, {each.workers}" for each in searches)
-    )
+    table = Table(f"{threads.states:,} states", *(each.engine for each in searches))
     for name in columns[0]:
         table.add_row(name, *(column[name] for column in columns))
     return table

@@ -4,17 +4,25 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 
 import psutil
 
+from model_check.kernel.distributed.connection import simulated_nodes
 from model_check.kernel.explore import Budget, Figures, KernelCounters, ignore
 from model_check.raft.check import EngineName, Means, check
 from model_check.studies.bench import MeasurementError, Size
 from model_check.studies.bench_engine import PROFILED, STATES
 
-WAYS: tuple[tuple[EngineName, int], ...] = (("compiled", 2), ("ray", 2), ("ray", 1))
+WAYS: tuple[tuple[EngineName, int, int], ...] = (
+    ("compiled", 2, 1),
+    ("ray", 2, 1),
+    ("ray", 1, 1),
+    ("ray", 2, 2),
+    ("ray", 3, 3),
+)
+"""The engine, its workers, and the nodes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,6 +31,8 @@ class TimedSearch:
 
     engine: EngineName
     workers: int
+    nodes: int
+    """More than one are simulated on this machine."""
     states: int
     transitions: int
     starting: float
@@ -41,42 +51,51 @@ def compare_with_threads(
     """Search in each of the `WAYS`.
 
     Raises:
-        MeasurementError: if as many actors as threads find other figures, or a search ends early.
+        MeasurementError: if actors and threads find different figures, or a search ends early.
         KeyboardInterrupt: if it is interrupted.
     """
-    transitions: dict[int, int] = {}
-    for engine, workers in WAYS:
-        found = _timed(engine, workers, STATES[size], on_progress)
-        if transitions.setdefault(workers, found.transitions) != found.transitions:
-            raise MeasurementError(
-                f"actors found {found.transitions} transitions, and threads {transitions[workers]}"
-            )
+    expected = None
+    for engine, workers, nodes in WAYS:
+        found, levels = _timed(engine, workers, nodes, STATES[size], on_progress)
+        expected = expected or levels
+        if levels != expected:
+            raise MeasurementError(f"actors found the levels {levels}, and threads {expected}")
         yield found
 
 
 def _timed(
-    engine: EngineName, workers: int, states: int, on_progress: Callable[[Figures], None]
-) -> TimedSearch:
+    engine: EngineName,
+    workers: int,
+    nodes: int,
+    states: int,
+    on_progress: Callable[[Figures], None],
+) -> tuple[TimedSearch, dict[int, tuple[int, int]]]:
+    """The search, and its states and transitions at the end of each level that it completed."""
+    levels: dict[int, tuple[int, int]] = {}
     started = time.monotonic()
     readings: list[tuple[float, float, float]] = []
 
     def read_clocks(found: Figures) -> None:
         if not readings or found.states == states:
             readings.append((time.monotonic(), time.process_time(), _time_of_descendants()))
+        levels[found.depth] = found.states, found.transitions
         on_progress(found)
 
     budget, deadline = Budget(max_states=states).begun()
     means = Means(engine=engine, workers=workers, symmetry=False)
-    found = check(PROFILED, budget, means, read_clocks).exploration
+    with simulated_nodes(nodes) if nodes > 1 else nullcontext():
+        found = check(PROFILED, budget, means, read_clocks).exploration
     deadline.check()
     if found.states != states:
         raise MeasurementError(f"the {engine} engine was stopped by {found.stopped_by}")
     seconds, own, others = (
         last - first for first, last in zip(readings[0], readings[-1], strict=True)
     )
-    return TimedSearch(
+    del levels[found.depth]
+    timed = TimedSearch(
         engine=engine,
         workers=workers,
+        nodes=nodes,
         states=states,
         transitions=found.transitions,
         starting=readings[0][0] - started,
@@ -85,6 +104,7 @@ def _timed(
         driver_seconds=own,
         kernels=found.kernels,
     )
+    return timed, levels
 
 
 def _time_of_descendants() -> float:

@@ -24,11 +24,12 @@ SAMPLES: dict[str, object] = {
     "tuple[str, ...]": ("a line", "another"),
 }
 """A value for each type that a constructor asks for."""
+NEED_RAY = ("distributed.actor", "distributed.driver")
 
 
 def _modules(package: ModuleType) -> Iterator[ModuleType]:
     for info in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
-        if not info.name.endswith("__main__"):
+        if not info.name.endswith(("__main__", *NEED_RAY)):
             yield importlib.import_module(info.name)
 
 

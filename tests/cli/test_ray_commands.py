@@ -19,6 +19,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.checkpoints import MANIFEST, read_manifest
+from model_check.studies.ladder.rungs import RUNGS
 from tests.support.paths import ROOT
 
 MARK = "RAFT_REF_TEST_COMMAND"
@@ -55,7 +56,7 @@ def started(*arguments: str) -> Iterator[subprocess.Popen[bytes]]:
 
 
 def report_of(words: str, *more: str) -> Any:
-    """The report of a command, without what depends on the machine."""
+    """The exit code and the report of a command, without what depends on the machine."""
 
     def stable(fields: dict[str, Any]) -> dict[str, Any]:
         varying = ("second", "bytes", "engine")
@@ -63,14 +64,14 @@ def report_of(words: str, *more: str) -> Any:
 
     with started(*words.split(), "--json", "-", *more) as child:
         output = child.communicate(timeout=PATIENCE)[0]
-    assert child.returncode == 0
-    return json.loads(output, object_hook=stable)
+    assert child.returncode in (0, 1, 4)
+    return child.returncode, json.loads(output, object_hook=stable)
 
 
 @pytest.mark.ray
 def test_a_small_search() -> None:
     words = "check --servers 2 --restarts --workers 2"
-    assert report_of(f"{words} --engine ray") == report_of(words)
+    assert report_of(f"{words} --engine ray") == (0, report_of(words)[1])
 
 
 @pytest.mark.ray
@@ -81,13 +82,43 @@ def test_a_small_search() -> None:
         "conform explore --servers 2 --workers 2",
         "conform play --schedules random --walks 25 --workers 2",
         "mutants --id vote-forgets-voted-for",
-        "rules necessary --id TERM-MONOTONIC",
+        "rules necessary --id ELECT-QUORUM",
         "liveness known --id chain",
+        "liveness --features none --features all --dead 1-2 --dead none --dead 3",
+        "conform liveness --dead 1-2 --dead 3 --max-states 100",
+        "conform explore --servers 2 --max-term 2 --values 1 --option bug=ignores-logs --workers 2",
     ],
 )
 def test_other_commands_report_the_same(words: str) -> None:
     more = ADAPTER if words.startswith("conform") else ()
     assert report_of(f"{words} --engine ray", *more) == report_of(words, *more)
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.parametrize("words", ["check --max-term 3", "mutants", "liveness --servers 5"])
+def test_a_budget_of_time_ends_a_command(words: str) -> None:
+    assert report_of(f"{words} --engine ray --workers 1 --budget 10")[0] in (1, 4)
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # Ray leaves its log files open
+def test_the_detection_matrix_is_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    bugs = ("vote-forgets-voted-for", "quorum-of-three", "vote-not-persisted")
+    rungs = {"core": [each for each in RUNGS["core"] if each.name == "votes"]}
+    monkeypatch.setattr("model_check.cli.ladder.KNOWN_BUGS", bugs)
+    monkeypatch.setattr("model_check.cli.ladder.RUNGS", rungs)
+
+    def matrix(engine: str) -> list[object]:
+        assert run(["mutants", "detection", "--engine", engine, str(tmp_path / engine)]) == 0
+        lines = (tmp_path / engine).read_text().splitlines()
+        return [json.loads(line) | {"seconds": 0} for line in lines]
+
+    expected = matrix("local")
+    assert len(expected) == 1 + len(bugs)
+    monkeypatch.setattr("model_check.cli.ladder.measure_cell", None)  # only workers have it now
+    assert matrix("ray") == expected
 
 
 @pytest.mark.ray
@@ -101,7 +132,8 @@ def test_a_signal_ends_a_cluster_that_used_only_loopback(name: str, tmp_path: Pa
             time.sleep(0.1)
         for process in psutil.Process(child.pid).children(recursive=True):
             with suppress(psutil.NoSuchProcess):
-                assert not any(word.endswith("dashboard.py") for word in process.cmdline())
+                if any(word.endswith("dashboard.py") for word in process.cmdline()):
+                    assert "//127.0.0.1:" in process.environ()["http_proxy"]
                 assert all("127.0.0.1" in str(each.laddr) for each in process.net_connections())
         send = os.killpg if name == "SIGINT" else os.kill  # as a terminal does
         send(child.pid, signal.Signals[name])

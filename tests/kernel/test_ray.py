@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -12,7 +13,7 @@ import pytest
 
 from model_check.kernel.checkpoints import Checkpoints
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.distributed.connection import connected, private_settings
+from model_check.kernel.distributed.connection import connected, simulated_nodes
 from model_check.kernel.distributed.explorer import explore as on_ray
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.engine import search
@@ -20,10 +21,15 @@ from model_check.kernel.engine.explorer import explore as on_threads
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures
 from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.learn.learner import Learner
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
+from model_check.studies.mutant_adapter import COMMAND
+from raft_ref import ElectionTimeout
 from tests.kernel.test_engine_checkpoints import CASES, RAFT, TWO, result, saving
+from tests.support.engines import summary
 
 pytestmark = [
     pytest.mark.slow,
@@ -63,6 +69,34 @@ class TestOneNode:
         assert found.kernels.row_bytes
         assert outcome(found) == outcome(on_threads(system, UNLIMITED, options))
 
+    @pytest.mark.parametrize("actors", [1, 3])
+    def test_the_number_of_actors_changes_nothing(
+        self, actors: int, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        system, options = CONFIGURATIONS["mutant"]
+        expected = on_threads(system, UNLIMITED, options)
+        monkeypatch.setattr(search, "BATCH", 16)
+        found = on_ray(system, UNLIMITED, replace(options, workers=actors))
+        assert summary(found) == summary(expected)
+        assert (found.orbits, found.actions) == (expected.orbits, expected.actions)
+
+    def test_adapters_are_asked_on_workers_that_may_die(self) -> None:
+        adapter = Adapter(command=COMMAND, servers=3, step_timeout=600)
+        with (
+            actor_pool(None, 1) as pool,
+            Learner(adapter, 1, remote=pool) as far,
+            Learner(adapter, 1) as near,
+        ):
+            keys = [(*each, ElectionTimeout()) for each in enumerate(far.table.initial, start=1)]
+            for _ in range(2):
+                far.learn(keys)
+                assert [far.table[key] for key in keys] == [near.step(key) for key in keys]
+                worker = psutil.Process(pool.submit(os.getpid).result())
+                (child,) = worker.children()
+                assert child.environ().get("http_proxy") == os.environ.get("http_proxy")
+                worker.kill()
+                keys = [(key[0], far.table[key].state, key[2]) for key in keys]
+
     def test_a_budget_is_exact_and_threads_resume_the_checkpoint(self, tmp_path: Path) -> None:
         found = on_ray(RAFT.system(), Budget(max_states=20), saving(tmp_path))
         assert (found.orbits, found.stopped_by) == (20, "the budget of 20 states")
@@ -98,17 +132,8 @@ class TestOneNode:
 @pytest.fixture(scope="class")
 def cluster() -> Iterator[Any]:
     """Two nodes with one processor each."""
-    with private_settings():
-        from ray.cluster_utils import Cluster
-
-        nodes: Any = Cluster()
-        try:
-            nodes.add_node(num_cpus=1, include_dashboard=False)
-            nodes.add_node(num_cpus=1)
-            with connected(nodes.address):
-                yield nodes
-        finally:
-            nodes.shutdown()
+    with simulated_nodes(2) as nodes:
+        yield nodes
 
 
 class TestThreeNodes:
