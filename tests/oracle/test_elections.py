@@ -66,7 +66,9 @@ EXPOSING = {
     "TRANSFER-TARGET": ELECTED + "transfer 1 -> 2; request 1",
     "TRANSFER-STANDS": ELECTED + "transfer 1 -> 2; deliver raft.TimeoutNow 1 -> 2",
 }
-RULE_IDS = [each.id for each in FEATURE_RULES if each.serves_liveness]
+RULE_IDS = [
+    each.id for each in FEATURE_RULES if each.serves_liveness and each.group != "membership"
+]
 
 
 @cache

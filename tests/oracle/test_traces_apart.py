@@ -220,6 +220,7 @@ def test_any_line_of_a_recorded_trace_may_be_missing() -> None:
     require_no_line([*recorded(), *(random_trace(3, 150, seed) for seed in range(10))])
 
 
+@pytest.mark.slow
 def test_any_fields_and_the_lines_of_any_server_may_be_missing() -> None:
     chance = random.Random(1)  # noqa: S311
     for lines in map(without_claims, [*recorded(), random_trace(3, 90, 1)]):

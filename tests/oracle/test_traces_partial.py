@@ -94,6 +94,7 @@ def require_no_violation(servers: int, steps: int, seeds: range) -> None:
     assert verdicts == {"conforms", "inconclusive"}
 
 
+@pytest.mark.slow
 def test_missing_lines_never_cause_a_violation() -> None:
     require_no_violation(servers=3, steps=60, seeds=range(60))
 

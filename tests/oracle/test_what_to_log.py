@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.support.write_what_to_log import PAGE, tables
 
 
+@pytest.mark.slow
 def test_the_tables_are_up_to_date() -> None:
     """If not, run ``python -m tests.support.write_what_to_log``."""
     assert "\n".join(tables()) in PAGE.read_text("utf-8")

@@ -12,6 +12,7 @@ from raft_ref import (
     Candidate,
     CommitClaim,
     ElectionTimeout,
+    Entry,
     HeartbeatTimeout,
     IndexMap,
     Leader,
@@ -394,6 +395,15 @@ TOLERATED = {
             (),
         )
         for servers in ({1, 2}, {1, 2, 3})
+    ),
+    "commits-a-change-by-the-old-quorum": tuple(
+        step(server(1, 1, LEADER, log), success(len(log)), server(1, 1, LEADER, log, len(log)))
+        for adds in [Entry(1, None, Members.all_voting(range(1, 6)))]
+        for log in ((adds,), (adds, A))
+    ),
+    "nonvoter-keeps-its-vote": tuple(
+        step(server(log=log), ElectionTimeout(), server(2, None, CANDIDATE, log))
+        for log in ((Entry(1, None, Members.all_voting({2, 3})),), (A,))
     ),
     "loser-clears-its-vote": (
         step(server(vote=1, role=CANDIDATE), append(), server()),

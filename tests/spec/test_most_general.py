@@ -59,7 +59,7 @@ from tests.support.observed_steps import snapshot
 
 SERVERS = frozenset({1, 2})
 WORLD = Scope(servers=2, max_term=2, max_log=1)
-BASIC_GUARDS = [rule for rule in GUARDS if rule.group not in ("snapshot", "read")]
+BASIC_GUARDS = [rule for rule in GUARDS if rule.group not in ("snapshot", "read", "membership")]
 
 
 def all_states() -> Iterator[NodeState]:
@@ -155,6 +155,7 @@ def _chosen(choice: AllowedStep) -> NodeState:
     return replace(choice.after.state, last_applied=0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("message", [*messages()], ids=lambda message: type(message).__name__)
 def test_a_reply_lets_a_server_do_no_more_than_a_timeout(message: Message) -> None:
     reply = RequestVoteReply(source=2, destination=1, term=message.term, vote_granted=True)

@@ -330,6 +330,7 @@ def test_rungs_are_ordered_by_new_bugs_per_second() -> None:
     assert [each.mutant for each in cells if each.rung == "broad"] == [None, "d"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_rung_and_bug_is_measured(kind: SubjectKind) -> None:
     """After adding one, run raft-ref mutants detection on the stored file."""
