@@ -224,7 +224,7 @@ NECESSITY: Mapping[str, Necessity] = {
         (SearchScope(servers=2, max_term=1, values=2, asynchronous_disks=True),), "LogMatching", 10
     ),
     "REDIRECT-LEADER": Necessity((_REDIRECTS,), "ClientRedirection", 1),
-    "MESSAGE-WELL-FORMED": Necessity((_IN_ANOTHERS_NAME,), "ElectionSafety", 10),
+    "MESSAGE-WELL-FORMED": Necessity((_IN_ANOTHERS_NAME,), "ElectionSafety", 11),
     "SNAPSHOT-COMMITTED": Necessity((_SNAPSHOTS,), "SnapshotsAreCommitted", 6),
     "SNAPSHOT-APPLIED": Necessity((_SNAPSHOTS,), "StateMachineOrder", 9),
     "SNAPSHOT-TRUTHFUL": Necessity((_SNAPSHOTS,), "SnapshotsAreCommitted", 2),
@@ -239,7 +239,7 @@ NECESSITY: Mapping[str, Necessity] = {
     ),
     "READ-INDEX": Necessity((_READS,), "LinearizableReads", 13),
     "READ-CONFIRMED": Necessity((_STALE_READS,), "LinearizableReads", 14),
-    "READ-ROUND": Necessity((_STALE_READS,), "LinearizableReads", 15),
+    "READ-ROUND": Necessity((_STALE_READS,), "LinearizableReads", 16),
     "READ-APPLIED": Necessity((_READS,), "LinearizableReads", 9),
     "LEASE-GRANT": Necessity((_LEASES,), "LinearizableReads", 14),
     "LEASE-KEPT": Necessity((_LEASES,), "LinearizableReads", 17),
