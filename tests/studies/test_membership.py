@@ -61,3 +61,11 @@ def test_the_command_fails_if_a_search_contradicts_what_is_known(
 def test_usage_errors(options: str, error: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["check", *options.split()]) == 2
     assert error in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("entries", "warns"), [("1", True), ("2", False)])
+def test_bounds_without_room_for_a_change_get_a_warning(
+    entries: str, warns: bool, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["check", "--membership", "single", "--servers", "2", "--max-log", entries]) == 0
+    assert ("never committed a change" in capsys.readouterr().out) == warns

@@ -42,6 +42,9 @@ def summary(result: CheckResult) -> str:
         notes += (
             f"note: {profile.name} allows changes of the members; --membership explores them",
         )
+    holds_with_changes = found.verdict == "holds" and result.setup.bounds.membership != "none"
+    if holds_with_changes and "configuration_committed" not in found.reached:
+        notes += ("warning: these bounds never committed a change of the members; see --max-log",)
     return "\n".join([_headline(result) + tolerated, *as_rows(rows), *notes])
 
 
