@@ -74,8 +74,9 @@ def mutants_command(
     runs = list(search_each(chosen, "{.id}", explore, deadline))
     stopped_by = deadline.ended
     if write_json(mutants_report(runs, without, stopped_by), json_path):
-        show_table(_table(runs))
-        click.echo(_summary(runs))
+        if runs:
+            show_table(_table(runs))
+            click.echo(_summary(runs))
         if stopped_by is not None:
             click.echo(f"stopped by {stopped_by}: {len(runs)} of {len(chosen)} mutants begun")
     if html_path is not None:

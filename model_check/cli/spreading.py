@@ -54,10 +54,10 @@ def is_spread() -> bool:
     return False
 
 
-def chosen_pool() -> AbstractContextManager[ActorExecutor]:
+def chosen_pool(deadline: Deadline | None = None) -> AbstractContextManager[ActorExecutor]:
     """The workers on Ray that the options of the current command choose."""
     chosen = click.get_current_context().meta[__name__]
-    return actor_pool(chosen["address"], chosen["workers"])
+    return actor_pool(chosen["address"], chosen["workers"], deadline=deadline)
 
 
 def search_each(
@@ -71,7 +71,7 @@ def search_each(
         yield from in_turn(questions, described, find, deadline)
         return
     try:
-        with enforced(deadline), chosen_pool() as pool:
+        with enforced(deadline), chosen_pool(deadline) as pool:
             futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
             for number, (each, future) in enumerate(zip(questions, futures, strict=True), start=1):
                 with live_status(f"{number} of {len(questions)}: {described.format(each)}"):

@@ -151,3 +151,27 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
         signal.signal(signal.SIGALRM, handler)
+
+
+@contextmanager
+def interrupts_deferred() -> Iterator[None]:
+    """Handle Ctrl-C, SIGTERM and the signal of `enforced` only when the context ends.
+
+    For short calls into libraries that an exception at an arbitrary point would corrupt. Has no
+    effect in another thread, which signals do not interrupt.
+    """
+    if current_thread() is not main_thread():
+        yield
+        return
+    arrived: dict[int, None] = {}
+    handlers = {
+        number: signal.signal(number, lambda number, _frame: arrived.setdefault(number))
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGALRM)
+    }
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+        for each in arrived:
+            signal.raise_signal(each)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import json
+import signal
 import sys
 import time
 from pathlib import Path
@@ -12,7 +13,7 @@ import numba
 import pytest
 
 from model_check.cli.main import main, run
-from model_check.kernel.deadline import Deadline, OutOfTime, enforced
+from model_check.kernel.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
 from model_check.kernel.engine import compiling, prepared
 from model_check.kernel.engine.compiled import FUNCTIONS, compiled
 from model_check.kernel.engine.symmetry import RenamingGroup
@@ -102,6 +103,22 @@ def test_what_is_finished_may_have_an_end_too(monkeypatch: pytest.MonkeyPatch) -
     short = Deadline(1e-9)
     with enforced(short), short.finishing(0.01), pytest.raises(OutOfTime):
         time.sleep(600)
+
+
+def test_a_deferred_interrupt_arrives_when_the_context_ends() -> None:
+    done = []
+
+    def work() -> None:
+        with interrupts_deferred():
+            signal.raise_signal(signal.SIGINT)
+            done.append("the deferring context")
+        done.append("what follows")
+
+    with pytest.raises(KeyboardInterrupt):
+        work()
+    assert done == ["the deferring context"]
+    with pytest.raises(KeyboardInterrupt):  # the handler is back
+        signal.raise_signal(signal.SIGINT)
 
 
 def test_time_may_be_spared_for_what_comes_after() -> None:

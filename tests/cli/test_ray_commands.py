@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -99,6 +100,51 @@ def test_other_commands_report_the_same(words: str) -> None:
 @pytest.mark.parametrize("words", ["check --max-term 3", "mutants", "liveness --servers 5"])
 def test_a_budget_of_time_ends_a_command(words: str) -> None:
     assert report_of(f"{words} --engine ray --workers 1 --budget 10")[0] in (1, 4)
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.parametrize("seconds", [2, 3, 4, 5, 6])
+@pytest.mark.parametrize("words", ["check --max-term 3", "mutants"])
+def test_a_budget_may_end_at_any_stage_of_the_start(words: str, seconds: int) -> None:
+    assert report_of(f"{words} --engine ray --workers 1 --budget {seconds}")[0] == 4
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "words",
+    [
+        "check",
+        "conform explore",
+        "conform play --schedules random",
+        "conform liveness",
+        "liveness --servers 4",
+        "mutants",
+        "rules necessary",
+    ],
+)
+def test_a_budget_ends_the_wait_for_a_cluster_that_does_not_answer(words: str) -> None:
+    more = ADAPTER if words.startswith("conform") else ()
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        options = f"--engine ray --address 127.0.0.1:{silent.getsockname()[1]} --budget 6"
+        code, report = report_of(f"{words} {options}", *more)
+    assert code == 4
+    assert "while connecting to Ray" in json.dumps(report)
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGKILL"])
+def test_a_signal_ends_a_cluster_that_is_still_starting(name: str) -> None:
+    with started("check", "--max-term", "3", "--engine", "ray", "--json", "-") as child:
+        while len(psutil.Process(child.pid).children(recursive=True)) < 2:
+            assert child.poll() is None
+            time.sleep(0.05)
+        os.killpg(child.pid, signal.Signals[name])
+        output = child.communicate(timeout=PATIENCE)[0]
+    if name != "SIGKILL":
+        assert (child.returncode, json.loads(output)["stopped_by"]) == (4, "an interrupt")
 
 
 @pytest.mark.ray

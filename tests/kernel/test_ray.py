@@ -84,9 +84,10 @@ class TestOneNode:
         adapter = Adapter(command=COMMAND, servers=3, step_timeout=600)
         with (
             actor_pool(None, 1) as pool,
-            Learner(adapter, 1, remote=pool) as far,
+            Learner(adapter, 1) as far,
             Learner(adapter, 1) as near,
         ):
+            far.spread_over(pool, pool.count)
             keys = [(*each, ElectionTimeout()) for each in enumerate(far.table.initial, start=1)]
             for _ in range(2):
                 far.learn(keys)

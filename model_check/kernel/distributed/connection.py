@@ -1,24 +1,29 @@
-"""Starts or joins a Ray cluster, places actors on it, and waits for their answers."""
+"""Starts or joins a Ray cluster, places actors on it, and waits for their answers.
+
+Ray can crash the process if an interrupt arrives while it is imported, connects or disconnects.
+So all that may take long is left to `launcher`, and the short rest defers interrupts.
+"""
 
 from __future__ import annotations
 
 import json
 import logging
 import os
-import signal
+import select
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from importlib.util import find_spec
 from math import ceil
 from tempfile import TemporaryDirectory
-from threading import current_thread, main_thread
 from typing import Any
 
 import psutil
 
-from model_check.kernel.distributed import watchdog
+from model_check.kernel.deadline import Deadline, interrupts_deferred
+from model_check.kernel.distributed import launcher, watchdog
 from model_check.kernel.machine import cores
 from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
 
@@ -26,6 +31,7 @@ POLL_INTERVAL = 0.1
 """Seconds between two checks of the deadline."""
 STARTS = 3
 """The number of attempts to start a private cluster: Ray gives a busy machine only 30 seconds."""
+_QUIET = {"logging_level": logging.CRITICAL, "log_to_driver": False}
 _USERS = "RAFT_REF_ENVIRONMENT"
 """The variable in which workers inherit the user's own values of the following ones."""
 _PRIVATE = {
@@ -44,13 +50,14 @@ _PRIVATE = {
 
 
 @contextmanager
-def connected(address: str | None) -> Iterator[None]:
+def connected(address: str | None, deadline: Deadline | None = None) -> Iterator[None]:
     """Use the cluster at ``address``, or else a private one, which ends with the context.
 
     If this process is already connected, that connection is used, and kept.
 
     Raises:
         ClusterUnavailable: if the cluster cannot be started or reached.
+        OutOfTime: if ``deadline`` passes before that is known.
     """
     if find_spec("ray") is None:
         raise ClusterUnavailable("Ray is not installed: pip install 'raft-ref[ray]'")
@@ -58,20 +65,29 @@ def connected(address: str | None) -> Iterator[None]:
         raise ClusterUnavailable(
             f"{address} is not auto or HOST:PORT; run on a node of the cluster"
         )
+    deadline = deadline or Deadline()
     with ExitStack() as stack:
-        with private_settings() if address is None else nullcontext():
-            import ray  # only now, since it reads its settings on import
-
+        settings = private_settings() if address is None else nullcontext()
+        with deadline.phase("connecting to Ray"), settings:
             attempts = STARTS if address is None else 1
-            while not ray.is_initialized():
+            while not _is_connected():
                 attempts -= 1
                 try:
-                    stack.enter_context(_session(address))
+                    stack.enter_context(_session(address, deadline))
                 except Exception as error:  # Ray raises this very class, too
                     if not attempts:
                         what = "start Ray" if address is None else f"reach Ray at {address}"
                         raise ClusterUnavailable(f"cannot {what}: {error}") from error
-        yield
+        try:
+            yield
+        finally:
+            with deadline.finishing():  # or the results of the work would be lost
+                stack.close()
+
+
+def _is_connected() -> bool:
+    """This does not import Ray, which reads its settings on import."""
+    return "ray" in sys.modules and bool(sys.modules["ray"].is_initialized())
 
 
 @contextmanager
@@ -115,19 +131,52 @@ def simulated_nodes(count: int) -> Iterator[Any]:
 
 
 @contextmanager
-def _session(address: str | None) -> Iterator[None]:
-    import ray
-
+def _session(address: str | None, deadline: Deadline) -> Iterator[None]:
     with ExitStack() as stack:
         with _starting(stack) as directory:
-            options: dict[str, Any] = {"logging_level": logging.CRITICAL, "log_to_driver": False}
-            if address is None:
-                options |= {"num_cpus": cores(), "num_gpus": 0, "include_dashboard": False}
-                # On one machine, a node that is slow to answer is not lost.
-                options["_system_config"] = {"health_check_failure_threshold": 1_000_000}
-                options["_temp_dir"] = directory
-            ray.init(address or "local", **options)
+            options = {"address": address} if address else _private_options(directory)
+            child = subprocess.Popen(  # noqa: S603 - the interpreter that runs this
+                [sys.executable, "-P", launcher.__file__, json.dumps(options | _QUIET)],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                process_group=0,  # which Ctrl-C does not reach
+            )
+            stack.enter_context(child)
+            with interrupts_deferred():
+                import ray
+            reached = _address_from(child, deadline)
+        # In the main thread, Ray would install a handler of SIGTERM that exits without results.
+        with interrupts_deferred(), ThreadPoolExecutor(1) as thread:
+            thread.submit(ray.init, reached, **_QUIET).result()
         yield
+
+
+def _private_options(directory: str) -> dict[str, object]:
+    return {
+        "address": "local",
+        "num_cpus": cores(),
+        "num_gpus": 0,
+        "include_dashboard": False,
+        # On one machine, a node that is slow to answer is not lost.
+        "_system_config": {"health_check_failure_threshold": 1_000_000},
+        "_temp_dir": directory,
+    }
+
+
+def _address_from(child: subprocess.Popen[bytes], deadline: Deadline) -> str:
+    """The address that `launcher` answers with.
+
+    Raises:
+        ConnectionError: if it has none.
+    """
+    assert child.stdout is not None
+    while not select.select([child.stdout], [], [], POLL_INTERVAL)[0]:
+        deadline.check()
+    answer = json.loads(child.stdout.readline() or "{}")
+    if "address" not in answer:
+        raise ConnectionError(answer.get("error", "Ray ended without a message"))
+    return str(answer["address"])
 
 
 @contextmanager
@@ -136,15 +185,14 @@ def _starting(stack: ExitStack) -> Iterator[str]:
     # Not in TMPDIR, which may be too long for the path of a socket.
     files = TemporaryDirectory(prefix="raft-ref-ray-", dir="/tmp", ignore_cleanup_errors=True)
     directory = stack.enter_context(files)
-    others, on_term = set(psutil.Process().children()), signal.getsignal(signal.SIGTERM)
+    others = set(psutil.Process().children())
     try:
         yield directory
     finally:
-        started = _with_descendants(set(psutil.Process().children()) - others)
-        stack.enter_context(_watching(directory, started))
-        stack.callback(_shut_down, started)
-        if current_thread() is main_thread():
-            signal.signal(signal.SIGTERM, on_term)  # Ray's handler exits without results
+        with interrupts_deferred():
+            started = _with_descendants(set(psutil.Process().children()) - others)
+            stack.enter_context(_watching(directory, started))
+            stack.callback(_shut_down, started)
 
 
 def _with_descendants(processes: set[psutil.Process]) -> set[psutil.Process]:
@@ -163,16 +211,21 @@ def _watching(directory: str, processes: set[psutil.Process]) -> subprocess.Pope
 
 def _shut_down(started: set[psutil.Process]) -> None:
     """Disconnect, and end these processes and their descendants, for which Ray does not wait."""
-    import ray
-
-    started = _with_descendants(started)
-    try:
-        ray.shutdown()
-    finally:
-        for process in started:
-            with suppress(psutil.NoSuchProcess):
-                process.kill()
-        psutil.wait_procs(started, timeout=1)
+    with interrupts_deferred():
+        try:
+            if _is_connected():
+                sys.modules["ray"].shutdown()
+        finally:
+            # A cluster that is still starting would start more processes while these are killed.
+            stopped: set[psutil.Process] = set()
+            while running := _with_descendants(started | stopped) - stopped:
+                for process in running:
+                    with suppress(psutil.NoSuchProcess):
+                        process.suspend()
+                stopped |= running
+            for process in stopped:
+                with suppress(psutil.NoSuchProcess):
+                    process.kill()
 
 
 def processors() -> int:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import ExitStack
 from dataclasses import replace
 
 from model_check.kernel.checkpoints import read_manifest
@@ -37,28 +36,39 @@ def explore(
         ClusterUnavailable: if the workers cannot be started.
     """
     budget, deadline = budget.begun()
-    with ExitStack() as stack:
-        with deadline.phase("connecting to Ray"):
-            stack.enter_context(connected(address))
-        from model_check.kernel.distributed.driver import ActorWorkers  # imports Ray
+    found: Exploration[E, M] | None = None
+    try:
+        with connected(address, deadline):
+            found = _explore_resuming(system, budget, options, on_progress)
+    except KeyboardInterrupt as interrupt:
+        if found is None:  # otherwise, it has only interrupted the end of the connection
+            found = Exploration(stopped_by=deadline.interrupted(interrupt))
+    return found
 
-        options = replace(options, workers=options.workers or processors())
-        if not (options.eager or options.beam):  # their figures depend on the order of the search
-            options = replace(options, batch_factor=BATCH_FACTOR)
-        resumed_from: list[object] = []
-        while True:
-            found = explorer.explore(
-                system, budget, options, on_progress=on_progress, start_workers=ActorWorkers
-            )
-            if found.stopped_by != LOSS or options.checkpoints is None or deadline.ended:
-                break
-            position = read_manifest(options.checkpoints.directory).position
-            if resumed_from.count(position) == MOST_ATTEMPTS:
-                break
-            resumed_from.append(position)
-            options = replace(options, checkpoints=replace(options.checkpoints, resume=True))
-        if resumed_from:
-            found.notes.append(f"returns to the checkpoint after {LOSS}: {len(resumed_from)}")
-        with deadline.finishing():
-            stack.close()
+
+def _explore_resuming(
+    system: System[S, E, O, M, Q, H],
+    budget: Budget,
+    options: EngineOptions,
+    on_progress: Callable[[Figures], None],
+) -> Exploration[E, M]:
+    from model_check.kernel.distributed.driver import ActorWorkers  # imports Ray
+
+    options = replace(options, workers=options.workers or processors())
+    if not (options.eager or options.beam):  # their figures depend on the order of the search
+        options = replace(options, batch_factor=BATCH_FACTOR)
+    resumed_from: list[object] = []
+    while True:
+        found = explorer.explore(
+            system, budget, options, on_progress=on_progress, start_workers=ActorWorkers
+        )
+        if found.stopped_by != LOSS or options.checkpoints is None or budget.begun()[1].ended:
+            break
+        position = read_manifest(options.checkpoints.directory).position
+        if resumed_from.count(position) == MOST_ATTEMPTS:
+            break
+        resumed_from.append(position)
+        options = replace(options, checkpoints=replace(options.checkpoints, resume=True))
+    if resumed_from:
+        found.notes.append(f"returns to the checkpoint after {LOSS}: {len(resumed_from)}")
     return found

@@ -11,6 +11,7 @@ from threading import Event
 from typing import Any, cast
 
 from model_check.kernel.contracts import T
+from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.distributed.connection import (
     answers,
     connected,
@@ -51,9 +52,10 @@ class ActorExecutor(Executor):
 
     def close(self) -> None:
         """Cancel all calls, and kill the actors."""
-        self._closed.set()
-        self._waiting.shutdown(cancel_futures=True)
-        end_actors(self._actors)
+        with interrupts_deferred():  # a thread that is left inside Ray would crash its shutdown
+            self._closed.set()
+            self._waiting.shutdown(cancel_futures=True)
+            end_actors(self._actors)
 
     def _call(self, function: Callable[[], T]) -> T:
         actor = self._idle.get()
@@ -69,14 +71,18 @@ class ActorExecutor(Executor):
 
 @contextmanager
 def actor_pool(
-    address: str | None, count: int | None, initializer: Callable[[], None] | None = None
+    address: str | None,
+    count: int | None,
+    initializer: Callable[[], None] | None = None,
+    deadline: Deadline | None = None,
 ) -> Iterator[ActorExecutor]:
     """As `model_check.kernel.worker_processes.workers`; by default, one for each processor.
 
     Raises:
-        ClusterUnavailable: as `connected` does.
+        ClusterUnavailable, OutOfTime: as `connected` does.
     """
-    with connected(address):
+    deadline = deadline or Deadline()
+    with connected(address, deadline):
         # They reserve nothing, so that the actors of a lost node find a place on the others.
         options = {"num_cpus": 0, "max_restarts": -1, "max_task_retries": RETRIES}
         pool = ActorExecutor(
@@ -85,4 +91,5 @@ def actor_pool(
         try:
             yield pool
         finally:
-            pool.close()
+            with deadline.finishing():
+                pool.close()

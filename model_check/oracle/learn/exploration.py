@@ -128,16 +128,18 @@ def conform(
     """
     budget, deadline = budget.begun()
     with ExitStack() as stack:
-        remote, workers = None, means.workers
+        with deadline.phase("starting the adapter"):
+            learner = Learner(setup.adapter, means.workers, table, deadline=deadline)
+        stack.enter_context(learner)
         if means.engine == "ray":
             from model_check.kernel.distributed.pool import actor_pool
 
-            with deadline.phase("connecting to Ray"):
-                remote = stack.enter_context(actor_pool(means.address, workers))
-            workers = remote.count
-        with deadline.phase("starting the adapter"):
-            learner = Learner(setup.adapter, workers, table, deadline=deadline, remote=remote)
-        stack.enter_context(learner)
+            try:
+                pool = actor_pool(means.address, means.workers, deadline=deadline)
+                remote = stack.enter_context(pool)
+                learner.spread_over(remote, remote.count)
+            except KeyboardInterrupt as interrupt:  # the search then ends at once, with a report
+                deadline.interrupted(interrupt)
         setup = setup.declaring(learner.table.init.features)
         return _ConformanceCheck(setup, learner, budget, means, on_progress).result()
 

@@ -44,13 +44,9 @@ class Learner:
         table_path: Path | None = None,
         *,
         deadline: Deadline | None = None,
-        remote: Executor | None = None,
     ) -> None:
-        """``workers`` is by default the number of processors.
-
-        They are threads, or else the processes of ``remote``, each of which starts the adapter.
-        """
-        self._remote = remote
+        """``workers`` are threads; by default, one for each processor."""
+        self._remote: Executor | None = None
         self._adapter = adapter
         self._deadline = deadline or Deadline()
         self._closing = Event()
@@ -74,6 +70,10 @@ class Learner:
         for cluster in self._clusters:
             cluster.process.close()
         self.table.close()
+
+    def spread_over(self, remote: Executor, workers: int) -> None:
+        """From now on, ask the processes of ``remote``, each of which starts the adapter."""
+        self._remote, self._workers = remote, workers
 
     def step(self, key: LocalEvent) -> LearntStep:
         """The effect of an event on a server, from the table or, if it is not there, learnt now."""

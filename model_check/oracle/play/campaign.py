@@ -199,7 +199,7 @@ def _in_order(
             from model_check.kernel.distributed.pool import actor_pool
 
             actors = stack.enter_context(
-                actor_pool(plan.address, plan.workers, partial(_set_up, setup))
+                actor_pool(plan.address, plan.workers, partial(_set_up, setup), deadline)
             )
             pool, count = actors, actors.count
         else:

@@ -219,6 +219,8 @@ STATEMENTS = {item.name: item.statement for item in ALL_PROPERTIES} | {
 
 def describe_stop(found: Exploration[E, M]) -> str:
     """Why an exploration ended early."""
+    if not found.states:
+        return f"stopped by {found.stopped_by}; nothing was explored"
     return (
         f"stopped by {found.stopped_by}, with {found.frontier:,} states still to expand; "
         "no violation in what was explored"
