@@ -1,6 +1,6 @@
 """The mutation score of the core: how many small changes of its code the tests notice.
 
-``python -m tests.support.mutation_score`` lets mutmut (configured in pyproject.toml) change the
+``python -m tests.mutation.core`` lets mutmut (configured in pyproject.toml) change the
 pure modules of `raft_ref`, one expression at a time, and run the tests that come to it. Every
 change that no test notices must be explained here; if one is not, the exit code is 1."""
 

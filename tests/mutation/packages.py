@@ -1,0 +1,58 @@
+"""The code that judges, divided into the packages that each have a score."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from tests.support.paths import ROOT
+
+_EXTENSION_RULES = ("contact", "disk", "membership", "prevote", "read", "snapshot", "transfer")
+_CONFIRMING = ("confirm", "escalation", "finding", "potential_violations", "replay", "witness")
+
+_OWNERS: dict[str, str | None] = {
+    "model_check/kernel": "kernel",
+    "model_check/kernel/engine": "engine",
+    "model_check/raft": "system",
+    "model_check/raft/mutants": None,  # wrong on purpose
+    "model_check/raft/strategies": None,  # inputs of tests
+    "spec": "properties",
+    "spec/monitor": "monitor",
+    "spec/observation": "monitor",
+    "spec/rules": "rules",
+    "raft_ref/extensions": "extensions",
+    **{f"spec/rules/{name}.py": "extensions" for name in _EXTENSION_RULES},
+    "spec/most_general": "most_general",
+    "model_check/raft/most_general.py": "most_general",
+    "model_check/oracle": "playing",
+    "model_check/oracle/learn": "learning",
+    **{f"model_check/oracle/learn/{name}.py": "confirming" for name in _CONFIRMING},
+    "model_check/oracle/adapter": "protocol",
+    "model_check/oracle/self_test": "protocol",
+    "model_check/oracle/skeletons": None,  # templates for users
+    "model_check/oracle/traces": "traces",
+    "model_check/oracle/vectors": "vectors",
+    "model_check/linearizability": "linearizability",
+    "spec/proof": "obligations",
+    "spec/proof/actions": "actions",
+    "spec/proof/guards": "guards",
+    "spec/proof/logic": "solvers",
+    "model_check/studies/proof": "solvers",
+}
+"""A file belongs to the package of the longest of these paths that contains it."""
+
+PACKAGES = tuple(dict.fromkeys(name for name in _OWNERS.values() if name is not None))
+
+COMPILED = ("model_check/kernel/engine/", "model_check/kernel/graphs/")
+"""The directories with functions that numba compiles."""
+
+
+def files_of(package: str) -> list[str]:
+    """The source files of a package, relative to the root of the project."""
+    tops = {path.split("/")[0] for path in _OWNERS}
+    files = (path.relative_to(ROOT) for top in tops for path in (ROOT / top).rglob("*.py"))
+    return sorted(path.as_posix() for path in files if _package_of(path) == package)
+
+
+def _package_of(file: Path) -> str | None:
+    enclosing = (path.as_posix() for path in (file, *file.parents))
+    return next((_OWNERS[path] for path in enclosing if path in _OWNERS), None)

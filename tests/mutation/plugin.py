@@ -1,0 +1,97 @@
+"""A plugin of pytest that runs chosen tests in a given order, or measures what each test executes.
+
+`tests.mutation.workspace` loads it. Both sides use files in one directory.
+"""
+
+from __future__ import annotations
+
+import json
+import signal
+import time
+from collections.abc import Generator, Iterator
+from pathlib import Path
+
+import coverage
+import pytest
+
+CHOSEN = "chosen.json"
+"""The ids of the tests to run, or the beginnings of ids, in order."""
+STARTED = "started.txt"
+"""The ids of the tests that have started, one on each line."""
+COVERAGE = "coverage"
+"""The beginning of the names of the data files of coverage.py. Each test is a context."""
+DURATIONS = "durations.jsonl"
+MEASURED_SECONDS = 4
+"""The processor time after which the measurement of a test ends, since it rarely reaches more."""
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--chosen-in", type=Path, help=f"run the tests of {CHOSEN} in this directory")
+    parser.addoption("--measure-into", type=Path, help="write coverage into this directory")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if directory := config.getoption("chosen_in"):
+        config.pluginmanager.register(_Selection(directory))
+    if directory := config.getoption("measure_into"):
+        config.pluginmanager.register(_Measurement(directory))
+
+
+def is_named_by(test: str, name: str) -> bool:
+    """Whether ``name`` is the id of ``test``, of its function, or of its file."""
+    return test == name or test.startswith((f"{name}::", f"{name}["))
+
+
+class _Selection:
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
+        by_id = {item.nodeid: item for item in items}
+
+        def named(name: str) -> Iterator[str]:
+            return iter([name]) if name in by_id else (i for i in by_id if is_named_by(i, name))
+
+        chosen = json.loads((self._directory / CHOSEN).read_text("utf-8"))
+        items[:] = {test: by_id[test] for name in chosen for test in named(name)}.values()
+
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        if report.failed:  # the fault breaks an import
+            self.pytest_runtest_logstart(report.nodeid)
+
+    def pytest_runtest_logstart(self, nodeid: str) -> None:
+        with (self._directory / STARTED).open("a", encoding="utf-8") as file:
+            print(nodeid, file=file)
+
+
+class _Measurement:
+    def __init__(self, directory: Path) -> None:
+        self._durations = directory / DURATIONS
+        self._coverage = coverage.Coverage(
+            data_file=directory / COVERAGE,
+            data_suffix=True,
+            source_pkgs=["model_check", "raft_ref", "spec"],
+            config_file=False,
+        )
+        self._coverage.set_option(
+            "run:disable_warnings", ["module-not-measured", "no-data-collected", "trace-changed"]
+        )
+        self._coverage.start()
+        signal.signal(signal.SIGVTALRM, lambda *_: pytest.skip("measured long enough"))
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
+        self._coverage.switch_context(item.nodeid)
+        started = time.monotonic()
+        signal.setitimer(signal.ITIMER_VIRTUAL, MEASURED_SECONDS)
+        try:
+            return (yield)
+        finally:
+            signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+            with self._durations.open("a", encoding="utf-8") as file:
+                print(json.dumps([item.nodeid, time.monotonic() - started]), file=file)
+
+    def pytest_unconfigure(self) -> None:
+        self._coverage.stop()
+        self._coverage.save()

@@ -1,0 +1,180 @@
+"""The mutation score means what it says, and its records agree with the source and the docs."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from tests.mutation import __main__ as command
+from tests.mutation import faults, records, workspace
+from tests.mutation.faults import SAMPLE_SIZE, Fault, faults_in, one_line
+from tests.mutation.packages import COMPILED, PACKAGES, files_of
+from tests.mutation.score import Score, table
+from tests.mutation.workspace import Workspace
+from tests.support.paths import ROOT
+
+SOURCE = """\
+LIMIT = 1
+
+class Judge:
+    @staticmethod
+    def check(votes: "int | None", size):
+        if 2 * votes > size and size:
+            return "elected"
+        return None
+"""
+TESTS = """\
+from judge import Judge
+
+def test_passes_anyway():
+    pass
+
+def test_a_majority_elects():
+    assert Judge.check(2, 3)
+"""
+
+
+def fault_to(after: str) -> Fault:
+    (fault,) = (each for each in faults_in("judge.py", SOURCE) if each.change.after == after)
+    return fault
+
+
+def test_the_faults_are_those_in_the_bodies_of_functions_even_decorated_ones() -> None:
+    assert [(each.weakens, each.change.after) for each in faults_in("judge.py", SOURCE)] == [
+        (True, "if False and (2 * votes > size and size):"),
+        (True, "if 2 * votes > size:"),
+        (True, "if size:"),
+        (False, "if 2 * votes > size or size:"),
+        (False, "if 2 / votes > size and size:"),
+        (False, "if 3 * votes > size and size:"),
+        (False, "if 2 * votes >= size and size:"),
+    ]
+    assert fault_to("if size:").applied_to(SOURCE) == SOURCE.replace("2 * votes > size and ", "")
+
+
+def test_the_name_of_a_fault_does_not_depend_on_its_line() -> None:
+    moved = faults_in("judge.py", f"import os\n\n{SOURCE}")
+    assert [each.change for each in moved] == [e.change for e in faults_in("judge.py", SOURCE)]
+
+
+def test_equal_changes_in_one_function_have_different_names() -> None:
+    twice = faults_in("f.py", "def f():\n    check()\n    check()\n")
+    assert [each.change.occurrence for each in twice] == [1, 2]
+
+
+@pytest.fixture
+def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A tiny project, whose only file takes the place of every package."""
+    root = tmp_path / "project"
+    root.mkdir()
+    (root / "judge.py").write_text(SOURCE)
+    (root / "test_judge.py").write_text(TESTS)
+    (tmp_path / "equivalent.toml").touch()
+    for module in (command, faults):
+        monkeypatch.setattr(module, "ROOT", root)
+        monkeypatch.setattr(module, "files_of", lambda _: ["judge.py"])
+    monkeypatch.setattr(records, "KILLED", tmp_path)
+    monkeypatch.setattr(records, "EQUIVALENT", tmp_path / "equivalent.toml")
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # pytest then starts much sooner
+    return root
+
+
+def score(monkeypatch: pytest.MonkeyPatch, *afters: str) -> tuple[int, str]:
+    """The exit code and the output of the command, if the sample is these faults."""
+    monkeypatch.setattr(command, "sample", lambda *_: list(map(fault_to, afters)))
+    arguments = ["rules", "--seconds", "0", "--try", "test_judge.py", "--record"]
+    result = CliRunner().invoke(command.main, arguments, catch_exceptions=False)
+    return result.exit_code, result.output
+
+
+SKIPPED = "if False and (2 * votes > size and size):"
+HALF = "if 2 * votes >= size and size:"
+
+
+@pytest.mark.usefixtures("project")
+def test_a_survivor_fails_the_package_until_it_is_explained(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    code, output = score(monkeypatch, SKIPPED, HALF)
+    assert (code, output.splitlines()[-2]) == (1, "| rules | 2 | 1 | 0 | 1 | 50 % |")
+    killer = "test_judge.py::test_a_majority_elects"
+    assert records.recorded_killers("rules") == {fault_to(SKIPPED).change: killer}
+
+    (entry,) = re.findall(r'^\[\[rules\]\].*?why = ""', output, re.MULTILINE | re.DOTALL)
+    records.EQUIVALENT.write_text(entry)
+    code, output = score(monkeypatch, SKIPPED, HALF)
+    assert (code, output.splitlines()[-2]) == (0, "| rules | 2 | 1 | 1 | 0 | 100 % |")
+
+    records.EQUIVALENT.write_text(entry.replace(">=", "=="))
+    code, output = score(monkeypatch, SKIPPED, HALF)
+    assert code == 2
+    assert "remove this fault from equivalent.toml" in output
+
+
+def test_a_test_that_fails_anyway_kills_nothing(
+    project: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (project / "test_judge.py").write_text(TESTS.replace("pass\n", "assert False\n"))
+    code, output = score(monkeypatch, HALF)
+    assert code == 2
+    assert "test_passes_anyway fails without a fault" in output
+
+
+def test_a_recorded_test_that_is_gone_kills_nothing(project: Path) -> None:
+    with Workspace(project).copy(fault_to(SKIPPED)) as faulty:
+        assert faulty.first_failure(["test_judge.py::test_gone", "test_gone.py::test"]) is None
+
+
+def test_a_test_that_never_ends_fails(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (project / "test_judge.py").write_text("import time\ndef test_hangs(): time.sleep(600)\n")
+    monkeypatch.setattr(workspace, "PATIENCE", 0.5)
+    assert Workspace(project).first_failure(["test_judge.py::test_hangs"]) is not None
+
+
+def test_a_fault_in_a_kernel_clears_what_numba_has_compiled(tmp_path: Path) -> None:
+    file = f"{COMPILED[0]}judge.py"
+    cache = Path(COMPILED[0], "__pycache__")
+    (tmp_path / cache).mkdir(parents=True)
+    (tmp_path / file).write_text(SOURCE)
+    for name in ("caller.nbi", "caller.nbc", "raft-ref-marker", "judge.cpython-311.pyc"):
+        (tmp_path / cache / name).touch()
+    with Workspace(tmp_path).copy(next(faults_in(file, SOURCE))) as faulty:
+        assert list((faulty.root / cache).iterdir()) == []
+
+
+# --- the records ---------------------------------------------------------------------------------
+
+
+def test_all_compiled_functions_are_where_the_cache_is_cleared() -> None:
+    files = (path.relative_to(ROOT).as_posix() for path in (ROOT / "model_check").rglob("*.py"))
+    decorated = re.compile(r"^@(compiled|inlined)$", re.MULTILINE)
+    compiled = [file for file in files if decorated.search((ROOT / file).read_text("utf-8"))]
+    assert compiled
+    assert all(file.startswith(COMPILED) for file in compiled)
+
+
+def test_every_package_is_in_one_part_of_the_slow_checks() -> None:
+    script = (ROOT / ".ci/slow").read_text().replace("\\\n", "")
+    named = " ".join(re.findall(r"python -m tests\.mutation (.*)", script))
+    assert sorted(named.split()) == sorted(PACKAGES)
+
+
+@pytest.mark.parametrize("package", PACKAGES)
+def test_every_explanation_gives_a_reason_and_names_code_that_exists(package: str) -> None:
+    for change, why in records.explanations(package).items():
+        assert len(why.split()) >= 5, change
+        assert change.file in files_of(package), change
+        assert change.before in one_line((ROOT / change.file).read_text("utf-8")), change
+
+
+def test_the_documentation_shows_the_recorded_scores() -> None:
+    def recorded(package: str) -> Score:
+        killed = len(records.recorded_killers(package))
+        equivalent = len(records.explanations(package))
+        return Score(killed, equivalent, SAMPLE_SIZE - killed - equivalent)
+
+    page = (ROOT / "docs/explanation/checking-the-checker.md").read_text("utf-8")
+    assert table({package: recorded(package) for package in PACKAGES}) in page
