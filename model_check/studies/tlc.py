@@ -79,6 +79,8 @@ def configuration(setup: Setup) -> str:
         raise ValueError("raft.tla knows nothing of limits on what the environment does")
     if bounds.leader_timeouts:
         raise ValueError("raft.tla has no election timeouts of leaders")
+    if bounds.redirects:
+        raise ValueError("raft.tla has no requests to servers that are not leader: no redirects")
     if bounds.window is not None and setup.network == "fifo":
         raise ValueError("raft.tla sends at most one message a step on a fifo link: no pipelining")
     is_asynchronous = bounds.disk == "async"

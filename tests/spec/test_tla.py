@@ -147,5 +147,7 @@ def test_bounds_that_it_does_not_know_are_refused() -> None:
         configuration(Setup(bounds=Bounds(disk="async"), network="fifo"))
     with pytest.raises(ValueError, match="no membership"):
         configuration(Setup(bounds=SINGLE, network="fifo"))
+    with pytest.raises(ValueError, match="no redirects"):
+        configuration(Setup(bounds=Bounds(redirects=True)))
     with pytest.raises(ValueError, match="knows nothing of limits"):
         configuration(Setup(bounds=Bounds(max_restarts=1, restarts=True)))
