@@ -45,6 +45,7 @@ from spec.proof.vocabulary import APPEND_ENTRIES, kind, leader_commit
 from spec.properties import FIGURE_3
 from spec.rules import RULES_BY_ID, SAFETY_RULES
 from spec.rules.rule import Rule
+from tests.support.guards import GUARDED, UNDEFINED
 from tests.support.observed_steps import BREACHES
 from tests.support.random_steps import Way
 
@@ -131,10 +132,8 @@ def events(rule: Rule, bounds: Bounds) -> Iterator[Event]:
     yield from map(Receive, requests if rule.id.startswith("FOLLOWER") else requests[::7])
 
 
-GUARDED = [rule for rule in SAFETY_RULES if rule.id not in WITHOUT_GUARD]
-"""The rules that have a guard."""
 BASIC = [rule for rule in GUARDED if rule.group not in ("snapshot", "read")]
-"""Those that a step without snapshots and reads can break."""
+"""The rules with a guard that a step without snapshots and reads can break."""
 
 KNOWLEDGE = (
     NO_EVIDENCE,
@@ -193,22 +192,6 @@ def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
         before = MonitorState(1, Members.all_voting(bounds.servers), first, evidence)
         for event, after in product(all_events, all_states):
             yield observe(before, event, after, ())
-
-
-APPEND = AppendEntries(
-    source=2, destination=1, term=1, prev_log_index=0, prev_log_term=0,
-    entries=(Entry(1, "a"), Entry(2, "a")), leader_commit=2,
-)  # fmt: skip
-VOTE = RequestVoteReply(source=2, destination=3, term=2, vote_granted=True)
-ACKNOWLEDGEMENT = AppendEntriesReply(source=3, destination=2, term=0, success=True, match_index=2)
-VOTE_REQUEST = RequestVote(source=3, destination=1, term=2, last_log_index=2, last_log_term=2)
-UNDEFINED = (
-    Undefined(server=1, entry=Entry(1, "a"), message=APPEND, number=1),
-    Undefined(server=2, entry=Entry(2, "a"), message=VOTE, number=0),
-    Undefined(server=3, entry=Entry(0, "c"), message=ACKNOWLEDGEMENT, number=2),
-    Undefined(server=2, entry=Entry(9, "a"), message=VOTE_REQUEST, number=1),
-)
-"""A message of each kind; entries that occur in logs, and some that do not."""
 
 
 def disagreement(

@@ -35,16 +35,15 @@ from spec.rules.apply import apply_committed
 from spec.rules.rule import Rule
 from tests.spec.test_proof_guards import (
     BASIC,
-    GUARDED,
     KNOWLEDGE,
     PAIR,
-    UNDEFINED,
     Bounds,
     appends,
     disagreement,
     small_messages,
     state,
 )
+from tests.support.guards import GUARDED, UNDEFINED
 from tests.support.random_steps import Way
 
 OF_FEATURES = [rule for rule in GUARDED if rule not in BASIC]

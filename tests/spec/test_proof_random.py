@@ -11,19 +11,13 @@ import pytest
 
 from spec.observation.observed_step import ObservedStep
 from spec.proof.guards import GUARDS, Guard
-from spec.proof.interpretation import FiniteGuard
 from spec.proof.logic.formulas import And, Expr, Not, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import APPEND_ENTRIES, REQUEST_VOTE
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Rule
-from tests.spec.test_proof_guards import GUARDED, UNDEFINED
-from tests.support.random_steps import MAX_INDEX, random_steps
-
-
-@cache
-def finite(guard: Guard, servers: frozenset[int], undefined: int) -> FiniteGuard:
-    return FiniteGuard.of(guard, servers, MAX_INDEX, UNDEFINED[undefined])
+from tests.support.guards import GUARDED, UNDEFINED, finite
+from tests.support.random_steps import random_steps
 
 
 @cache

@@ -55,8 +55,13 @@ def random_steps(seed: int, count: int) -> Iterator[ObservedStep]:
     """Steps of server 1, among one to five; every other one with snapshots and reads."""
     chance = Random(seed)  # noqa: S311 - not for secrets
     for number in range(count):
-        drawn = _DrawnWithFeatures if number % 2 else _Drawn
-        yield drawn(chance, range(1, chance.randint(1, 5) + 1)).step()
+        yield random_step(chance, has_features=number % 2 == 1)
+
+
+def random_step(chance: Random, *, has_features: bool) -> ObservedStep:
+    """A step of server 1, among one to five. The features are snapshots and reads."""
+    drawn = _DrawnWithFeatures if has_features else _Drawn
+    return drawn(chance, range(1, chance.randint(1, 5) + 1)).step()
 
 
 def random_run(seed: int, servers: range, length: int) -> Iterator[ObservedStep]:
