@@ -10,15 +10,23 @@ from typing import Any
 
 import pytest
 
+from model_check.oracle.traces.judge import BEGINNING
+from raft_ref.tracing import EVENTS
 from tests.support.trace_lines import (
+    BEAT,
     ENTRY,
+    RESTART,
     SPARSE,
     START,
     TIMEOUT,
+    UNCLAIMED,
     Json,
+    applies,
+    campaign,
     encoded,
     granted,
     request,
+    sends,
     showing,
     verdict_on,
 )
@@ -128,5 +136,78 @@ def test_a_server_may_apply_at_its_start_what_is_committed() -> None:
     state = {"current_term": 1, "voted_for": None, "role": "follower", "commit_index": 1}
     start = START | {"state": state | {"log": log}}
     for entry, verdict in ((ENTRY, "conforms"), (OTHER, "violates")):
-        applies: Json = {"event": "apply", "server": 1, "index": 1, "entry": entry}
-        assert verdict_on(encoded([SPARSE, start, applies])).verdict == verdict
+        applied = applies(1) | {"entry": entry}
+        assert verdict_on(encoded([SPARSE, start, applied])).verdict == verdict
+
+
+# --- the first line of a server ------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("term", "violated"), [(1, "ElectionSafety"), (2, None)])
+def test_the_first_line_of_a_server_is_checked_although_it_is_no_start(
+    term: int, violated: str | None
+) -> None:
+    first = showing(BEAT, current_term=1, voted_for=1, role="leader")
+    second = at(2, showing(BEAT, current_term=term, voted_for=2, role="leader"))
+    found = verdict_on(encoded([UNCLAIMED, first, second]))
+    assert (found.violation and found.violation.name) == violated
+    assert found.verdict == ("violates" if violated else "inconclusive")
+
+
+@pytest.mark.parametrize(("commit_index", "violated"), [(5, None), (6, BEGINNING)])
+def test_a_start_may_show_only_the_end_of_the_log(commit_index: int, violated: str | None) -> None:
+    """Entries 3 and 4 are neither in the snapshot nor in the line."""
+    start = showing(START, current_term=1, voted_for=None, role="follower")
+    start = showing(start, snapshot_index=2, snapshot_term=1, log={"from": 5, "entries": [ENTRY]})
+    found = verdict_on(encoded([UNCLAIMED, showing(start, commit_index=commit_index), BEAT]))
+    assert (found.violation and found.violation.name) == violated
+    assert found.verdict == ("violates" if violated else "conforms")
+
+
+# --- no line is missing, but steps may come apart ------------------------------------------------
+
+COMPLETE: Json = UNCLAIMED | {"servers": [1, 2, 3], "complete": list(EVENTS)}
+HEARTBEAT: Json = {"prev_log_index": 0, "prev_log_term": 0, "entries": [], "leader_commit": 0}
+SNAPSHOT: Json = {"last_included_index": 1, "last_included_term": 1}
+
+
+@pytest.mark.parametrize(
+    ("late", "verdict"),
+    [
+        (sends("RequestVoteReply", term=1, vote_granted=True), "violates"),
+        (sends("AppendEntriesReply", term=1, success=True, match_index=1), "violates"),
+        (sends("RequestVote", term=1, last_log_index=0, last_log_term=0), "violates"),
+        (sends("AppendEntries", term=1, **HEARTBEAT), "inconclusive"),
+        (sends("raft.InstallSnapshot", term=1, **SNAPSHOT), "inconclusive"),
+    ],
+    ids=["vote", "acknowledgement", "candidacy", "heartbeat", "snapshot"],
+)
+def test_only_a_request_of_a_leader_may_have_a_past_term_that_no_state_explains(
+    late: Json, verdict: str
+) -> None:
+    """The server goes from term 0 to term 2, and then sends a message of term 1."""
+    lines = [START, showing(campaign(2), current_term=2), BEAT, late]
+    assert verdict_on(encoded([COMPLETE, *lines])).verdict == verdict
+    assert verdict_on(encoded([COMPLETE | {"synchronous": True}, *lines])).verdict == "violates"
+
+
+def leads_and_appends(entry: Json) -> list[Json]:
+    propose: Json = {"event": "propose", "server": 1, "command": entry["command"]}
+    return [
+        showing(TIMEOUT, current_term=1, role="leader"),
+        showing(propose, log={"from": 1, "entries": [entry]}),
+    ]
+
+
+def test_a_single_server_may_lose_an_entry_that_no_line_shows_as_committed() -> None:
+    crash = showing(RESTART, current_term=0, log={"from": 1, "entries": []})
+    lines = [START, *leads_and_appends(ENTRY), BEAT, crash, *leads_and_appends(OTHER)]
+    lines += [showing(BEAT, commit_index=1), applies(1) | {"entry": OTHER}]
+    assert verdict_on(encoded([COMPLETE | {"servers": [1]}, *lines])).verdict == "conforms"
+
+
+@pytest.mark.parametrize("claims", [{"servers": [1], "synchronous": True}, {"servers": [1, 2]}])
+def test_a_falling_term_is_proven_with_whole_steps_or_a_second_server(claims: Json) -> None:
+    lines = [START, showing(TIMEOUT, current_term=1), showing(BEAT, current_term=0)]
+    found = verdict_on(encoded([COMPLETE | claims, *lines])).violation
+    assert (found and found.name) == "TERM-MONOTONIC"
