@@ -14,12 +14,17 @@ import pytest
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.configurations import change_towards, is_requestable
+from model_check.oracle.adapter.configurations import (
+    change_towards,
+    is_requestable,
+    require_initial_voters,
+)
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import InitOk
+from model_check.oracle.adapter.protocol import AdapterProtocolError, InitOk
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.learn.replay import replay_schedule
+from model_check.oracle.learn.table import Table
 from model_check.oracle.play.membership import random_members
 from model_check.oracle.play.plan import Plan, named_runs
 from model_check.oracle.play.player import Player
@@ -27,12 +32,13 @@ from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
+from model_check.oracle.self_test.recording import RunRecorder
 from model_check.oracle.setup import ForeignSetup, schedule_of, with_features
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup, check
 from model_check.raft.mutants import MUTANTS
 from model_check.studies.mutant_adapter import COMMAND
-from raft_ref import Log
+from raft_ref import ChangeRequest, Log, Members
 from raft_ref.extensions.membership import is_adjacent
 from tests.support.paths import PEERS
 from tests.support.peers import OF_MEMBERSHIP, diagnoses, options_in, play
@@ -73,6 +79,27 @@ def test_declarations_must_fit_together(declared: dict[str, Any], complaint: str
 def test_an_adapter_with_fixed_members_does_not_start_with_joiners() -> None:
     with pytest.raises(AdapterFailed, match="only some servers are voters"):
         setup_of(REFERENCE, "").adapter.start()
+
+
+@pytest.mark.parametrize(
+    ("named", "wrong"),
+    [
+        ([{1, 2}, {1, 2}, {1, 2}], None),
+        ([{1, 2}, {1, 2}, set()], None),
+        ([{1, 2}, set(), {1, 2}], 2),
+        ([{1}, {1, 2}, {1, 2}], 1),
+        ([{1, 2}, {1, 2}, {3}], 3),
+    ],
+)
+def test_only_a_joiner_may_start_without_knowing_the_voters(
+    named: list[set[int]], wrong: int | None
+) -> None:
+    logs = [Log(snapshot_members=Members(frozenset(each))) for each in named]
+    if wrong is None:
+        require_initial_voters(logs, frozenset({1, 2}))
+        return
+    with pytest.raises(AdapterProtocolError, match=f"log of server {wrong} name"):
+        require_initial_voters(logs, frozenset({1, 2}))
 
 
 def test_a_run_with_changes_is_saved_and_played_again() -> None:
@@ -126,6 +153,22 @@ def test_adjacent_changes_lead_to_any_goal(features: set[str]) -> None:
 def test_the_self_test_adds_a_learner_and_promotes_it() -> None:
     result = self_test(setup_of(REFERENCE, f"{JOINT} {ON_APPLY} snapshots").adapter)
     assert (result.verdict, result.warnings, result.events["change"]) == ("passed", (), 3)
+
+
+@pytest.mark.parametrize(
+    ("servers", "style", "sizes"), [(2, "", {1, 2}), (2, "has-disk", set()), (1, "", set())]
+)
+def test_the_self_test_leaves_a_voter_and_two_with_an_asynchronous_disk(
+    servers: int, style: str, sizes: set[int]
+) -> None:
+    adapter = Adapter(
+        command=CHANGING, servers=servers, options=(("style", style),), step_timeout=30
+    )
+    with closing(adapter.start()) as cluster:
+        recorder = RunRecorder(cluster, Table.of(adapter, cluster).initial)
+        events = [each.history[-1] for each in recorder.changing()]
+    voters = {len(each.members.voters) for each in events if isinstance(each, ChangeRequest)}
+    assert voters == sizes
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec import UNSET, convert, structs, to_builtins
 
 from model_check.cli.main import run
 from model_check.oracle.adapter.cluster import Adapter
@@ -177,3 +178,26 @@ def test_a_reply_must_have_the_fields_that_init_ok_lists(
 ) -> None:
     with pytest.raises(AdapterProtocolError, match=complaint):
         table(*reports).read(1, reply)
+
+
+@pytest.mark.parametrize(
+    ("reports", "state", "ending"),
+    [
+        (("applied",), STATE, "lacks the field 'applied', which init_ok lists in reports"),
+        (
+            (),
+            convert(to_builtins(STATE) | {"reads": {"round": 0, "pending": []}}, StatePart),
+            "has the field 'reads', which init_ok does not list in reports as 'read'",
+        ),
+        (
+            (),
+            structs.replace(STATE, role=UNSET),
+            "lacks the field 'role', which init_ok does not list in unobservable",
+        ),
+    ],
+)
+def test_a_complaint_about_a_field_says_where_and_how_init_ok_declares_it(
+    reports: tuple[OptionalName, ...], state: StatePart, ending: str
+) -> None:
+    with pytest.raises(AdapterProtocolError, match=f"{ending}$"):
+        table(*reports).read(1, structs.replace(reply_of(), state=state))

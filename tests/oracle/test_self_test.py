@@ -62,6 +62,14 @@ def test_a_counter_in_the_fingerprint_is_a_warning() -> None:
     assert "may never end" in result.warnings[0]
 
 
+@pytest.mark.parametrize("lacks", ["", "heartbeat_timeout"])
+def test_a_counter_of_restarts_is_a_warning_with_or_without_heartbeats(lacks: str) -> None:
+    result = result_of(CARELESS, servers=1, mistake="counts-restarts", lacks=lacks)
+    assert ("heartbeat_timeout" in result.events) == (not lacks)
+    (warning,) = result.warnings
+    assert "restarts, the fingerprint is new each" in warning
+
+
 def test_printing_does_no_harm_with_a_single_server() -> None:
     result = result_of(CARELESS, servers=1, mistake="prints")
     assert (result.verdict, result.warnings) == ("passed", ())

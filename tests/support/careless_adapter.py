@@ -1,4 +1,7 @@
-"""The Python skeleton, with the mistake that ``--option mistake=NAME`` selects."""
+"""The Python skeleton, with the mistake that ``--option mistake=NAME`` selects.
+
+``--option lacks=METHOD`` leaves out a method, too.
+"""
 
 from __future__ import annotations
 
@@ -22,14 +25,19 @@ SENT: list[int] = []
 
 class CarelessServer(ExampleServer):
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
+        self.mistake, self.lacks = options["mistake"], options.get("lacks")
+        self.heartbeats = self.restarts = 0
         super().__init__(node, nodes, options)
-        self.mistake, self.heartbeats = options["mistake"], 0
         SENT.clear()
         if self.mistake == "keeps-disk":
             self.log = LOGS.setdefault(node, [])
         if self.mistake == "prints":
             print("from Python")
             os.write(1, b"from C\n")
+
+    def restart(self) -> list[Json]:
+        self.restarts += self.mistake == "counts-restarts"
+        return super().restart()
 
     def heartbeat_timeout(self) -> list[Json]:
         self.heartbeats += self.mistake == "counts"
@@ -52,7 +60,7 @@ class CarelessServer(ExampleServer):
         return {key: each for key, each in super().state().items() if self.provides(key)}
 
     def provides(self, method: str) -> bool:
-        return method != "redirect" and self.mistake != f"no-{method}"
+        return method not in ("redirect", self.lacks) and self.mistake != f"no-{method}"
 
     def fingerprint(self) -> str:
         fields = {key: each for key, each in vars(self).items() if self.mistake != f"omits-{key}"}

@@ -2,6 +2,7 @@
 
 - ``joiners-know-nobody``: the initial voters are in entry 1, and the other servers start empty.
 - ``reports-little``: no ``members``, ``commit_index`` or ``applied``.
+- ``has-disk``: it reports an asynchronous disk, on which no write is ever outstanding.
 
 ``--option mistake=`` makes the adapter report something wrongly.
 """
@@ -34,6 +35,9 @@ class ChangingServer(ReferenceServer):
             del shown["members"], shown["commit_index"]
         if self._mistake == "no-base":
             del shown["snapshot_members"]
+        if self._style == "has-disk":
+            stored = ("current_term", "voted_for", "log", "snapshot_members")
+            shown["disk"] = {"durable": {name: shown[name] for name in stored}, "writes": []}
         return shown
 
     def provides(self, method: str) -> bool:
