@@ -179,7 +179,9 @@ def _restart_after_commit(step: RaftStep) -> bool:
 def _skipped_by_hint(step: RaftStep) -> bool:
     match step.event, step.before.role, step.after.role:
         case Receive(AppendEntriesReply(source=peer)), Leader() as before, Leader() as after:
-            return after.next_index[peer] < before.next_index[peer] - 1
+            # A user's own core need not keep this index, and no adapter reports it.
+            is_known = peer in before.next_index and peer in after.next_index
+            return is_known and after.next_index[peer] < before.next_index[peer] - 1
         case _:
             return False
 

@@ -22,6 +22,20 @@ MINE, CHECK_MINE, MY_RAFT, CHECK_MY_RAFT = re.findall(
 )
 """The examples of the documentation: two files, each with the command that uses it."""
 
+WITHOUT_NEXT_INDEX = """
+from dataclasses import replace
+import raft_ref
+from raft_ref import IndexMap, Leader, Transition
+
+def step(config, state, event):
+    if isinstance(state.role, Leader):
+        return Transition(state)
+    taken = raft_ref.step(config, state, event)
+    if isinstance(taken.state.role, Leader):
+        return Transition(replace(taken.state, role=Leader(IndexMap(), IndexMap())), taken.outputs)
+    return taken
+"""
+
 
 @pytest.fixture(scope="module")
 def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -61,6 +75,17 @@ def test_a_core_of_ones_own_is_explored(capsys: pytest.CaptureFixture[str]) -> N
     assert report["reached"]["restart_of_leader"] is not None
     assert run(["check", "--restarts", *smaller, "--json", "-"]) == 0
     assert json.loads(capsys.readouterr().out)["states"] != report["states"]
+
+
+def test_a_leader_without_next_indexes_skips_none_by_a_hint(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    Path("no_indexes.py").write_text(WITHOUT_NEXT_INDEX)
+    options = "--core no_indexes.py:step --conflict-hints --servers 2 --engine reference --json -"
+    assert run(["check", *options.split()]) == 0
+    reached = json.loads(capsys.readouterr().out)["reached"]
+    assert reached["election"] is not None
+    assert reached["skipped_by_hint"] is None
 
 
 def test_no_two_functions_of_the_core_have_the_same_name() -> None:
