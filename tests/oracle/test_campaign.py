@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 from itertools import pairwise
 from pathlib import Path
@@ -293,11 +294,16 @@ def test_standard_output_has_one_diagram_only(capsys: pytest.CaptureFixture[str]
     assert "VOTE-UP-TO-DATE is violated" in shown.err
 
 
-def test_the_findings_do_not_depend_on_the_workers() -> None:
-    results = [
-        run_campaign(setup(TOY, bug="truncates"), Plan(kinds=("mutants",), workers=workers))
-        for workers in (1, 3)
-    ]
+def test_the_findings_do_not_depend_on_the_workers(tmp_path: Path) -> None:
+    results = []
+    for workers in (1, 3):
+        parents = tmp_path / str(workers)
+        toy = setup(
+            ("sh", "-c", 'echo $PPID >> "$0"; exec "$@"', str(parents), *TOY), bug="truncates"
+        )
+        results.append(run_campaign(toy, Plan(kinds=("mutants",), workers=workers)))
+        others = set(parents.read_text().split()) - {str(os.getpid())}
+        assert bool(others) == (workers > 1), "workers start adapters of their own"
     one, other = (result.findings for result in results)
     assert one[-1] == other[-1]
     # There may be several shortest escalations, and threads may find any of them.

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import json
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.kernel.counterexample import replay
+from model_check.kernel.actions import Deliver
+from model_check.kernel.counterexample import Moment, replay
+from model_check.oracle.adapter.observed import ForeignMoment
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import core_schedule_text, schedule_text
 from model_check.raft.check import Setup
@@ -74,6 +77,11 @@ def test_steps(text: str, verdict: str) -> None:
     assert (result.verdict, result.line) == (verdict, last)
 
 
+def test_the_reason_for_an_early_end_quotes_the_line() -> None:
+    result = played("timeout 1\n\nexpect term 1 = 2", TOY)
+    assert result.reason == "line 3, expect term 1 = 2: S1 has term 1"
+
+
 @pytest.mark.parametrize(
     ("name", "line"), [("restart", "crash 1"), ("commit_index", "expect commit 1 = 0")]
 )
@@ -86,6 +94,19 @@ def test_a_written_run_is_the_same_run(network: str) -> None:
     steps = f'{THREE}; request 1 "x2"; request 1 "a #b"; deliver 2nd 1 -> 2; timeout 3; settle'
     first = played(f"network {network}; {steps}".replace("; ", "\n"), PRE_VOTE).replay
     assert played(schedule_text(first.setup, first.run), PRE_VOTE).replay.run == first.run
+
+
+def test_messages_with_equal_fields_are_written_with_their_position() -> None:
+    """They differ only in their payloads."""
+    result = played("timeout 1", TOY).replay
+    (timeout,) = result.run.moments
+    assert timeout.outcome is not None
+    alike = tuple(replace(timeout.outcome.messages[0], payload=str(each)) for each in range(114))
+    sending = replace(timeout, outcome=replace(timeout.outcome, messages=alike))
+    for position in ["2nd", "3rd", "4th", "11th", "12th", "13th", "21st", "22nd", "23rd", "111th"]:
+        delivery: ForeignMoment = Moment(Deliver(alike[int(position[:-2]) - 1]), None, None, None)
+        text = schedule_text(result.setup, replace(result.run, moments=(sending, delivery)))
+        assert f"deliver {position} RequestVote 1 -> 2" in text
 
 
 @pytest.mark.parametrize(("source", "target"), [(TOY, PRE_VOTE), (PRE_VOTE, TOY)])

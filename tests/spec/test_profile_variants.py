@@ -8,13 +8,24 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.explore import Exploration
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 from model_check.studies.departures import ExploredProfile, explore_departures, scopes_for
 from model_check.studies.mutant_adapter import COMMAND
 from model_check.studies.necessity import Explored
 from raft_ref import HeartbeatTimeout, Log, Members, NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.monitor.checker import RuleChecker
-from spec.monitor.profiles import BUILT_IN, ON_APPLY, PROFILES, VARIANT_FEATURES, parse_profile
+from spec.monitor.profiles import (
+    BUILT_IN,
+    ON_APPLY,
+    PROFILES,
+    VARIANT_FEATURES,
+    ProfileError,
+    parse_profile,
+)
 from spec.rules.membership import removed_leader, vote_stranger
 from tests.support.observed_steps import LEADER, append, request_vote, server, step
 
@@ -92,6 +103,15 @@ def test_another_variant_is_refused(
 ) -> None:
     assert run(f"check --servers 1 --engine reference --rules --profile {options}".split()) == code
     assert ("is only for" in capsys.readouterr().err) == bool(code)
+
+
+def test_another_variant_is_refused_as_soon_as_an_adapter_declares_it() -> None:
+    adapter = Adapter(command=COMMAND, servers=3, step_timeout=10.0)
+    space = Setup(bounds=Bounds(), rules=True)
+    setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES["paper-single"])
+    assert setup.declaring(["single_server_changes"]).features == {"single_server_changes"}
+    with pytest.raises(ProfileError, match="is only for single_server_changes"):
+        setup.declaring(["joint_consensus"])
 
 
 @pytest.mark.slow

@@ -1,0 +1,100 @@
+"""The random runs that are played on implementations reach the situations that they are for.
+
+A run that reaches none of them finds no bug, and nothing else would show that.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+import pytest
+
+from model_check.kernel.actions import Occur
+from model_check.kernel.deadline import Deadline, OutOfTime, enforced
+from model_check.oracle.play.membership import membership_runs
+from model_check.oracle.play.partitions import partitioned_runs
+from model_check.oracle.play.snapshots import snapshot_runs
+from model_check.oracle.play.walks import BATCH
+from model_check.raft.bounds import Bounds
+from model_check.raft.system import RaftAction, RaftNode
+from spec.properties import RaftStep
+from spec.property_forms import Step
+
+
+def rarely_reached(
+    runs: Iterable[Sequence[RaftAction]], bounds: Bounds, **fewest: int
+) -> dict[str, int]:
+    """The milestones that the core reaches in fewer than the ``fewest`` runs, with their counts."""
+    core, counts = RaftNode(bounds), Counter[str]()
+    milestones = [each for each in bounds.milestones if each.name in fewest]
+    for run in runs:
+        states = {node: core.initial(node) for node in range(1, bounds.servers + 1)}
+        steps: list[RaftStep] = []
+        for action in run:
+            if isinstance(action, Occur):
+                node, event = action.node, action.event
+            else:
+                node, event = core.arrival(action.message)
+            outcome = core.step(node, states[node], event)
+            steps.append(Step(node, states[node], event, outcome.state, outcome.outputs))
+            states[node] = outcome.state
+        counts.update(each.name for each in milestones if any(map(each.reached_by, steps)))
+    return {name: counts[name] for name in fewest if counts[name] < fewest[name]}
+
+
+def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
+    """With these features, a server votes only once its timers have ended its contact."""
+    bounds = Bounds(sticky=True, check_quorum=True)
+    assert not rarely_reached(
+        partitioned_runs(3, bounds.features, 0, 0),
+        bounds,
+        quorum_lost=35,
+        election_with_entries=35,
+        commit=30,
+        commit_of_older_term=12,
+        rejection=15,
+        truncation=8,
+        stale_message=25,
+        restart_after_commit=8,
+    )
+
+
+def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
+    assert not rarely_reached(
+        snapshot_runs(3, (), 0, 0),
+        Bounds(snapshots=True, max_entries=3),
+        snapshot_installed=35,
+        suffix_kept=10,
+        snapshot_outdated=35,
+        truncation=8,
+        restart_after_commit=20,
+    )
+
+
+def test_there_are_runs_with_snapshots_where_no_follower_can_be_left_behind() -> None:
+    try:
+        with enforced(Deadline(20)):
+            runs = snapshot_runs(2, (), 0, 0)
+    except OutOfTime:
+        pytest.fail("the generator waits for a snapshot that the leader never sends")
+    assert not rarely_reached(runs, Bounds(servers=2, snapshots=True), compaction=BATCH // 2)
+
+
+def test_members_change_while_some_servers_are_cut_off() -> None:
+    """Such a server misses an election, and later campaigns in a term that has a leader.
+
+    Where the adapter declares no way to change members, the runs use both.
+    """
+    assert not rarely_reached(
+        membership_runs(3, 3, (), 0, 0),
+        Bounds(membership="both"),
+        contested_election=15,
+        split_vote=5,
+        configuration_committed=35,
+        configuration_truncated=7,
+        election_during_change=25,
+        leader_removed=15,
+        joint_left=15,
+        vote_across_configurations=20,
+    )
