@@ -1,0 +1,75 @@
+"""Findings about an implementation: their witness, their diagnosis, and their confirmation."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.kernel.actions import Lose, Occur
+from model_check.kernel.counterexample import replay
+from model_check.kernel.explore import UNLIMITED
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.schedule import ForeignAction
+from model_check.oracle.learn.confirm import confirm
+from model_check.oracle.learn.finding import first_rule_violation
+from model_check.oracle.learn.foreign_node import ForeignNode, ScheduledNode, foreign_system
+from model_check.oracle.learn.learner import Learner
+from model_check.oracle.learn.potential_violations import PotentialViolation
+from model_check.oracle.learn.witness import find_witness
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Means, Setup, explore_system
+from raft_ref import ElectionTimeout, Restart
+from spec.monitor.checker import RuleChecker
+from spec.rules import RULES_BY_ID
+from spec.rules.rule import Mismatch
+from tests.oracle.test_conform import MISBEHAVING
+from tests.oracle.test_conform_rules import TOY, adapter
+from tests.support.schedules import played
+
+TWO_TIMEOUTS: list[ForeignAction] = [Occur(1, ElectionTimeout()), Occur(1, ElectionTimeout())]
+
+
+def test_a_witness_leads_to_the_very_step_that_was_suspected() -> None:
+    """A restart after the first timeout would break the same rule sooner."""
+    space = Setup(bounds=Bounds(max_term=2, max_log=0, restarts=True, only_timeout=(1,)))
+    with Learner(adapter(TOY, bug="forgets-vote"), 1) as learner:
+        node = ForeignNode(learner, space.bounds)
+        before = node.initial(1)
+        for _ in TWO_TIMEOUTS:
+            before = node.step(1, before, ElectionTimeout()).state
+        rule, broken = RULES_BY_ID["RESTART-VOTE"], Mismatch("x", "y", "z")
+        found = find_witness(
+            PotentialViolation(rule, 1, before, Restart(), broken),
+            node,
+            space,
+            RuleChecker(),
+            lambda system, _=None: explore_system(system, UNLIMITED, Means(engine="reference")),
+        )
+    assert found.run is not None
+    assert [each.action for each in found.run.moments] == [*TWO_TIMEOUTS, Occur(1, Restart())]
+
+
+def test_a_lost_message_counts_among_the_actions_before_a_broken_rule() -> None:
+    text = "network fifo\noption bug=forgets-vote\ntimeout 1\nlose 1 -> 2\ncrash 1"
+    run = played(text, TOY).replay.run
+    assert isinstance(run.moments[1].action, Lose)
+    breach = first_rule_violation(run, RuleChecker())
+    assert breach is not None
+    assert (breach.rule.id, breach.action) == ("RESTART-VOTE", 3)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "words"),
+    [
+        ("error-13", "", "it failed after the first history: .*not today"),
+        ("", "error-13", "had different outcomes .*not today"),
+    ],
+)
+def test_a_step_that_fails_on_only_one_of_two_processes_is_not_confirmed(
+    first: str, second: str, words: str
+) -> None:
+    space = Setup(bounds=Bounds())
+    with Learner(adapter((*MISBEHAVING, first)), 1) as learner:
+        node = ScheduledNode(learner, space.bounds, TWO_TIMEOUTS)
+        run = replay(foreign_system(node, space, ()), TWO_TIMEOUTS)
+        with pytest.raises(AdapterFailed, match=words):
+            confirm(adapter((*MISBEHAVING, second)), learner.table, run)
