@@ -22,6 +22,9 @@ from model_check.cli.main import run
 from model_check.kernel.checkpoints import MANIFEST, read_manifest
 from model_check.studies.ladder.rungs import RUNGS
 from tests.support.paths import ROOT
+from tests.support.peers import Build, build
+
+__all__ = ["build"]
 
 MARK = "RAFT_REF_TEST_COMMAND"
 PATIENCE = 600
@@ -93,6 +96,20 @@ def test_a_small_search() -> None:
 def test_other_commands_report_the_same(words: str) -> None:
     more = ADAPTER if words.startswith("conform") else ()
     assert report_of(f"{words} --engine ray", *more) == report_of(words, *more)
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("words", "version", "code"),
+    [
+        ("conform explore --max-log 0 --restarts --max-restarts 1", "0.3.11", 1),
+        ("conform play --schedules random --walks 50", "0.3.17", 0),
+    ],
+)
+def test_pysyncobj_gets_the_same_report(words: str, version: str, code: int, build: Build) -> None:
+    words, more = f"{words} --network fifo --workers 2", ("--", *build("pysyncobj", version))
+    assert report_of(f"{words} --engine ray", *more) == (code, report_of(words, *more)[1])
 
 
 @pytest.mark.ray
