@@ -9,11 +9,20 @@ from collections.abc import Callable
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
+from stat import S_ISREG
 from typing import Any, TypeAlias
 
 import pytest
 
-from model_check.kernel.checkpoints import MANIFEST, CheckpointError, Checkpoints, read_manifest
+from model_check.kernel.checkpoints import (
+    MANIFEST,
+    CheckpointError,
+    Checkpoints,
+    Extent,
+    append_log,
+    opened,
+    read_manifest,
+)
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import search, storage
 from model_check.kernel.engine.explorer import explore
@@ -171,6 +180,27 @@ def test_a_full_disk_leaves_the_checkpoint_before(saved: Path) -> None:
     with pytest.MonkeyPatch.context() as patch, pytest.raises(CheckpointError, match="full"):
         explore(SMALL, UNLIMITED, options, on_progress=lambda _: patch.setattr(os, "fsync", fail))
     assert result(explore(SMALL, UNLIMITED, options)) == result(explore(SMALL, UNLIMITED, TWO))
+
+
+def test_a_checkpoint_is_on_the_disk_before_it_replaces_the_one_before(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """So a power failure leaves one of the two."""
+    log, position = tmp_path / "log.bin", {"level": 1}
+    synced: list[tuple[tuple[int, int], object]] = []
+
+    def identity(file: int | Path) -> tuple[int, int]:
+        status = os.stat(file)
+        return status.st_ino, status.st_size if S_ISREG(status.st_mode) else 0
+
+    def sync(descriptor: int) -> None:
+        synced.append((identity(descriptor), read_manifest(tmp_path).position))
+
+    with opened(Checkpoints(tmp_path), {}) as directory:
+        monkeypatch.setattr(os, "fsync", sync)
+        directory.commit(position, {log.name: append_log(log, Extent(), [b"some", b"rows"])})
+    before = [(identity(each), None) for each in (log, tmp_path / MANIFEST, tmp_path)]
+    assert synced == [*before, (identity(tmp_path), position)]
 
 
 def test_spilling_stops_before_the_disk_is_full_and_leaves_no_files(

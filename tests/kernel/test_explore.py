@@ -22,6 +22,7 @@ from model_check.kernel.explore import (
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Once
+from model_check.kernel.node import Outcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import NETWORK_NAMES, NetworkName, Setup
 from model_check.raft.system import RaftNode, RaftSystem, raft_system
@@ -111,6 +112,19 @@ def test_a_counterexample_is_shortest(node: Any, violation: Violation, actions: 
     assert (found.verdict, found.violation) == ("violated", violation)
     assert found.actions == actions
     assert found.depth == len(found.actions)
+
+
+@pytest.mark.parametrize(("receiver", "exists"), [(0, False), (1, True), (2, True), (3, False)])
+def test_a_message_to_a_node_that_does_not_exist_violates_totality(
+    receiver: int, exists: bool
+) -> None:
+    class Addressing(Counters):
+        def step(self, node: int, state: int, event: str | Ping) -> Outcome[int, str, Ping]:
+            return Outcome(1, (), (Ping(node, receiver, 1),))
+
+    complaint = f"ValueError: node 1 sent a message to node {receiver}, which does not exist"
+    found = explore(counters(Addressing(count=2, limit=1)))
+    assert found.violation == (None if exists else Violation("Totality", complaint))
 
 
 def test_a_violation_of_the_initial_state_needs_no_action() -> None:

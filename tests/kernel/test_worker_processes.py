@@ -1,0 +1,64 @@
+"""How worker processes are started, here or on a cluster. No test here needs Ray."""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from importlib.machinery import ModuleSpec
+from types import SimpleNamespace
+
+import pytest
+
+from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.kernel.distributed.connection import connected
+from model_check.kernel.distributed.pool import actor_pool
+from model_check.kernel.worker_processes import (
+    ClusterUnavailable,
+    leaving_interrupts_to_the_parent,
+)
+
+
+def child_ignores_ctrl_c() -> bool:
+    return subprocess.run(["/bin/sh", "-c", "kill -INT $$"], check=False).returncode == 0
+
+
+def test_ctrl_c_interrupts_the_parent_and_not_its_workers() -> None:
+    with leaving_interrupts_to_the_parent():
+        assert child_ignores_ctrl_c()
+    assert not child_ignores_ctrl_c()
+    with pytest.raises(KeyboardInterrupt):
+        signal.raise_signal(signal.SIGINT)
+
+
+def test_workers_may_be_started_from_another_thread() -> None:
+    with ThreadPoolExecutor(1) as thread:
+        assert not thread.submit(leaving_interrupts_to_the_parent()(child_ignores_ctrl_c)).result()
+
+
+@pytest.fixture
+def _connected_ray(monkeypatch: pytest.MonkeyPatch) -> None:
+    """In place of Ray: a module that says that it is connected, and can do nothing else."""
+    ray = SimpleNamespace(__spec__=ModuleSpec("ray", None), is_initialized=lambda: True)
+    monkeypatch.setitem(sys.modules, "ray", ray)
+
+
+@pytest.mark.usefixtures("_connected_ray")
+def test_the_address_of_a_cluster_must_not_be_a_url() -> None:
+    for address in (None, "auto", "head:6379"):
+        with connected(address):
+            pass
+    complaint = "ray://head:10001 is not auto or HOST:PORT"
+    with pytest.raises(ClusterUnavailable, match=complaint), connected("ray://head:10001"):
+        pass
+
+
+@pytest.mark.usefixtures("_connected_ray")
+def test_no_pool_is_started_after_the_deadline() -> None:
+    passed = Deadline(1, started=0, clock=lambda: 2)
+    with (
+        pytest.raises(OutOfTime, match="while connecting to Ray"),
+        actor_pool(None, 1, deadline=passed),
+    ):
+        pass
