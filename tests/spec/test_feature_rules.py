@@ -230,3 +230,35 @@ def test_the_core_obeys_them_in_bounds_where_each_could_be_broken() -> None:
 def test_bounds_in_which_a_rule_could_not_be_broken_say_so() -> None:
     setup = Setup(bounds=Bounds(servers=2, max_log=0, transfer=True), rules=True)
     assert check(setup, means=Means(engine="reference")).vacuous["TRANSFER-STANDS"] == ("transfer",)
+
+
+@pytest.mark.parametrize(
+    ("history", "conjunct"),
+    [
+        ((LED, pre_vote(length=1), [GRANT]), "the pre-vote of the leader"),
+        (
+            (server(), append(), pre_vote(), [GRANT]),
+            "the pre-vote of a follower in contact with its leader",
+        ),
+        ((LED, request_vote(2), server(2, log=(A,))), "the term of the leader"),
+    ],
+)
+def test_a_diagnosis_says_whether_the_server_leads_or_follows(
+    history: History, conjunct: str
+) -> None:
+    assert [each.mismatch.conjunct for each in violations(history)] == [conjunct]
+
+
+@pytest.mark.parametrize(
+    ("request_sent", "rules"),
+    [
+        (pre_vote(source=1), []),
+        (pre_vote(3, source=1), ["PREVOTE-TRUTHFUL"]),
+        (pre_vote(length=1, source=1), ["PREVOTE-TRUTHFUL"]),
+    ],
+)
+def test_the_pre_vote_of_an_only_voter_is_judged_by_the_state_before_its_election(
+    request_sent: PreVote, rules: list[str]
+) -> None:
+    history: History = (server(), ElectionTimeout(), server(2, 1, LEADER), [request_sent])
+    assert [each.rule.id for each in violations(history, servers=1)] == rules

@@ -1,0 +1,122 @@
+"""Similar steps on both sides of a rule: those that it allows, and those that it forbids."""
+
+from __future__ import annotations
+
+import pytest
+
+from raft_ref import Apply, HeartbeatTimeout, PreVoteReply, Restart
+from spec.monitor.checker import STRICT
+from spec.observation.observed_step import ObservedStep
+from spec.rules.disk import vote_stored_with_term
+from tests.support.observed_steps import (
+    LEADER,
+    LED,
+    A,
+    B,
+    C,
+    append,
+    compacted,
+    request_vote,
+    server,
+    step,
+    vote,
+    writing,
+)
+
+TICK = HeartbeatTimeout()
+HELD, VOTED = server(2, log=(A, B)), server(1, 2)
+COMMITTED, APPLIED = server(1, 1, LEADER, (A,), commit=1), server(log=(A,), commit=1)
+
+STEPS: dict[str, tuple[ObservedStep, str]] = {
+    "votes on request": (step(server(), request_vote(), VOTED, vote(source=1)), ""),
+    "votes unasked": (step(server(), TICK, VOTED), "VOTE-REQUESTED"),
+    "repeats its vote": (step(VOTED, request_vote(), VOTED, vote(source=1)), ""),
+    "refuses a vote": (step(server(), request_vote(), server(), vote(1, False, source=1)), ""),
+    "keeps its vote in a restart": (step(VOTED, Restart(), VOTED), ""),
+    "loses its vote in a restart": (step(VOTED, Restart(), server()), "RESTART-VOTE"),
+    "loses its snapshot in a restart": (
+        step(compacted(APPLIED, 1), Restart(), server()),
+        "RESTART-LOG",
+    ),
+    "keeps its log as leader": (step(LED, TICK, LED), ""),
+    "shortens its log as leader": (step(LED, TICK, server(1, 1, LEADER)), "LEADER-APPEND-ONLY"),
+    "announces its commit index": (
+        step(COMMITTED, TICK, COMMITTED, append(commit=1, source=1)),
+        "",
+    ),
+    "announces a higher commit index": (
+        step(LED, TICK, LED, append(commit=1, source=1)),
+        "APPEND-COMMIT",
+    ),
+    "keeps its log as follower": (step(HELD, TICK, HELD), ""),
+    "keeps entries beyond a request": (step(HELD, append(A, term=2), HELD), ""),
+    "adds the entries of a request": (step(server(), append(A), server(log=(A,))), ""),
+    "adds more than a request has": (
+        step(server(), append(A), server(log=(A, B))),
+        "FOLLOWER-SPLICE-SOURCE",
+    ),
+    "replaces a conflict": (step(HELD, append(C, term=2), server(2, log=(C,))), ""),
+    "only removes a conflict": (step(HELD, append(C, term=2), server(2)), ""),
+    "keeps an entry after a conflict": (
+        step(HELD, append(C, term=2), server(2, log=(C, B))),
+        "FOLLOWER-SPLICE-CONFLICT",
+    ),
+    "removes an entry before a conflict": (
+        step(HELD, append(A, C, term=2), server(2)),
+        "FOLLOWER-SPLICE-CONFLICT",
+    ),
+    "applies index 1": (step(APPLIED, TICK, APPLIED, Apply(1, A)), ""),
+    "applies index 0": (step(APPLIED, TICK, APPLIED, Apply(0, A)), "APPLY-COMMITTED APPLY-ORDER"),
+    "applies an entry that its snapshot hides": (
+        step(compacted(APPLIED, 1), TICK, compacted(APPLIED, 1), Apply(1, B)),
+        "",
+    ),
+    "applies another entry than it compacts": (
+        step(APPLIED, TICK, compacted(APPLIED, 1), Apply(1, B)),
+        "APPLY-COMMITTED",
+    ),
+}
+"""Each with all the rules that it breaks."""
+
+
+@pytest.mark.parametrize(("seen", "rules"), STEPS.values(), ids=STEPS)
+def test_a_step_breaks_exactly_the_rules_that_forbid_it(seen: ObservedStep, rules: str) -> None:
+    assert " ".join(rule.id for rule, _ in STRICT.verdicts(seen)) == rules
+
+
+@pytest.mark.parametrize(
+    ("term", "granted", "is_allowed"),
+    [(-1, False, False), (0, False, True), (0, True, False), (1, False, True), (1, True, True)],
+)
+def test_only_a_refused_pre_vote_may_be_of_term_0_and_none_of_a_lower_term(
+    term: int, granted: bool, is_allowed: bool
+) -> None:
+    reply = PreVoteReply(source=1, destination=2, term=term, vote_granted=granted)
+    broken = [rule.id for rule, _ in STRICT.verdicts(step(server(0), TICK, server(0), reply))]
+    assert broken == ([] if is_allowed else ["MESSAGE-WELL-FORMED"])
+
+
+@pytest.mark.parametrize(
+    ("durable", "stored", "current", "is_allowed"),
+    [
+        ((1, None), (1, 3), (1, 3), True),
+        ((1, 2), (1, 3), (1, 3), False),
+        ((1, 2), (1, None), (1, None), False),
+        ((1, 2), (2, 3), (2, 3), True),
+        ((1, 2), (2, None), (2, 3), True),
+        ((1, None), (1, 3), (2, 3), False),
+        ((1, 2), (2, 3), (3, 3), False),
+        ((2, None), (1, None), (2, None), False),
+    ],
+)
+def test_a_disk_stores_a_vote_only_with_its_term_and_never_replaces_it(
+    durable: tuple[int, int | None],
+    stored: tuple[int, int | None],
+    current: tuple[int, int | None],
+    is_allowed: bool,
+) -> None:
+    """Each state is a term and a vote."""
+    seen = writing(
+        step(server(*durable), TICK, server(*current)), server(*durable), server(*stored)
+    )
+    assert (vote_stored_with_term.check(seen) is None) == is_allowed
