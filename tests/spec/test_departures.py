@@ -23,7 +23,7 @@ from model_check.studies.necessity import NECESSITY, SearchScope
 from raft_ref import Entry, Event, HeartbeatTimeout, Restart
 from spec import formats
 from spec.monitor.checker import RuleChecker
-from spec.monitor.conditions import QUANTITIES
+from spec.monitor.conditions import QUANTITIES, parse_condition
 from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of, parse_profile, profile_named
 from spec.properties import VoteOncePerTerm
 from spec.property_forms import Step
@@ -72,6 +72,30 @@ ONE_ELECTION = SearchScope(max_term=1, max_log=0, restarts=False, reduced=True)
 def test_a_wrong_file_is_refused(old: str, new: str, words: str) -> None:
     with pytest.raises(ValueError, match=words):
         parse_profile("", EXAMPLE.replace(old, new))
+
+
+@pytest.mark.parametrize(
+    ("text", "is_comparable"),
+    [
+        ("after.last_index > 0", True),
+        ("after.term > 0", True),
+        ("after.last_index >= after.commit_index", True),
+        ("after.last_term < after.term", True),
+        ("after.vote == self", True),
+        ("after.role != leader", True),
+        ("after.last_index == after.term", False),
+        ("after.vote == 0", False),
+        ("after.role > follower", False),
+    ],
+)
+def test_quantities_are_compared_within_their_sort_and_numbers_also_with_0(
+    text: str, is_comparable: bool
+) -> None:
+    if is_comparable:
+        assert str(parse_condition(text, ("after.",))) == text
+    else:
+        with pytest.raises(ValueError, match="cannot be compared"):
+            parse_condition(text, ("after.",))
 
 
 def test_a_claim_cannot_be_tied_to_the_state_before() -> None:

@@ -175,3 +175,7 @@ def test_a_leader_may_hand_over_before_it_applies_the_removal_of_the_target() ->
 def test_each_rule_is_broken_by_a_history() -> None:
     rules = {rule.id for rule in FEATURE_RULES if rule.group == "membership"}
     assert rules <= dict(ON_APPEND_CASES + ON_APPLY_CASES).keys()
+
+
+def test_a_follower_may_store_several_changes_at_once() -> None:
+    assert not broken((server(), append(TWO, ONE), server(log=(TWO, ONE))))

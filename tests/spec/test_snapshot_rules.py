@@ -20,7 +20,8 @@ from raft_ref import (
     Restore,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.monitor.checker import STRICT
+from spec.describe import DISCARDED
+from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.disk import with_disk
 from spec.properties import (
     LeaderCompleteness,
@@ -31,6 +32,8 @@ from spec.properties import (
 )
 from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeader
 from spec.property_forms import Step
+from spec.rules.rule import Mismatch, NotDecidable
+from spec.rules.snapshot import snapshot_truthful
 from tests.spec.test_feature_rules import History, violations
 from tests.support.observed_steps import (
     LEADER,
@@ -41,6 +44,7 @@ from tests.support.observed_steps import (
     compacted,
     server,
     snapshot,
+    step,
     success,
 )
 
@@ -128,6 +132,21 @@ def test_a_cluster_of_one_may_compact_what_it_has_just_appended() -> None:
 @pytest.mark.parametrize(("name", "history"), BREACHES)
 def test_a_snapshot_hides_no_violation(name: str, history: History) -> None:
     assert name in [each.rule.id for each in violations(history, STRICT)]
+
+
+@pytest.mark.parametrize(
+    ("sent", "may_be_true"),
+    [((1, 1), True), ((1, 2), True), ((1, 3), False), ((2, 1), False), ((3, 1), False)],
+)
+def test_only_an_earlier_snapshot_is_undecidable_without_the_discarded_entries(
+    sent: tuple[int, int], may_be_true: bool
+) -> None:
+    leader = compacted(server(3, 1, LEADER, (A, C, C), commit=3), 2)
+    steps = [step(leader, TICK, leader, snapshot(*sent, term=3, source=1))]
+    strict = STRICT.check(snapshot_truthful, steps)
+    assert isinstance(strict, Mismatch)
+    verdict = RuleChecker(unobserved=frozenset({DISCARDED})).check(snapshot_truthful, steps)
+    assert verdict == (NotDecidable((DISCARDED,)) if may_be_true else strict)
 
 
 INSTALL: RaftStep = Step(1, HELD, Receive(LATER), INSTALLED, (Restore(2, 2),))
