@@ -364,6 +364,11 @@ def test_every_property_has_a_statement_that_cites_the_paper() -> None:
         assert "§" in item.statement
 
 
+def test_a_statement_is_empty_if_python_strips_docstrings(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Property, "__doc__", None)  # as python -OO does
+    assert Property().statement == ""
+
+
 def test_a_property_of_no_known_form_is_refused() -> None:
     class Strange(Property):
         """A property that has none of the forms."""

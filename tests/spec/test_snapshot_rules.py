@@ -12,6 +12,7 @@ from raft_ref import (
     Apply,
     ClientRequest,
     Compact,
+    Entry,
     HeartbeatTimeout,
     Log,
     NodeState,
@@ -178,6 +179,14 @@ def test_terms_do_not_fall_after_the_base() -> None:
         LogTermOrder().violation(falling)
         == "in the log of S1, index 3 of term 1 follows index 2 of term 2"
     )
+
+
+@pytest.mark.parametrize(
+    ("terms", "holds"), [((0, 0, 1), True), ((1, 0), False), ((1, 2, 2), True), ((1, 2, 1), False)]
+)
+def test_terms_do_not_fall_along_a_log_even_to_0(terms: tuple[int, ...], holds: bool) -> None:
+    after = server(2, log=tuple(Entry(term, "") for term in terms))
+    assert (LogTermOrder().violation(Step(1, server(2), TICK, after, ())) is None) == holds
 
 
 def test_an_installed_snapshot_must_be_restored() -> None:
