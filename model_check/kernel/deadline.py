@@ -29,6 +29,9 @@ RECHECK = 0.25
 REPLAY_GRACE = 1.0
 """Seconds after a deadline in which a finding may still be replayed, since only then it counts."""
 
+_INTERRUPTS = [each for each in signal.Signals if each.name in ("SIGINT", "SIGTERM", "SIGALRM")]
+"""Those of these signals that the system has."""
+
 
 class OutOfTime(KeyboardInterrupt):
     """A deadline has passed. The message is the reason, as in "stopped by ...".
@@ -166,7 +169,7 @@ def interrupts_deferred() -> Iterator[None]:
     arrived: dict[int, None] = {}
     handlers = {
         number: signal.signal(number, lambda number, _frame: arrived.setdefault(number))
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGALRM)
+        for number in _INTERRUPTS
     }
     try:
         yield

@@ -10,7 +10,7 @@ from typing import Literal, TypeAlias, cast, get_args
 from model_check.kernel.actions import Action
 from model_check.kernel.checkpoints import CheckpointError, Checkpoints
 from model_check.kernel.counterexample import Replay, replay, shorten
-from model_check.kernel.deadline import Deadline
+from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.explore import (
     UNLIMITED,
     Beam,
@@ -333,7 +333,8 @@ def _explore_system(
     if means.reduce:
         return _explore_reduced(system, budget, replace(means, reduce=False), on_progress)
     # Imported here, since it takes a second that the reference engine need not spend.
-    from model_check.kernel.engine import explorer, search
+    with interrupts_deferred():  # numba cannot be imported again after an interrupted import
+        from model_check.kernel.engine import explorer, search
 
     options = search.EngineOptions(
         workers=means.workers,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import json
 import signal
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -404,3 +405,24 @@ def test_an_interrupt_while_the_explorer_is_imported_leaves_a_report(
     monkeypatch.setattr("model_check.kernel.engine.search.EngineOptions", interrupt)
     found = check(Setup(bounds=Bounds())).exploration
     assert (found.verdict, found.stopped_by) == ("inconclusive", "the budget of 1 seconds")
+
+
+INTERRUPTED_IMPORT = """
+import signal, sys
+from model_check import Bounds, Setup, check
+
+def interrupt(event, arguments):
+    if event == "import" and arguments[0] == "numba.core.ir" and not sent:
+        sent.append(True)
+        signal.raise_signal(signal.SIGINT)
+
+sent = []
+sys.addaudithook(interrupt)
+for _ in range(2):
+    print(check(Setup(bounds=Bounds(servers=1))).exploration.stopped_by)
+"""
+
+
+def test_a_search_works_after_another_was_interrupted_while_numba_was_imported() -> None:
+    output = subprocess.check_output([sys.executable, "-c", INTERRUPTED_IMPORT], text=True)  # noqa: S603
+    assert output.splitlines() == ["an interrupt", "None"]

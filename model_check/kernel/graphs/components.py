@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from model_check.kernel.deadline import interrupts_deferred
 from model_check.kernel.graphs.graph import IntVector, MarkedGraph
 
 SMALL = 5_000
@@ -35,6 +36,7 @@ def by_networkx(graph: MarkedGraph) -> IntVector:
 
 def by_compiled_code(graph: MarkedGraph) -> IntVector:
     """The component of each state."""
-    from model_check.kernel.graphs.tarjan import roots
+    with interrupts_deferred():  # numba cannot be imported again after an interrupted import
+        from model_check.kernel.graphs.tarjan import roots
 
     return roots(graph.offsets(), graph.targets)
