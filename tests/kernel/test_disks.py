@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -50,8 +51,33 @@ def test_both_engines_find_the_same_with_several_writes() -> None:
     assert figures(more, "reference") == figures(more, "compiled") > one
 
 
+@pytest.mark.parametrize("rules", [False, True])
+def test_a_renamed_step_is_a_step_also_while_messages_wait_for_a_write(*, rules: bool) -> None:
+    """Symmetry reduction relies on it. Waiting messages are sorted, and renaming must keep that."""
+    system = Setup(bounds=Bounds(disk="async", values=1), rules=rules).system()
+    node, state, choice = system.node, system.initial(), Random(0).choice  # noqa: S311
+    for _ in range(20):
+        action, after, *_ = choice([each for each in system.successors(state) if each[1] != state])
+        step = system.step_of(state, action)
+        assert step is not None
+        server, before, event = step
+        for renaming in node.renamings():
+            (outcome,) = node.outcomes(
+                renaming.node(server), node.rename(before, renaming), node.rename(event, renaming)
+            )
+            assert outcome.state == node.rename(after.nodes[server - 1], renaming)
+        state = after
+
+
 def test_the_properties_hold_in_two_terms_with_entries() -> None:
     assert figures(Setup(bounds=ENTRIES), "compiled")[0] > 100_000
+
+
+def test_a_change_to_a_single_voter_is_refused_only_with_an_asynchronous_disk() -> None:
+    one = Bounds(membership="single", configurations=("1",))
+    assert replace(one, disk="async", configurations=("1+2",)).fewest_voters == 2
+    with pytest.raises(ValueError, match="disk async needs at least 2 voters"):
+        replace(one, disk="async")
 
 
 def test_a_crash_loses_what_is_not_written_and_the_messages_that_wait_for_it() -> None:

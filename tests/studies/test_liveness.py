@@ -36,7 +36,8 @@ from model_check.studies.liveness.mutants import (
     run_liveness_bug,
 )
 from model_check.studies.liveness.step_bugs import STEP_BUGS, run_step_bug
-from model_check.studies.liveness.table import FEATURE_SETS, core_column, table_rows
+from model_check.studies.liveness.table import FEATURE_SETS, core_column, features_in, table_rows
+from raft_ref import Candidate, Follower
 from spec.observation.observed_step import becomes_leader
 from spec.rules import FEATURE_RULES
 
@@ -141,6 +142,20 @@ def test_a_cycle_that_only_the_quotient_has_is_not_shown(monkeypatch: pytest.Mon
     result = checked("all", CHAIN)
     assert result.verdict == "inconclusive"
     assert "could not be replayed" in str(result.stopped_by)
+
+
+@pytest.mark.parametrize(
+    "features", ["none", "single", "joint", "single,joint", "single,on-apply", "all,transfer,noop"]
+)
+def test_the_servers_have_exactly_the_features_that_were_asked_for(features: str) -> None:
+    assert core_column(3, features).servers.features == features_in(features)
+
+
+@pytest.mark.parametrize("members", ["1+2,1+2+3", "1+2+3,1+2", "1+2+3,1+2+L3"])
+def test_the_target_of_transfers_must_be_a_voter_in_every_configuration(members: str) -> None:
+    assert Assumptions(members=members, transfer_to=2).transfer_to == 2
+    with pytest.raises(ValueError, match="transfer_to must be a voter in every configuration"):
+        Assumptions(members=members, transfer_to=3)
 
 
 def test_no_feature_helps_without_a_quorum() -> None:
@@ -261,6 +276,17 @@ def test_a_mutant_has_a_dead_end_and_the_core_has_none(mutant: str, bounds: Boun
     assert found.verdict == "violated"
     assert found.run is not None
     assert found.run.not_enabled is None
+
+
+def test_the_run_to_a_dead_end_reaches_it_in_the_fewest_actions() -> None:
+    """Two timeouts, a pre-vote and its answer: one server is in term 1, and the other is not."""
+    bounds = replace(TWO, max_log=1, pre_vote=True, restarts=False)
+    mutant = "prevote-reply-carries-local-term"
+    run = find_dead_ends(Setup(bounds=bounds, mutant=mutant, network="fifo", max_in_flight=1)).run
+    assert run is not None
+    assert (len(run.moments), run.not_enabled) == (4, None)
+    last = {(type(each.role), each.current_term) for each in run.last}
+    assert last == {(Candidate, 1), (Follower, 0)}
 
 
 @SLOW
