@@ -9,8 +9,9 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.oracle.vectors.bugs import bugs_within, remembers
+from model_check.oracle.vectors.bugs import BUGS, bugs_within, remembers
 from model_check.oracle.vectors.reading import read_suite
+from model_check.raft.bounds import Bounds, Effective
 from spec import formats
 
 
@@ -49,3 +50,14 @@ def test_each_bug_of_a_feature_gives_a_forbidden_answer(options: str, tmp_path: 
         .partition("\n## ")[0]
     )
     assert only_flagged == {name for name in bugs if f"`{name}`" in page}
+
+
+@pytest.mark.parametrize("effective", ["append", "apply"])
+def test_a_suite_has_the_bugs_of_plain_raft_and_those_of_its_own_membership_protocol(
+    effective: Effective,
+) -> None:
+    plain = bugs_within(Bounds()).keys()
+    found = bugs_within(Bounds(membership="both", effective=effective)).keys()
+    assert "vote-not-persisted" in plain
+    assert plain < found
+    assert {BUGS[name].bounds.effective for name in found - plain} == {effective}
