@@ -17,7 +17,7 @@ import libcst as cst
 import msgspec
 from libcst.metadata import CodeRange, MetadataWrapper, WhitespaceInclusivePositionProvider
 
-from tests.mutation.operators import altered, weakened
+from tests.mutation.operators import altered, weakened, with_quantifiers
 from tests.mutation.packages import files_of
 from tests.support.paths import ROOT
 
@@ -56,7 +56,8 @@ class Fault:
     def applied_to(self, source: str) -> str:
         """The source of the file with this fault."""
         lines = source.splitlines(keepends=True)
-        return "".join([*lines[: self.lines.start - 1], self.text, *lines[self.lines.stop - 1 :]])
+        lines[self.lines.start - 1 : self.lines.stop - 1] = [self.text]
+        return with_quantifiers("".join(lines))
 
 
 def sample(package: str, seed: int = SEED) -> list[Fault]:

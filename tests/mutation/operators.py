@@ -65,6 +65,12 @@ def weakened(node: cst.CSTNode, parent: cst.CSTNode) -> Iterator[cst.CSTNode]:
             pass
 
 
+def with_quantifiers(source: str) -> str:
+    """``source`` with both quantifiers imported, or an exchanged one would only be a NameError."""
+    formulas = "from spec.proof.logic.formulas import "
+    return source.replace(formulas, f"{formulas}Exists, ForAll; {formulas}", 1)
+
+
 def _reports(statement: cst.CSTNode) -> bool:
     """Whether ``statement`` raises, or returns something else than None."""
     match statement:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from math import sqrt
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -49,27 +49,35 @@ class Reach:
             yield batch
 
     def _by_promise(self, fault: Fault) -> list[str]:
-        """The tests that execute the fault. Fast ones come first, and those of its subject."""
+        """The tests that may execute the fault. Fast ones come first, and those of its subject."""
         (path,) = (
             each for each in self._data.measured_files() if each.endswith(f"/{fault.change.file}")
         )
-        contexts = self._data.contexts_by_lineno(path)
-        tests = {test for line in fault.lines for test in contexts.get(line, ())}
-        if not tests & self._seconds.keys():  # compiled code, or code that runs on import
-            tests = {test for each in contexts.values() for test in each}
-        tests &= self._seconds.keys()
-        if not tests and fault.change.file.startswith("model_check/kernel/"):
-            tests = {test for test in self._seconds if test.startswith("tests/kernel/")}
-        # A file of tests is about the source file if many of its tests execute much of it.
-        lines = Counter(test for each in contexts.values() for test in each)
-        covered = Counter(file for each in contexts.values() for file in set(map(_file, each)))
-        most = max(covered.values(), default=1)
+        by_line = self._data.contexts_by_lineno(path)
+        reaching = self._reaching(fault, by_line)
+        # Tests share fixtures and cached results, whose lines count only for the first of them.
+        files = set(map(_file, reaching))
+        neighbours = [test for test in self._seconds if _file(test) in files]
+        lines_of_test = Counter(test for tests in by_line.values() for test in tests)
+        lines_of_file = Counter(file for tests in by_line.values() for file in {*map(_file, tests)})
 
         def cost(test: str) -> float:
-            share = max(covered[_file(test)], 1) / most
-            return (self._seconds[test] + 0.05) / share**4 / sqrt(max(lines[test], 1))
+            """Tests that execute much of the source file are probably about it."""
+            relevance = max(lines_of_file[_file(test)], 1) ** 4 * sqrt(max(lines_of_test[test], 1))
+            return (self._seconds[test] + 0.05) * (1 if test in reaching else 10) / relevance
 
-        return sorted(tests, key=lambda test: (cost(test), test))
+        return sorted(neighbours, key=lambda test: (cost(test), test))
+
+    def _reaching(self, fault: Fault, by_line: Mapping[int, list[str]]) -> set[str]:
+        """The tests that execute the changed lines.
+
+        Compiled code, and code that runs on import or in another process, is not attributed to any
+        test. Then these are the tests that execute the file, or else those of the kernel.
+        """
+        for lines in (fault.lines, by_line):
+            if tests := {test for line in lines for test in by_line.get(line, ()) if test}:
+                return tests
+        return {test for test in self._seconds if test.startswith("tests/kernel/")}
 
 
 def measure(workspace: Workspace, directory: Path, workers: int) -> None:

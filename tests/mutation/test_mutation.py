@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from typing import Any
 
 import pytest
 from click.testing import CliRunner
 
+from spec.proof.logic.formulas import ForAll
 from tests.mutation import __main__ as command
 from tests.mutation import faults, records, workspace
 from tests.mutation.faults import SAMPLE_SIZE, Fault, faults_in, one_line
@@ -63,6 +65,14 @@ def test_the_name_of_a_fault_does_not_depend_on_its_line() -> None:
 def test_equal_changes_in_one_function_have_different_names() -> None:
     twice = faults_in("f.py", "def f():\n    check()\n    check()\n")
     assert [each.change.occurrence for each in twice] == [1, 2]
+
+
+def test_an_exchanged_quantifier_gives_a_formula() -> None:
+    source = "from spec.proof.logic.formulas import ForAll\ndef f(): return ForAll(['Int'], same)\n"
+    (fault,) = faults_in("f.py", source)
+    names: dict[str, Any] = {"same": lambda number: number <= number}
+    exec(fault.applied_to(source), names)  # noqa: S102 - the text above
+    assert names["f"]() != ForAll(["Int"], names["same"])
 
 
 @pytest.fixture
