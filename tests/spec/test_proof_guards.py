@@ -46,7 +46,7 @@ from spec.properties import FIGURE_3
 from spec.rules import RULES_BY_ID, SAFETY_RULES
 from spec.rules.rule import Rule
 from tests.support.guards import GUARDED, UNDEFINED
-from tests.support.observed_steps import BREACHES
+from tests.support.observed_steps import BREACHES, append, server
 from tests.support.random_steps import Way
 
 
@@ -324,3 +324,15 @@ def test_a_guard_uses_only_fields_that_its_rule_observes(rule: Rule) -> None:
     if {"first_removed", "keeps_log"} & symbols:
         used.add("log")
     assert used <= rule.observes
+
+
+@pytest.mark.parametrize("prev", [(0, 0), (1, 1), (1, 2)], ids=str)
+def test_guard_and_rule_agree_on_the_terms_of_sent_entries(prev: tuple[int, int]) -> None:
+    def requests(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
+        own = MonitorState(1, Members.all_voting(bounds.servers), server(term=2))
+        for terms in product(range(4), repeat=2):
+            request = append(*(Entry(term, "a") for term in terms), term=2, prev=prev, source=1)
+            yield observe(own, HeartbeatTimeout(), own.state, (Send(request),))
+
+    rule = RULES_BY_ID["MESSAGE-WELL-FORMED"]
+    assert disagreement(rule, GUARDS[rule.id], Bounds(), UNDEFINED[:1], requests) is None
