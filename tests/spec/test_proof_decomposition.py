@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import fields, replace
-from itertools import pairwise
+from itertools import pairwise, product
 
 import pytest
 
@@ -14,6 +14,7 @@ from spec.proof.finite_domains import FiniteDomains
 from spec.proof.logic.formulas import TRUE, Or, subexpressions
 from spec.proof.logic.smtlib import script
 from spec.proof.step import ANY_STEP, SymbolicOutput, SymbolicServer, SymbolicStep
+from tests.support.facts import NUMBERS, assert_is_boundary, evaluator
 
 FIELDS = {each.name for each in fields(SymbolicServer)}
 
@@ -72,3 +73,69 @@ def test_a_skipped_substep_must_change_no_field() -> None:
     names = FIELDS - {"log"}
     assert symbols >= {f"{moment}_{name}" for moment in ("before", "after") for name in names}
     assert ANY_STEP.keeps_log.head in symbols
+
+
+# --- what is assumed of the whole step -----------------------------------------------------------
+
+LOGS = "before_log_length=2 after_log_length=2"
+
+
+@pytest.mark.parametrize(
+    ("change", "first_removed", "keeps_log"),
+    [
+        ("", 3, True),
+        ("after_log_length=3", 3, False),
+        ("after_log_length=1", 2, False),
+        ("after_log_length=0", 1, False),
+        ("after_log_entry(1)=1 after_log_entry(2)=1", 1, False),
+        ("after_log_base=1 after_log_entry(1)=1", 3, False),
+        ("after_log_base_term=1", 3, False),
+    ],
+)
+def test_the_definitions_determine_how_a_step_changes_the_log(
+    change: str, first_removed: int, keeps_log: bool
+) -> None:
+    holds = evaluator(ANY_STEP.definitions)
+    found = [
+        (first, bool(keeps))
+        for first, keeps in product(NUMBERS, (0, 1))
+        if holds(f"{LOGS} {change} first_removed={first} keeps_log={keeps}")
+    ]
+    assert found == [(first_removed, keeps_log)]
+
+
+@pytest.mark.parametrize(
+    ("change", "action"),
+    [
+        ("keeps_log", None),
+        ("", "append"),
+        ("before_role=LEADER after_role=LEADER", "propose"),
+        ("after_log_base=1", "compact"),
+        ("after_log_base=3", "replace-log"),
+        ("after_log_base=1 is_restart", "replace-log"),
+    ],
+)
+def test_each_change_of_the_log_is_taken_for_one_action(change: str, action: str | None) -> None:
+    of_log = (each for each in substeps() if "log" in changed(each.step))
+    taken = [each.action for each in of_log if evaluator(each.is_taken)(f"{LOGS} {change}")]
+    assert taken == ([action] if action else [])
+
+
+@pytest.mark.parametrize(
+    ("name", "forbidden", "repair"),
+    [
+        ("nonnegative", "after_commit_index=-1", "after_commit_index=0"),
+        ("nonnegative", "before_log_base=-1", "before_log_base=0"),
+        ("bases-are-not-after-end", "before_log_base=1", "before_log_length=1"),
+        ("bases-are-not-after-end", "after_log_base=1", "after_log_length=1"),
+        (
+            "candidates-vote-for-themselves",
+            "before_role=CANDIDATE acting_server=1",
+            "before_has_voted before_voted_for=1",
+        ),
+    ],
+)
+def test_a_step_is_assumed_to_be_between_well_formed_states(
+    name: str, forbidden: str, repair: str
+) -> None:
+    assert_is_boundary(step_hypotheses()[name], (forbidden, repair))

@@ -325,3 +325,14 @@ def test_an_invariant_is_to_be_preserved_if_only_a_symbol_of_equal_length_change
     theory = Theory((Invariant("all-follow", "election", "", formula),), actions=(odd,))
     (preserved,) = (each for each in theory.obligations() if each.kind == "consecution")
     assert not is_alpha_equivalent(preserved.goal, next(subgoals(formula(PRE))))
+
+
+def test_invariants_that_a_property_does_not_need_hide_none_that_it_needs() -> None:
+    unneeded = not_initial("read"), not_preserved("read")
+    needed = not_initial("election"), not_preserved("election")
+    found = Theory((*unneeded, *needed)).obligations(["ElectionSafety"])
+    inductive = {(e.kind, e.about) for e in found if e.kind in ("initiation", "consecution")}
+    assert inductive == {
+        ("initiation", needed[0].name),
+        *(("consecution", each.name) for each in needed),
+    }
