@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from spec.proof.logic.formulas import ForAll
 from tests.mutation import __main__ as command
 from tests.mutation import faults, records, workspace
 from tests.mutation.faults import SAMPLE_SIZE, Fault, faults_in, one_line
@@ -68,11 +67,11 @@ def test_equal_changes_in_one_function_have_different_names() -> None:
 
 
 def test_an_exchanged_quantifier_gives_a_formula() -> None:
-    source = "from spec.proof.logic.formulas import ForAll\ndef f(): return ForAll(['Int'], same)\n"
+    source = "from spec.proof.logic.formulas import ForAll\ndef f(): return ForAll(['Int'], low)\n"
     (fault,) = faults_in("f.py", source)
-    names: dict[str, Any] = {"same": lambda number: number <= number}
+    names: dict[str, Any] = {"low": lambda number: number <= 0}
     exec(fault.applied_to(source), names)  # noqa: S102 - the text above
-    assert names["f"]() != ForAll(["Int"], names["same"])
+    assert names["f"]().head == "exists"
 
 
 @pytest.fixture
