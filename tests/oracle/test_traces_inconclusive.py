@@ -56,6 +56,27 @@ def test_a_log_that_ends_before_the_trace_is_inconclusive(shown: Json) -> None:
     assert reason.startswith("the log now ends among entries from before the trace")
 
 
+@pytest.mark.parametrize("size", [5, 2**52])
+@pytest.mark.parametrize(
+    ("base", "entries", "verdict"),
+    [(-5, 0, "violates"), (-2, 1, "violates"), (-2, 2, "conforms"), (0, 0, "conforms")],
+)
+def test_a_restart_may_not_lose_entries_of_the_snapshot_of_the_start(
+    size: int, base: int, entries: int, verdict: str
+) -> None:
+    """It may load an older snapshot, if it still has all entries after that."""
+
+    def state(index: int, count: int) -> Json:
+        log = {"from": index + 1, "entries": [OLD] * count}
+        return {"snapshot_index": index, "snapshot_term": 2 if index else 0, "log": log}
+
+    start = showing(START, current_term=3, voted_for=None, role="follower", commit_index=0)
+    lines = [showing(start, **state(size, 0)), showing(RESTART, **state(size + base, entries))]
+    found = verdict_on(encoded([SPARSE, *lines]))
+    assert found.verdict == verdict
+    assert found.violation is None or found.violation.name == "RESTART-LOG"
+
+
 def test_the_last_entry_before_the_trace_is_known() -> None:
     for term, verdict in ((2, "conforms"), (3, "violates")):
         shows = showing(BEAT, last_log_index=5, last_log_term=term)

@@ -200,11 +200,25 @@ def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> I
         held = (each for each in logs if each and holds_entry(each, base))
         logs = [with_base_members(each, base, chains) for each in held]
         logs = logs or [rebased_log(before.log, base, seen.log, chains)]
+    elif isinstance(context.event, Restart) and isinstance(seen.base, LogBase):
+        logs = logs if any(logs) else [_shorter_than_unshown(context, before, seen.base)]
     for log in dict.fromkeys(filter(None, logs)):
         ends = ((seen.last_log_index, log.last_index), (seen.last_log_term, log.last_term))
         agrees = all(isinstance(shown, UnsetType) or shown == value for shown, value in ends)
         if agrees or isinstance(seen.log, LogChange):
             yield log
+
+
+def _shorter_than_unshown(context: StepContext, before: Belief, base: LogBase) -> Chain | None:
+    """The observed log, if the line shows all of it, and it ends before the entries not shown do.
+
+    Whatever those entries were, some are lost.
+    """
+    shown = context.step.observed.log
+    if not isinstance(shown, LogChange) or shown.start != base.index + 1:
+        return None
+    log = rebased_log(before.log, base, shown, context.chains)
+    return log if log and log.last_index < before.unshown else None
 
 
 def _bases(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
