@@ -89,7 +89,7 @@ def compare(case: ExplorerCase) -> Counter[str]:
     """All figures are equal. With a reduction, only the verdict and the milestones must be."""
     system: System[Any, Any, Any, Any, Any, Any] = case.subject.system()
     expected = by_reference(system, Budget(max_states=MOST_STATES))
-    if expected.verdict == "inconclusive":
+    if expected.states >= MOST_STATES:  # even with a violation, its level may be unfinished
         return Counter()
     means = Means(
         workers=case.workers, symmetry=case.symmetry, eager=case.eager, forget=case.forget
