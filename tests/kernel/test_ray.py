@@ -118,7 +118,9 @@ class TestOneNode:
         with pytest.raises(ClusterUnavailable, match="another version"):
             on_ray(RAFT.system(), UNLIMITED, EngineOptions(workers=1))
 
-    def test_a_call_is_repeated_if_its_worker_dies(self, tmp_path: Path) -> None:
+    def test_a_call_is_repeated_if_its_worker_dies(
+        self, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         def die_once() -> str:
             if not (tmp_path / "died").exists():
                 (tmp_path / "died").touch()
@@ -128,6 +130,7 @@ class TestOneNode:
         with actor_pool(None, 1) as pool:
             assert pool.submit(die_once).result() == "done"
             assert isinstance(pool.submit(lambda: psutil.Process().kill()).exception(), WorkerLost)
+        assert capsys.readouterr().out == ""  # a report in JSON may go there
 
 
 @pytest.fixture(scope="class")

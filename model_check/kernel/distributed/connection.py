@@ -14,9 +14,10 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from importlib.util import find_spec
 from math import ceil
+from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
@@ -90,11 +91,16 @@ def _is_connected() -> bool:
     return "ray" in sys.modules and bool(sys.modules["ray"].is_initialized())
 
 
-@contextmanager
-def private_settings() -> Iterator[None]:
+def private_settings() -> AbstractContextManager[None]:
     """A cluster that is started in this context does not use the network."""
     before = {name: os.environ.get(name) for name in (*_PRIVATE, _USERS)}
-    _set_variables(_PRIVATE | {_USERS: json.dumps(before)})
+    return _variables(_PRIVATE | {_USERS: json.dumps(before)})
+
+
+@contextmanager
+def _variables(values: Mapping[str, str]) -> Iterator[None]:
+    before = {name: os.environ.get(name) for name in values}
+    _set_variables(values)
     try:
         yield
     finally:
@@ -121,6 +127,9 @@ def simulated_nodes(count: int) -> Iterator[Any]:
         from ray.cluster_utils import Cluster
 
         with _starting(stack) as directory:
+            # It notes its address in Ray's default directory, which it expects to exist.
+            stack.enter_context(_variables({"RAY_TMPDIR": directory}))
+            Path(directory, "ray").mkdir()
             nodes = Cluster(shutdown_at_exit=False)
             head = {"include_dashboard": False, "temp_dir": directory}
             for options in [head, *[{}] * (count - 1)]:
@@ -146,6 +155,9 @@ def _session(address: str | None, deadline: Deadline) -> Iterator[None]:
             with interrupts_deferred():
                 import ray
             reached = _address_from(child, deadline)
+        # Ray reports killed actors and lost nodes on standard output, where they would corrupt a
+        # report in JSON. No option turns that off; Ray's own debugger uses this switch.
+        sys.modules["ray._private.worker"].__dict__["_worker_logs_enabled"] = False
         # In the main thread, Ray would install a handler of SIGTERM that exits without results.
         with interrupts_deferred(), ThreadPoolExecutor(1) as thread:
             thread.submit(ray.init, reached, **_QUIET).result()
