@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import sys
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
-from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
 from model_check.oracle.adapter.protocol import (
     AdapterProtocolError,
     DeliverOk,
@@ -176,3 +178,12 @@ def test_an_adapter_that_writes_garbage_never_conforms(
     # The adapter ends on the same event each time, which counts as a failure of the server.
     assert greets
     assert result.verdict == "failed-step"
+
+
+def test_a_reply_may_be_longer_than_a_pipe_holds() -> None:
+    reply = "{'type': 'error', 'in_reply_to': 7, 'code': 13, 'text': 'x' * 200_000}"
+    program = f"import json; input(); print(json.dumps({reply}), flush=True)"
+    with closing(AdapterProcess([sys.executable, "-c", program], 60)) as process:
+        (answer,) = process.exchange([DELIVER])
+    assert isinstance(answer, ErrorReply)
+    assert answer.text == "x" * 200_000
