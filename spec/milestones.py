@@ -195,6 +195,7 @@ def _pipelined(step: RaftStep) -> bool:
             after.next_index[peer] > before.next_index[peer] > before.match_index[peer] + 1
             and after.match_index[peer] == before.match_index[peer]
             for peer in after.next_index
+            if all(peer in role.next_index and peer in role.match_index for role in (before, after))
         )
     )
 

@@ -291,9 +291,9 @@ def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:
     if isinstance(before, Leader) and isinstance(after, Leader):
         for peer in after.next_index:
             name = server_name(peer)
-            old, new = before.next_index[peer], after.next_index[peer]
+            old, new = (role.next_index.get(peer, "none") for role in (before, after))
             yield f"next_index[{name}]", str(old), str(new)
-            old, new = before.match_index[peer], after.match_index[peer]
+            old, new = (role.match_index.get(peer, "none") for role in (before, after))
             yield f"match_index[{name}]", str(old), str(new)
         yield "active", servers_text(before.active), servers_text(after.active)
         yield "transferee", server_name(before.transferee), server_name(after.transferee)

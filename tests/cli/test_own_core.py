@@ -36,6 +36,26 @@ def step(config, state, event):
     return taken
 """
 
+WITH_LATE_INDEXES = """
+from dataclasses import replace
+import raft_ref
+from raft_ref import IndexMap, Leader, Transition
+
+def step(config, state, event):
+    leader = state.role
+    if isinstance(leader, Leader):  # its first step as leader fills one map, its second the other
+        peers = tuple(config.servers - {config.id})
+        first = IndexMap.uniform(peers, 1)
+        if not leader.next_index:
+            return Transition(replace(state, role=replace(leader, next_index=first)))
+        forgetful = replace(state, current_term=0)  # so that there is a counterexample to show
+        return Transition(replace(forgetful, role=replace(leader, match_index=first)))
+    taken = raft_ref.step(config, state, event)
+    if isinstance(taken.state.role, Leader):
+        return Transition(replace(taken.state, role=Leader(IndexMap(), IndexMap())), taken.outputs)
+    return taken
+"""
+
 
 @pytest.fixture(scope="module")
 def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -86,6 +106,15 @@ def test_a_leader_without_next_indexes_skips_none_by_a_hint(
     reached = json.loads(capsys.readouterr().out)["reached"]
     assert reached["election"] is not None
     assert reached["skipped_by_hint"] is None
+
+
+def test_a_leader_that_fills_its_indexes_late_gets_a_verdict(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    Path("late.py").write_text(WITH_LATE_INDEXES)
+    options = "--core late.py:step --window 2 --servers 2 --engine reference"
+    assert run(["check", *options.split()]) == 1
+    assert re.search(r"next_index\[S\d\]: none → 1", capsys.readouterr().out)
 
 
 def test_no_two_functions_of_the_core_have_the_same_name() -> None:

@@ -123,7 +123,8 @@ def _of_role(role: Role) -> Iterator[str]:
                 yield f"has the {kind} of {', '.join(map(server_name, sorted(votes)))}"
         case Leader(next_index, match_index, active, transferee, reads):
             for peer, following in next_index.items():
-                yield f"{server_name(peer)}: match {match_index[peer]}, next {following}"
+                matched = match_index.get(peer, "none")
+                yield f"{server_name(peer)}: match {matched}, next {following}"
             if active:
                 yield f"has heard from {', '.join(map(server_name, sorted(active)))}"
             if transferee is not None:
