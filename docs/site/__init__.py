@@ -26,7 +26,7 @@ from model_check.present.html.pages import write_gallery
 
 def _finish(app: Sphinx, error: Exception | None) -> None:
     """Write the pages that are not made of Markdown, and check all links."""
-    if error is not None:
+    if error is not None or app.builder.format != "html":
         return
     root, site = Path(app.srcdir), Path(app.outdir)
     try:

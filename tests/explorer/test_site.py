@@ -78,7 +78,13 @@ def test_a_broken_link_is_found(tmp_path: Path) -> None:
     assert broken_links(tmp_path) == ["a.html: b.html", "a.html: a.html#there", "a.html: a.html"]
 
 
-@pytest.mark.browser
+def test_sphinx_reads_all_pages_without_a_warning(tmp_path: Path) -> None:
+    options = ["--builder", "dummy", "--quiet", "--fail-on-warning", "--conf-dir", "docs"]
+    command = [sys.executable, "-m", "sphinx", *options, ".", str(tmp_path)]
+    subprocess.run(command, check=True, cwd=ROOT)  # noqa: S603
+
+
+@pytest.mark.slow
 def test_without_pyodide_a_diagram_leads_to_its_rule_and_that_to_the_source(page: Page) -> None:
     with built("--no-pyodide") as url:
         page.goto(url)

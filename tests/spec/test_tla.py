@@ -21,9 +21,8 @@ CONFIGURATIONS = [
         bounds=Bounds(servers=2, max_term=2, max_log=2, values=1, conflict_hints=True),
         properties=(),
     ),
-    Setup(bounds=Bounds(servers=2, max_log=3, values=1, window=2), properties=()),
     Setup(
-        bounds=Bounds(servers=2, max_log=3, values=1, window=3, conflict_hints=True), properties=()
+        bounds=Bounds(servers=2, max_log=2, values=1, window=2, conflict_hints=True), properties=()
     ),
     Setup(bounds=Bounds(), properties=()),
     Setup(bounds=Bounds(max_log=0, restarts=True), properties=()),
@@ -63,6 +62,8 @@ CONFIGURATIONS += [
     SHORT_LINKS(bounds=replace(TWO, reads="lease", restarts=True)),
 ]
 LARGER = [
+    Bounds(servers=2, max_log=3, values=1, window=2),
+    Bounds(servers=2, max_log=3, values=1, window=3, conflict_hints=True),
     replace(TWO, pre_vote=True, noop=True),
     replace(TWO, snapshots=True, restarts=True),
     replace(TWO, snapshots=True, servers=3, max_term=1),
