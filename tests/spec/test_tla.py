@@ -16,7 +16,6 @@ CONFIGURATIONS = [
     Setup(bounds=Bounds(servers=1, max_term=2, max_log=2, restarts=True), properties=()),
     Setup(bounds=Bounds(servers=2, max_term=2, values=1, restarts=True), properties=()),
     Setup(bounds=Bounds(servers=2, max_log=3, values=1, max_entries=2), properties=()),
-    Setup(bounds=Bounds(servers=2, max_term=2, max_log=2, values=1), properties=()),
     Setup(
         bounds=Bounds(servers=2, max_term=2, max_log=2, values=1, conflict_hints=True),
         properties=(),
@@ -24,7 +23,6 @@ CONFIGURATIONS = [
     Setup(
         bounds=Bounds(servers=2, max_log=2, values=1, window=2, conflict_hints=True), properties=()
     ),
-    Setup(bounds=Bounds(), properties=()),
     Setup(bounds=Bounds(max_log=0, restarts=True), properties=()),
     Setup(bounds=Bounds(disk="async", max_log=0, restarts=True), properties=()),
     Setup(
@@ -62,6 +60,8 @@ CONFIGURATIONS += [
     SHORT_LINKS(bounds=replace(TWO, reads="lease", restarts=True)),
 ]
 LARGER = [
+    Bounds(),
+    replace(TWO, max_log=2),
     Bounds(servers=2, max_log=3, values=1, window=2),
     Bounds(servers=2, max_log=3, values=1, window=3, conflict_hints=True),
     replace(TWO, pre_vote=True, noop=True),
