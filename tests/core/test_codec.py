@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import json
+import re
 from collections.abc import Callable
 
 import pytest
@@ -295,12 +296,14 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
     ),
     *(
         (
-            f"index map key {key[:9]!r}",
+            f"index map key {number}",
             decode_state,
             STATE % (LOG, LEADER.replace('"2"', json.dumps(key), 1), REST),
             "at $.role.next_index: expected server numbers as keys, found ",
         )
-        for key in ["01", "-1", "+1", "x", "", " 1", "1 ", "1_0", "1.0", "²", "١", "1" * 5000]
+        for number, key in enumerate(
+            ["01", "-1", "+1", "x", "", " 1", "1 ", "1_0", "1.0", "²", "١", "1" * 5000]
+        )
     ),
     # contents
     (
@@ -366,7 +369,9 @@ def test_invalid_data_is_refused_with_its_location(
         ("[" * 100_000 + "]" * 100_000, "not usable JSON: nested too deeply"),
         ('{"a":' * 100_000, "not usable JSON: nested too deeply"),
     ],
-    ids=lambda value: repr(value[:20]),
+    # Without backslashes: pytest doubles those of given ids each time it collects in one process,
+    # and mutmut then does not find the test.
+    ids=lambda value: re.sub(r"[^ -~]", "?", value[:20]),
 )
 def test_unusable_text_is_refused_with_the_reason(text: str, problem: str) -> None:
     with pytest.raises(CodecError) as refusal:
@@ -503,3 +508,8 @@ def test_a_command_with_surrogates_is_not_encoded(command: str) -> None:
     """A file could not store it, or would return another text."""
     with pytest.raises(CodecError, match=r"^at the value: expected Unicode text"):
         dumps(Entry(1, command))
+
+
+def test_only_values_of_the_core_are_encoded() -> None:
+    with pytest.raises(TypeError, match=r"^float is not a public value of the core: 1\.5$"):
+        encode(Entry(1.5, "a"))  # type: ignore[arg-type]  # the error under test

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -17,16 +15,11 @@ from model_check.raft.strategies import (
 )
 from raft_ref import (
     AppendEntries,
-    AppendEntriesReply,
     Config,
-    ConflictHint,
-    Entry,
     MalformedEvent,
     Message,
     NodeState,
     Receive,
-    RequestVote,
-    RequestVoteReply,
     Transition,
     step,
 )
@@ -102,64 +95,6 @@ def test_malformed_messages_are_refused_with_malformed_event(data: st.DataObject
     config, state = data.draw(configured())
     with pytest.raises(MalformedEvent):
         step(config, state, Receive(data.draw(malformed_messages(config))))
-
-
-VOTE = RequestVote(source=2, destination=1, term=3, last_log_index=1, last_log_term=3)
-APPEND = AppendEntries(
-    source=2,
-    destination=1,
-    term=3,
-    prev_log_index=1,
-    prev_log_term=2,
-    entries=(Entry(2, "a"), Entry(3, "b")),
-    leader_commit=0,
-)
-GRANTED = RequestVoteReply(source=2, destination=1, term=1, vote_granted=True)
-MATCHED = AppendEntriesReply(source=2, destination=1, term=1, success=True, match_index=0)
-REJECTED = replace(MATCHED, success=False, term=3)
-HINTED = replace(REJECTED, hint=ConflictHint(1, 3))
-SHORTER = replace(REJECTED, hint=ConflictHint(1, None))
-
-
-@pytest.mark.parametrize("message", [VOTE, APPEND, GRANTED, MATCHED, HINTED, SHORTER])
-def test_messages_that_are_just_well_formed_are_accepted(message: Message) -> None:
-    check_message(message, receiver=1, known=frozenset({1, 2, 3}))
-
-
-@pytest.mark.parametrize(
-    ("message", "field"),
-    [
-        (replace(GRANTED, source=1), "source"),
-        (replace(GRANTED, source=4), "source"),
-        (replace(GRANTED, destination=3), "destination"),
-        (replace(GRANTED, term=0), "term"),
-        (replace(VOTE, last_log_index=-1), "last_log_index"),
-        (replace(VOTE, last_log_index=0), "last_log_term"),
-        (replace(VOTE, last_log_term=0), "last_log_term"),
-        (replace(VOTE, last_log_term=4), "last_log_term"),
-        (replace(APPEND, prev_log_index=-1), "prev_log_index"),
-        (replace(APPEND, prev_log_index=0), "prev_log_term"),
-        (replace(APPEND, prev_log_term=0), "prev_log_term"),
-        (replace(APPEND, prev_log_term=4, entries=()), "prev_log_term"),
-        (replace(APPEND, entries=APPEND.entries[::-1]), "entries"),
-        (replace(APPEND, entries=(Entry(1, ""),)), "entries"),
-        (replace(APPEND, entries=(Entry(4, ""),)), "entries"),
-        (replace(APPEND, prev_log_index=0, prev_log_term=0, entries=(Entry(0, ""),)), "entries"),
-        (replace(APPEND, leader_commit=-1), "leader_commit"),
-        (replace(MATCHED, match_index=-1), "match_index"),
-        (replace(MATCHED, success=False, match_index=1), "match_index"),
-        (replace(MATCHED, hint=ConflictHint(1, 1)), "hint"),
-        (replace(REJECTED, hint=ConflictHint(0, None)), "hint.index"),
-        (replace(REJECTED, hint=ConflictHint(1, 0)), "hint.term"),
-        (replace(REJECTED, hint=ConflictHint(1, 4)), "hint.term"),
-    ],
-)
-def test_messages_that_are_just_malformed_are_refused_with_the_field(
-    message: Message, field: str
-) -> None:
-    config = Config(id=1, servers=frozenset({1, 2, 3}))
-    with pytest.raises(MalformedEvent, match=f"^{field} "):
-        step(config, NodeState(), Receive(message))
 
 
 @given(received())

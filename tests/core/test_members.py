@@ -34,3 +34,9 @@ def test_any_two_quorums_have_a_voter_in_common(
     members = Members(voters, outgoing)
     if members.is_quorum(one) and members.is_quorum(other):
         assert one & other & voters
+
+
+def test_the_number_that_a_quorum_has_reached_is_the_highest_such() -> None:
+    members = Members(frozenset({1, 2, 3}), learners=frozenset({4}))
+    assert members.reached_by_quorum({1: 5, 2: 9, 3: 7, 4: 9}) == 7
+    assert members.reached_by_quorum({2: 9, 4: 9}) == 0

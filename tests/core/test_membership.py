@@ -9,6 +9,7 @@ import pytest
 from raft_ref import (
     Appended,
     AppendEntries,
+    AppendEntriesReply,
     ChangeRefused,
     ChangeRequest,
     Compact,
@@ -18,7 +19,6 @@ from raft_ref import (
     Follower,
     Leader,
     Log,
-    MalformedEvent,
     Members,
     NodeId,
     NodeState,
@@ -214,6 +214,22 @@ def test_a_removed_server_stands_until_its_removal_is_committed() -> None:
     assert "timeout_without_vote" in cluster.reached
 
 
+def test_a_server_stands_if_it_had_a_vote_in_the_configuration_just_before() -> None:
+    cluster = Changing("123", SINGLE).changed("1234")
+    cluster.change("123+4")
+    cluster.settle([1, 4])
+    assert cluster.has(4, "123+4")
+    assert [each.destination for each in sent(cluster.timeout(4))] == [1, 2, 3]
+
+
+def test_a_removed_leader_starts_its_election_timer_when_it_steps_down() -> None:
+    cluster = Changing("12", SINGLE)
+    cluster.change("2")
+    cluster.deliver(AppendEntries)
+    assert cluster.deliver(AppendEntriesReply)[-1] == ResetElectionTimer()
+    assert cluster[1].role == Follower()
+
+
 def test_a_learner_does_not_count_and_is_promoted_once_it_has_caught_up() -> None:
     cluster = Changing("12", SINGLE)
     cluster.change("12+3")
@@ -250,6 +266,14 @@ def test_a_change_of_voters_ends_the_lease() -> None:
     assert ReadReady(2, 3) not in cluster.changed("1234").occur(1, ReadRequest(2))
 
 
+def test_without_leases_a_change_of_voters_revokes_nothing() -> None:
+    cluster = Changing("123", SINGLE, "read_index")
+    cluster.occur(1, ReadRequest(1))
+    cluster.settle()
+    before = cluster.leader(1).reads
+    assert cluster.changed("12").leader(1).reads == before
+
+
 def test_on_apply_a_restart_forgets_at_most_one_change() -> None:
     cluster = Changing("1234", SINGLE, ON_APPLY).changed("123", "12")
     cluster.restart(2)
@@ -277,6 +301,13 @@ def test_a_transfer_delays_changes() -> None:
     assert cluster.has(1, "12")
 
 
+def test_leadership_is_transferred_to_a_new_voter() -> None:
+    cluster = Changing("123", SINGLE, "transfer").changed("1234")
+    assert sent(cluster.occur(1, TransferRequest(4))) == [
+        TimeoutNow(source=1, destination=4, term=1)
+    ]
+
+
 def test_a_target_that_is_removed_meanwhile_gets_no_timeout_now() -> None:
     cluster = Changing("123", SINGLE, ON_APPLY, "transfer")
     cluster.change("12")
@@ -285,12 +316,9 @@ def test_a_target_that_is_removed_meanwhile_gets_no_timeout_now() -> None:
     assert cluster[3].current_term == 1
 
 
-def test_a_configuration_with_an_unknown_server_is_malformed() -> None:
-    cluster = Changing("12", SINGLE)
-    cluster.heartbeat(1)
-    (request,) = cluster.take(AppendEntries)
-    with pytest.raises(MalformedEvent, match=r"members must be among the servers \[1, 2, 3, 4\]"):
-        cluster.receive(replace(request, entries=(Entry(1, None, configuration("125")),)))
+def test_without_the_feature_a_configuration_entry_has_no_effect() -> None:
+    state = NodeState().with_log(Log((Entry(1, None, configuration("1")),)))
+    assert members(Config(id=1, servers=frozenset({1, 2})), state) == configuration("12")
 
 
 def test_settings_that_need_others() -> None:

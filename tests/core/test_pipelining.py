@@ -204,6 +204,12 @@ def test_a_window_can_limit_characters(
     assert allowed == following[:count]
 
 
+def test_the_last_entry_may_exceed_a_window_that_has_room_for_one_character() -> None:
+    log = Log(entries(5, 3, 3))
+    config = Config(id=1, servers=frozenset({1, 2}), pipelining=Window(100, 6))
+    assert within_window(config, log, 0, 1, log.entries[1:]) == log.entries[1:2]
+
+
 def test_a_request_carries_no_more_characters_than_allowed() -> None:
     config = Config(id=1, servers=frozenset({1, 2}), max_size_per_append=5)
     cluster = established([1], [1])

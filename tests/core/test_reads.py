@@ -9,8 +9,11 @@ import pytest
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    Compact,
     ContactLost,
     Follower,
+    IndexMap,
+    InstallSnapshot,
     LeaseExpired,
     QuorumCheck,
     ReadLost,
@@ -21,6 +24,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.types import Reads, WaitingRead
 from tests.support.cluster import Cluster, Outputs, appends, sent
 
 
@@ -50,6 +54,26 @@ def test_a_read_waits_for_a_majority_and_is_answered_once() -> None:
     assert read(cluster) == []
     assert [round_trip(cluster, peer) for peer in (2, 3, 4)] == [[], [ReadReady(7, 1)], []]
     assert read(cluster) == []
+
+
+def test_the_heartbeat_of_a_read_says_nothing_about_the_log() -> None:
+    cluster = led("read_index")
+    cluster.request(1, "x")
+    heartbeats = appends(cluster.occur(1, ReadRequest(7)))
+    assert [
+        (each.prev_log_index, each.prev_log_term, each.entries, each.leader_commit)
+        for each in heartbeats
+    ] == [(0, 0, (), 0)] * 2
+
+
+def test_a_leader_forgets_who_answered_a_confirmed_round() -> None:
+    """Otherwise states that behave alike would differ, and the model checker would store each."""
+    cluster = led("read_index", servers=5)
+    read(cluster)
+    round_trip(cluster, 2)
+    assert cluster.leader(1).reads == Reads((WaitingRead(7, 1),), 1, 0, IndexMap(((2, 1),)))
+    round_trip(cluster, 3)
+    assert cluster.leader(1).reads == Reads(round=1, confirmed=1)
 
 
 def test_a_cluster_of_one_answers_at_once() -> None:
@@ -89,6 +113,17 @@ def test_heartbeats_repeat_a_lost_round_which_confirms_all_earlier_reads() -> No
     assert [each.round for each in appends(cluster.heartbeat(1))] == [2, 2]
     assert round_trip(cluster) == [ReadReady(1, 1), ReadReady(2, 1)]
     assert [each.round for each in appends(cluster.heartbeat(1))] == [0, 0]
+
+
+def test_a_snapshot_is_sent_while_a_round_is_repeated() -> None:
+    cluster = Cluster([], [], []).using("noop", "read_index", "snapshots")
+    cluster.elect(1, voters=[2])
+    cluster.settle(among=[1, 2])
+    cluster.occur(1, Compact(1))
+    read(cluster)
+    outputs = cluster.heartbeat(1)
+    assert [type(each) for each in sent(outputs)] == [AppendEntries, InstallSnapshot]
+    assert [each.round for each in appends(outputs)] == [1]
 
 
 def test_rounds_of_an_earlier_term_confirm_nothing() -> None:
@@ -151,6 +186,15 @@ def test_a_lease_counts_from_the_sending_of_its_round() -> None:
     cluster.occur(1, LeaseExpired(1))
     cluster.settle()
     assert read(cluster) == []
+
+
+@pytest.mark.parametrize(("feature", "server"), [("lease_reads", 2), ("read_index", 1)])
+def test_only_a_leader_with_leases_notes_that_one_has_expired(feature: str, server: int) -> None:
+    cluster = led(feature)
+    read(cluster)
+    before = cluster[server]
+    assert cluster.occur(server, LeaseExpired(1)) == ()
+    assert cluster[server] == before
 
 
 def test_even_an_abandoned_transfer_ends_all_leases_of_the_term() -> None:

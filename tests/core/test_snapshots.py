@@ -18,8 +18,9 @@ from raft_ref import (
     Restore,
     Window,
 )
+from raft_ref.messages import as_append_entries
 from raft_ref.types import Members
-from tests.support.cluster import Cluster, entries_of, sent
+from tests.support.cluster import Cluster, appends, entries_of, sent
 
 SNAPSHOT = InstallSnapshot(
     source=1, destination=2, term=3, last_included_index=2, last_included_term=2
@@ -87,6 +88,17 @@ def test_a_new_leader_backs_off_to_its_snapshot(
     assert cluster.leader(1).match_index[3] == 4
 
 
+def test_with_pipelining_the_entries_after_a_snapshot_follow_it() -> None:
+    cluster = Cluster([1], [1], [], pipelining=Window(8)).using("snapshots")
+    cluster.compact(1, 1)
+    cluster.elect(1, voters=[2])
+    cluster.deliver(AppendEntries, to=3)
+    cluster.deliver(AppendEntriesReply)
+    assert [type(each) for each in sent(cluster.heartbeat(1))] == [AppendEntries, InstallSnapshot]
+    _, to_third = appends(cluster.request(1, "x"))
+    assert (to_third.prev_log_index, len(to_third.entries)) == (1, 1)
+
+
 @pytest.mark.parametrize("terms", [(), (1,), (1, 1), (1, 1, 1)])
 def test_a_log_without_the_last_included_entry_is_discarded(terms: tuple[int, ...]) -> None:
     cluster = follower_with(*terms)
@@ -114,6 +126,15 @@ def test_a_late_snapshot_is_only_acknowledged(base: int) -> None:
     before = cluster[2]
     assert sent(cluster.receive(SNAPSHOT)) == [ACKNOWLEDGED]
     assert cluster[2] == replace(before, role=Follower(1))
+
+
+def test_a_snapshot_that_ends_at_the_commit_index_does_not_compact_the_log() -> None:
+    cluster = follower_with(1, 2, 3)
+    cluster.receive(as_append_entries(SNAPSHOT))
+    before = cluster[2]
+    assert before.commit_index == SNAPSHOT.last_included_index
+    assert sent(cluster.receive(SNAPSHOT)) == [ACKNOWLEDGED]
+    assert cluster[2] == before
 
 
 def test_a_snapshot_of_an_earlier_term_is_rejected() -> None:

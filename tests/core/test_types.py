@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from itertools import product
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from model_check.raft.strategies import configs, entries, index_maps, logs
-from raft_ref import Config, Entry, Index, IndexMap, Log, NodeState
+from raft_ref import Config, Entry, Index, IndexMap, Log, Members, NodeState
 from raft_ref.members import members
 
 
@@ -70,6 +72,21 @@ def test_a_log_does_not_hold_entries_that_its_snapshot_covers() -> None:
     log = Log((Entry(3, "c"),), snapshot_index=2, snapshot_term=1)
     assert [log.term_at(index) for index in range(5)] == [None, None, 1, 3, None]
     assert log.entry_at(2) is None
+
+
+def test_entries_and_logs_are_ordered_by_all_that_reports_show_of_them() -> None:
+    one, two = frozenset({1}), frozenset({2})
+    configurations = [Members(one), Members(one, learners=two), Members(one, two), Members(two)]
+    ascending = [
+        Entry(1, None),
+        *(Entry(1, None, each) for each in configurations),
+        Entry(1, ""),
+        Entry(1, "a"),
+        Entry(2, None),
+    ]
+    for (i, first), (j, second) in product(enumerate(ascending), repeat=2):
+        assert (first < second) == (Log((first,)) < Log((second,))) == (i < j)
+    assert Log() < Log((), 1, 1)
 
 
 # --- IndexMap ----------------------------------------------------------------------------------
