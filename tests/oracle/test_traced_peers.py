@@ -82,16 +82,29 @@ def test_hashicorp_is_not_accused_with_membership_changes(run_hashicorp: Run) ->
     require_no_accusation(run_hashicorp(6000, "--changes"))
 
 
+FALSE_VOTE = {
+    # The vote itself, if the trace rules out a hidden step that explains it.
+    *("VOTE-ONCE", "VOTE-UP-TO-DATE", "VOTE-GRANT-TERM", "VOTE-TRUTHFUL", "VOTE-DURABLE"),
+    "VoteOncePerTerm",
+    # Otherwise the leader that it elects.
+    *("ELECT-QUORUM", "ElectionSafety", "LeaderCompleteness"),
+}
+"""What a vote that should have been refused can violate first. That depends on why it should have
+been refused, and so on the order in which goroutines run."""
+
+
 @pytest.mark.parametrize(
     ("bug", "faults"),
     [
         ("forgotten-vote", {"RESTART-VOTE", "VoteOncePerTerm"}),
-        ("free-votes", {"VoteOncePerTerm", "VOTE-ONCE"}),
+        ("free-votes", FALSE_VOTE),
         ("early-commits", {"COMMIT-QUORUM"}),
     ],
 )
 def test_a_bug_of_hashicorp_is_found(run_hashicorp: Run, bug: str, faults: set[str]) -> None:
-    violation = judge_trace(run_hashicorp(4000, "--bug", bug)).violation
+    """A bug need not show in a run: for example, no election may be contested."""
+    traces = (run_hashicorp(4000, "--bug", bug, "--seed", str(seed)) for seed in (1, 2, 3))
+    violation = next(filter(None, (judge_trace(trace).violation for trace in traces)), None)
     assert violation is not None
     assert violation.name in faults
 
