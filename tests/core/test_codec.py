@@ -299,7 +299,7 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
             f"index map key {number}",
             decode_state,
             STATE % (LOG, LEADER.replace('"2"', json.dumps(key), 1), REST),
-            "at $.role.next_index: expected server numbers as keys, found ",
+            f"at $.role.next_index: expected server numbers as keys, found {json.dumps(key)[:30]}",
         )
         for number, key in enumerate(
             ["01", "-1", "+1", "x", "", " 1", "1 ", "1_0", "1.0", "²", "١", "1" * 5000]
@@ -394,11 +394,19 @@ def test_deep_nesting_is_refused_even_if_it_can_be_parsed() -> None:
             decode_entry(parse(f'{{"term": {nested}, "command": ""}}'))
 
 
-def test_data_too_large_to_show_is_refused() -> None:
-    with pytest.raises(CodecError, match=r"^at \$: expected an object"):
-        decode_entry(10**5000)
-    with pytest.raises(CodecError, match=r"^at \$: expected an object, found \[1, 1.*\.\.\.$"):
-        decode_entry([1 for _ in range(1000)])
+@pytest.mark.parametrize(
+    ("data", "shown"),
+    [
+        ("a" * 38, f'"{"a" * 38}"'),
+        ("a" * 39, f'"{"a" * 36}...'),
+        (10**5000, "something too large to show"),
+    ],
+    ids=["fits", "too long", "too large"],
+)
+def test_an_error_shows_at_most_40_characters_of_the_data(data: JSON, shown: str) -> None:
+    with pytest.raises(CodecError) as refusal:
+        decode_entry(data)
+    assert str(refusal.value) == f"at $: expected an object, found {shown}"
 
 
 # --- arbitrary data ----------------------------------------------------------------------------

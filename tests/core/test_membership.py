@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import pytest
 
 from raft_ref import (
@@ -319,11 +317,3 @@ def test_a_target_that_is_removed_meanwhile_gets_no_timeout_now() -> None:
 def test_without_the_feature_a_configuration_entry_has_no_effect() -> None:
     state = NodeState().with_log(Log((Entry(1, None, configuration("1")),)))
     assert members(Config(id=1, servers=frozenset({1, 2})), state) == configuration("12")
-
-
-def test_settings_that_need_others() -> None:
-    config = Config(id=1, servers=frozenset({1}))
-    with pytest.raises(ValueError, match="auto_leave needs joint_consensus"):
-        replace(config, single_server_changes=True, auto_leave=True)
-    with pytest.raises(ValueError, match="members_on_apply needs"):
-        replace(config, members_on_apply=True)

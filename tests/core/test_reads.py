@@ -15,6 +15,8 @@ from raft_ref import (
     IndexMap,
     InstallSnapshot,
     LeaseExpired,
+    PreVote,
+    PreVoteReply,
     QuorumCheck,
     ReadLost,
     ReadReady,
@@ -82,11 +84,6 @@ def test_a_cluster_of_one_answers_at_once() -> None:
 
 def test_a_read_is_refused_by_followers_and_without_the_feature() -> None:
     assert read(led("read_index"), server=2) == read(led()) == [ReadLost(7)]
-
-
-def test_a_server_has_one_kind_of_reads() -> None:
-    with pytest.raises(ValueError, match="not both"):
-        led("read_index", "lease_reads")
 
 
 def test_a_read_waits_for_a_commit_in_the_leaders_term() -> None:
@@ -220,6 +217,15 @@ def test_a_follower_does_not_vote_until_it_loses_contact(restarts: bool) -> None
     assert cluster.receive(late_reply, CANDIDACY) == ()
     cluster.occur(2, ContactLost())
     assert sent(cluster.receive(CANDIDACY)) == [VOTE]
+
+
+def test_a_follower_in_contact_answers_requests_that_cannot_raise_its_term() -> None:
+    cluster = leased()
+    pre_vote = PreVote(source=3, destination=2, term=2, last_log_index=1, last_log_term=1)
+    assert sent(cluster.receive(pre_vote, replace(CANDIDACY, term=1))) == [
+        PreVoteReply(source=2, destination=3, term=1, vote_granted=False),
+        replace(VOTE, term=1, vote_granted=False),
+    ]
 
 
 def test_a_follower_in_contact_votes_in_a_transfer() -> None:

@@ -1,16 +1,34 @@
-"""`Log`, `IndexMap` and `Config`, compared with simple models."""
+"""`Log`, `IndexMap`, the roles and `Config`, compared with simple models."""
 
 from __future__ import annotations
 
+import re
+from dataclasses import replace
 from itertools import product
+from typing import Any
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from model_check.raft.strategies import configs, entries, index_maps, logs
-from raft_ref import Config, Entry, Index, IndexMap, Log, Members, NodeState
+from raft_ref import (
+    Candidate,
+    Config,
+    Entry,
+    Follower,
+    Index,
+    IndexMap,
+    Leader,
+    Log,
+    Members,
+    NodeState,
+    PreCandidate,
+    Role,
+    Window,
+)
 from raft_ref.members import members
+from raft_ref.types import role_name
 
 
 def as_dict(log: Log) -> dict[Index, Entry]:
@@ -74,6 +92,11 @@ def test_a_log_does_not_hold_entries_that_its_snapshot_covers() -> None:
     assert log.entry_at(2) is None
 
 
+def test_the_configuration_index_is_that_of_the_last_such_entry_or_of_the_base() -> None:
+    log = Log((Entry(1, "a"), Entry(1, None, Members.all_voting({1})), Entry(1, "b")), 2, 1)
+    assert [log.configuration_index(until) for until in range(1, 7)] == [2, 2, 2, 4, 4, 4]
+
+
 def test_entries_and_logs_are_ordered_by_all_that_reports_show_of_them() -> None:
     one, two = frozenset({1}), frozenset({2})
     configurations = [Members(one), Members(one, learners=two), Members(one, two), Members(two)]
@@ -128,6 +151,20 @@ def test_servers_of_an_index_map_must_ascend(servers: tuple[int, ...]) -> None:
         IndexMap(tuple((server, 0) for server in servers))
 
 
+# --- roles -------------------------------------------------------------------------------------
+
+
+def test_roles_have_the_names_that_adapters_and_traces_use() -> None:
+    votes = frozenset({1})
+    roles: list[Role] = [
+        Follower(),
+        PreCandidate(votes),
+        Candidate(votes),
+        Leader(IndexMap(), IndexMap()),
+    ]
+    assert list(map(role_name, roles)) == ["follower", "pre_candidate", "candidate", "leader"]
+
+
 # --- Config ------------------------------------------------------------------------------------
 
 
@@ -153,11 +190,30 @@ def test_any_two_majorities_overlap(
         assert one & other & config.servers
 
 
-def test_an_invalid_config_is_refused_with_the_reason() -> None:
-    with pytest.raises(ValueError, match=r"server 4 is not one of the servers \[1, 2\]"):
-        Config(id=4, servers=frozenset({2, 1}))
-    with pytest.raises(ValueError, match="max_entries_per_append must be at least 1, not 0"):
-        Config(id=1, servers=frozenset({1}), max_entries_per_append=0)
-    with pytest.raises(ValueError, match=r"servers must not be negative: \[-1, 1\]"):
-        Config(id=1, servers=frozenset({-1, 1}))
-    assert Config(id=1, servers=frozenset({1}), max_entries_per_append=1).peers == ()
+SMALLEST = Config(id=0, servers=frozenset({0}), max_entries_per_append=1, max_size_per_append=1)
+
+
+def test_a_config_may_have_the_smallest_values() -> None:
+    assert replace(SMALLEST, pipelining=Window(1, 1)).peers == ()
+
+
+@pytest.mark.parametrize(
+    ("changes", "problem"),
+    [
+        ({"servers": frozenset({2, 1})}, "server 0 is not one of the servers [1, 2]"),
+        ({"servers": frozenset({-1, 0})}, "servers must not be negative: [-1, 0]"),
+        ({"max_entries_per_append": 0}, "max_entries_per_append must be at least 1, not 0"),
+        ({"max_size_per_append": 0}, "max_size_per_append must be at least 1, not 0"),
+        ({"read_index": True, "lease_reads": True}, "choose read_index or lease_reads, not both"),
+        ({"single_server_changes": True, "auto_leave": True}, "auto_leave needs joint_consensus"),
+        (
+            {"members_on_apply": True},
+            "members_on_apply needs single_server_changes or joint_consensus",
+        ),
+    ],
+)
+def test_an_invalid_config_is_refused_with_the_reason(
+    changes: dict[str, Any], problem: str
+) -> None:
+    with pytest.raises(ValueError, match=f"^{re.escape(problem)}$"):
+        replace(SMALLEST, **changes)
