@@ -1,52 +1,123 @@
-"""The mutation score of the core: how many small changes of its code the tests notice.
+"""The mutation score of the core: how many small changes of its code ``tests/core`` notices.
 
-``python -m tests.mutation.core`` lets mutmut (configured in pyproject.toml) change the
-pure modules of `raft_ref`, one expression at a time, and run the tests that come to it. Every
-change that no test notices must be explained here; if one is not, the exit code is 1."""
+``python -m tests.mutation.core`` lets mutmut (configured in pyproject.toml) change the pure modules
+of `raft_ref`, one expression at a time, and run the tests that reach the change. The exit code is 1
+if a mutant is neither killed nor explained here, or if an explanation applies to no mutant.
+"""
 
 from __future__ import annotations
 
 import re
 import subprocess
 import sys
-from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
 
-EXPLAINED = {
-    r"cast\(": "a cast does nothing when it is run",
-    r"assert .* is not None": "the words of an assertion that cannot fail",
-    r"PersistentState\(current_term=term, log=state\.log\)": "no vote is the default",
-    r"NodeState\(state\.persistent, commit_index=base": "a follower is the default",
-    r"case RequestVoteReply\(\):": "there is nothing more to check: the case falls through",
-}
-"""By what the changed line looks like: why nothing can notice the change."""
+KILLED = ("killed", "timeout")
+"""mutmut's verdicts on a mutant that made a test fail, or run 15 times as long."""
+
+
+class Mutant(NamedTuple):
+    """A mutant that was not killed."""
+
+    name: str
+    """mutmut's, such as ``raft_ref.node.x_restart__mutmut_7``."""
+    verdict: str
+    diff: str
+
+
+class Explanation(NamedTuple):
+    """Why no test kills some mutants."""
+
+    function: str
+    """The name of the mutated function; empty for any."""
+    line: str
+    """A regular expression for a line of the diff, from its ``+`` or ``-`` on."""
+    why: str
+    verdict: str = "survived"
+
+    def covers(self, mutant: Mutant) -> bool:
+        """Whether ``mutant`` is one of them."""
+        return (
+            mutant.verdict == self.verdict
+            and f"{self.function}__mutmut_" in mutant.name
+            and re.search(f"^{self.line}", mutant.diff, re.MULTILINE) is not None
+        )
+
+
+EXPLANATIONS = (
+    Explanation("", r"\+.*cast\((None|\"XX|\"LIST)", "the type of a cast is not used at run time"),
+    Explanation("parse", r"- +JSON,$", "the type of a cast is not used at run time"),
+    Explanation("", r"- +assert_never\(", "mypy shows that the other cases are exhaustive"),
+    Explanation("", r"\+ +assert .* is not None, ", "the message of an assertion that cannot fail"),
+    Explanation("", r"\+.*Entry\(state\.current_term, None", "NOOP is None"),
+    Explanation("restart", r"\+.*persistent, commit_index=base", "the default role is follower"),
+    Explanation("become_leader", r"- +elected = Transition\(", "`send` stores the role again"),
+    Explanation(
+        "record_match",
+        r"\+ +state = replace\(state, *\)",
+        "with progress `send` stores the role again, and without it no index has changed",
+    ),
+    Explanation("within_window", r"\+ +if room < 0:", "no entries fit into a room of 0 either"),
+    Explanation(
+        "may_compact",
+        r"\+.*snapshot_index <= index <= ",
+        "compacting up to the base gives the same log",
+    ),
+    Explanation(
+        "restore",
+        r"\+.*with_log\(log\), last_applied=index",
+        "the snapshot is then handled as a heartbeat, which raises the commit index to its end",
+    ),
+    Explanation(
+        "record_answer",
+        r"\+.*confirmed <= reply\.round <= ",
+        "`count_answers` drops an answer to the confirmed round",
+    ),
+    Explanation(
+        "promotes_too_early",
+        r"\+.*match_index\.get\(each, (None|1|)\) < ",
+        "a leader has a match index for each peer, and is no learner once its change is committed",
+    ),
+    Explanation(
+        "_decoder",
+        r"\+",
+        "not equivalent, but never run: mutmut imports the module before it switches a mutant on",
+        verdict="no tests",
+    ),
+)
 
 
 def main() -> int:
-    """Run mutmut, print the score, and name what survived without an explanation."""
+    """Run mutmut, and print the score and the mutants that were not killed."""
     subprocess.run(["mutmut", "run"], check=True, stdout=subprocess.DEVNULL)  # noqa: S607
-    results = _mutmut("results", "--all", "true")
-    verdicts = dict(re.findall(r"^\s*(\S+): (.+)$", results, re.MULTILINE))
-    counts = Counter(verdicts.values())
-    survivors = [name for name, verdict in verdicts.items() if verdict != "killed"]
-    unexplained = []
-    for name in survivors:
-        change = _mutmut("show", name)
-        reasons = [reason for line, reason in EXPLAINED.items() if _is_changed(change, line)]
-        print(f"{name}: {verdicts[name]}: {reasons[0] if reasons else 'NOT EXPLAINED'}")
-        if not reasons:
-            unexplained.append(name)
-            print(change)
-    killed, total = counts["killed"], len(verdicts)
+    results = re.findall(r"^\s*(\S+): (.+)$", _mutmut("results", "--all", "true"), re.MULTILINE)
+    left = [
+        Mutant(name, verdict, _mutmut("show", name))
+        for name, verdict in results
+        if verdict not in KILLED
+    ]
+    return 0 if report(len(results), left, EXPLANATIONS) else 1
+
+
+def report(total: int, left: Sequence[Mutant], explanations: Sequence[Explanation]) -> bool:
+    """Print why ``left`` of ``total`` mutants were not killed; return whether all is in order."""
+    unexplained = 0
+    for mutant in left:
+        why = next((each.why for each in explanations if each.covers(mutant)), None)
+        print(f"{mutant.name}: {mutant.verdict}: {why or 'NOT EXPLAINED'}")
+        if why is None:
+            unexplained += 1
+            print(mutant.diff)
+    unused = [each for each in explanations if not any(map(each.covers, left))]
+    for each in unused:
+        print(f"APPLIES TO NO MUTANT: {each}")
+    killed = total - len(left)
     print(
-        f"{killed} of {total} mutants killed ({killed / total:.1%}), "
-        f"{len(survivors) - len(unexplained)} explained, {len(unexplained)} not"
+        f"{killed} of {total} mutants killed ({killed / max(total, 1):.1%}), "
+        f"{len(left) - unexplained} explained, {unexplained} not"
     )
-    return 1 if unexplained or not verdicts else 0
-
-
-def _is_changed(change: str, line: str) -> bool:
-    """Whether a line that is taken away or added looks so."""
-    return re.search(rf"^[-+]\s+.*{line}", change, re.MULTILINE) is not None
+    return total > 0 and not unexplained and not unused
 
 
 def _mutmut(*arguments: str) -> str:
