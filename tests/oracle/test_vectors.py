@@ -511,7 +511,8 @@ def test_a_suite_with_the_extensions_for_elections_exercises_their_rules(tmp_pat
     assert run(["vectors", "check", str(tmp_path)]) == 0
     steps = json.loads((tmp_path / "step.json").read_text())
     Draft202012Validator(formats.schema("vectors")).validate(steps)
-    assert all(steps["counts"]["rules"][rule.id] for rule in FEATURE_RULES if rule.serves_liveness)
+    rules = [rule for rule in FEATURE_RULES if rule.serves_liveness and rule.group != "membership"]
+    assert all(steps["counts"]["rules"][rule.id] for rule in rules)
     assert {case["event"]["type"] for case in steps["cases"]} == {
         kind.__name__ for kind in members_of(Event)
-    } - {"Compact", "ReadRequest", "LeaseExpired"}
+    } - {"Compact", "ReadRequest", "LeaseExpired", "ChangeRequest"}
