@@ -97,7 +97,13 @@ def test_correct_implementations_conform(command: tuple[str, ...], bounds: Bound
         ("forgets-vote", RESTARTS, "VoteOncePerTerm", "RESTART-VOTE"),
         ("ignores-logs", TWO_TERMS, "LeaderCompleteness", "VOTE-UP-TO-DATE"),
         ("truncates", TWO_ENTRIES, "CommitStability", "FOLLOWER-SPLICE-CONFLICT"),
-        ("commits-alone", HEARTBEAT, "LeaderCompleteness", "COMMIT-QUORUM"),
+        pytest.param(
+            "commits-alone",
+            HEARTBEAT,
+            "LeaderCompleteness",
+            "COMMIT-QUORUM",
+            marks=pytest.mark.slow,
+        ),
     ],
 )
 def test_the_first_rule_broken_is_the_diagnosis(

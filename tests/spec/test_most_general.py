@@ -267,10 +267,8 @@ def test_the_rules_are_enough(scope: Scope) -> None:
 
 QUICK = [
     "VOTE-ONCE",
-    "VOTE-SELF",
     "ELECT-QUORUM",
     "LOG-SOURCE",
-    "FOLLOWER-SPLICE-SOURCE",
     "APPLY-COMMITTED",
     "SNAPSHOT-SOURCE",
 ]

@@ -15,20 +15,10 @@ from model_check.studies.tlc import INVARIANTS, TlcMissing, configuration, run_t
 CONFIGURATIONS = [
     Setup(bounds=Bounds(servers=1, max_term=2, max_log=2, restarts=True), properties=()),
     Setup(bounds=Bounds(servers=2, max_term=2, values=1, restarts=True), properties=()),
-    Setup(bounds=Bounds(servers=2, max_log=3, values=1, max_entries=2), properties=()),
-    Setup(
-        bounds=Bounds(servers=2, max_term=2, max_log=2, values=1, conflict_hints=True),
-        properties=(),
-    ),
     Setup(
         bounds=Bounds(servers=2, max_log=2, values=1, window=2, conflict_hints=True), properties=()
     ),
     Setup(bounds=Bounds(max_log=0, restarts=True), properties=()),
-    Setup(bounds=Bounds(disk="async", max_log=0, restarts=True), properties=()),
-    Setup(
-        bounds=Bounds(disk="async", max_writes=2, servers=2, max_term=2, values=1, restarts=True),
-        properties=(),
-    ),
     Setup(bounds=Bounds(disk="async", servers=2, restarts=True), network="once", properties=()),
     Setup(bounds=Bounds(servers=2, restarts=True), network="once", properties=()),
     Setup(bounds=Bounds(max_log=0), network="once", properties=()),
@@ -45,12 +35,8 @@ CONFIGURATIONS = [
 TWO = Bounds(servers=2, max_term=2, values=1)
 THREE = Bounds(max_log=0)
 ELECTIONS = [
-    replace(TWO, noop=True, max_log=2),
     replace(TWO, noop=True, pre_vote=True, check_quorum=True, servers=1, restarts=True),
-    replace(TWO, pre_vote=True, max_term=1, restarts=True),
-    replace(TWO, check_quorum=True),
     replace(THREE, check_quorum=True, sticky=True),
-    replace(TWO, transfer=True),
     replace(TWO, transfer=True, sticky=True, noop=True),
 ]
 CONFIGURATIONS += [Setup(bounds=each, properties=()) for each in ELECTIONS]
@@ -62,6 +48,14 @@ CONFIGURATIONS += [
 LARGER = [
     Bounds(),
     replace(TWO, max_log=2),
+    replace(TWO, max_log=2, conflict_hints=True),
+    Bounds(servers=2, max_log=3, values=1, max_entries=2),
+    replace(THREE, disk="async", restarts=True),
+    replace(TWO, disk="async", max_writes=2, restarts=True),
+    replace(TWO, noop=True, max_log=2),
+    replace(TWO, pre_vote=True, max_term=1, restarts=True),
+    replace(TWO, check_quorum=True),
+    replace(TWO, transfer=True),
     Bounds(servers=2, max_log=3, values=1, window=2),
     Bounds(servers=2, max_log=3, values=1, window=3, conflict_hints=True),
     replace(TWO, pre_vote=True, noop=True),
