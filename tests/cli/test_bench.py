@@ -117,6 +117,7 @@ def test_a_usage_error_is_one_line(
 
 
 @pytest.mark.tlc
+@pytest.mark.slow
 def test_tlc_is_measured_beside_ours(capsys: pytest.CaptureFixture[str]) -> None:
     code = run(["bench", "--size", "small", "--against-tlc", "--json", "-"])
     captured = capsys.readouterr()

@@ -162,6 +162,7 @@ def test_more_renamings_than_can_be_kept_are_not_made_use_of() -> None:
     assert found.notes == ["explored without symmetry: there are more than 80,640 renamings"]
 
 
+@pytest.mark.slow
 def test_a_run_is_shown_as_far_as_it_is_shortened() -> None:
     mutant = MUTANTS["truncate-without-conflict"]
     setup = Setup(bounds=mutant.bounds, properties=mutant.violable, mutant=mutant.id)
@@ -306,6 +307,7 @@ EXPLORED = {
 
 @pytest.mark.parametrize("deadline", [out_of_time_when, interrupted_when])
 @pytest.mark.parametrize("phase", EXPLORED)
+@pytest.mark.slow
 def test_an_exploration_ends_in_every_phase(phase: str, deadline: object) -> None:
     assert callable(deadline)
     bug, bounds, verdict = EXPLORED[phase]

@@ -23,6 +23,7 @@ def report_of(capsys: pytest.CaptureFixture[str], *arguments: str) -> Any:
     return report
 
 
+@pytest.mark.slow
 def test_raft_ref_is_measured(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -154,6 +154,7 @@ TestExtendedClusters.settings = settings(TestClusters.settings, max_examples=100
 
 @given(leader_terms(3))
 @settings(max_examples=400)
+@pytest.mark.slow
 def test_successive_leaders_of_three_servers(history: list[LeaderTerm]) -> None:
     play(3, history)
 

@@ -152,6 +152,7 @@ def simulated_by_command(
     return code, report
 
 
+@pytest.mark.slow
 def test_the_number_of_jobs_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["--runs", "25", "--seed", "7", "--traces-every", "20"]
     code, alone = simulated_by_command([*arguments, "--jobs", "1"], capsys)

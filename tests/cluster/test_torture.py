@@ -205,6 +205,7 @@ def test_events_that_never_happened_are_reported() -> None:
 # --- whole runs ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_short_run_holds_and_its_files_can_be_judged(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -69,6 +69,7 @@ def test_a_renamed_step_is_a_step_also_while_messages_wait_for_a_write(*, rules:
         state = after
 
 
+@pytest.mark.slow
 def test_the_properties_hold_in_two_terms_with_entries() -> None:
     assert figures(Setup(bounds=ENTRIES), "compiled")[0] > 100_000
 

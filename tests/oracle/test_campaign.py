@@ -113,6 +113,7 @@ class Recording(RaftNode):
         }
 
 
+@pytest.mark.slow
 def test_a_cover_takes_every_local_step_in_runs_that_are_possible() -> None:
     bounds = Bounds(values=1, restarts=True)
     explored, covered = Recording(bounds), Recording(bounds)

@@ -133,6 +133,7 @@ def test_etcd_without_a_rule_is_caught_behind_its_pre_votes(
 @pytest.mark.parametrize(
     "options", [PRE_VOTE, (*PRE_VOTE, LARGE_MESSAGES)], ids=["small messages", "any"]
 )
+@pytest.mark.slow
 def test_etcd_with_pre_votes_conforms_without_shortfalls(
     options: tuple[tuple[str, str], ...], build: Build
 ) -> None:
@@ -214,6 +215,7 @@ def test_canonical_raft_commits_entries_of_older_terms_by_counting(build: Build)
     assert [len(each.run.moments) for each in result.findings[2:]] == [8, 14]
 
 
+@pytest.mark.slow
 def test_canonical_raft_is_caught_in_a_campaign(build: Build) -> None:
     result = play(build("canonical_raft"), "mutants")
     assert result.verdict == "violates"
@@ -234,6 +236,7 @@ def test_pysyncobj_forgets_its_vote(build: Build) -> None:
     assert broken(result) == ("ElectionSafety", "RESTART-TERM")
 
 
+@pytest.mark.slow
 def test_pysyncobj_of_today_remembers_its_vote(build: Build) -> None:
     result = explore(build("pysyncobj"), RESTART, network="fifo", max_in_flight=1)
     assert result.verdict == "conforms"
@@ -271,6 +274,7 @@ def test_pysyncobj_sends_less_than_before(build: Build) -> None:
     assert (len(finding.run.moments), result.exploration.states) == (19, 16_270)
 
 
+@pytest.mark.slow
 def test_pyraftlog_commits_what_nobody_else_holds(build: Build) -> None:
     bounds = Bounds(max_term=2, values=1, heartbeats=False)
     result = explore(build("pyraftlog"), bounds, properties=FIGURE_3, eager=True)
@@ -282,6 +286,7 @@ def test_pyraftlog_forgets_its_vote(build: Build) -> None:
     assert broken(result) == ("ElectionSafety", "RESTART-TERM")
 
 
+@pytest.mark.slow
 def test_raftos_forgets_its_vote(build: Build) -> None:
     result = explore(build("raftos"), RESTART, properties=FIGURE_3)
     assert broken(result) == ("ElectionSafety", "RESTART-VOTE")

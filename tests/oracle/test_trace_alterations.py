@@ -56,6 +56,7 @@ def listed() -> Iterator[str]:
         yield f"{alteration}: {reason_for(alteration, REASONS_NATIVE)}"
 
 
+@pytest.mark.slow
 def test_accepted_alterations_of_a_recorded_trace_are_listed_with_reasons() -> None:
     found = list(listed())
     assert found == LISTING.read_text("utf-8").splitlines()
@@ -102,6 +103,7 @@ def test_accepted_alterations_have_reasons() -> None:
     require_reasons(25, 1)
 
 
+@pytest.mark.slow
 def test_accepted_alterations_in_the_format_of_etcd_have_reasons() -> None:
     require_reasons_of_etcd(15, 3)
 

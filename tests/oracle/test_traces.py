@@ -139,6 +139,7 @@ def _kept(state: NodeState, **fields: Any) -> NodeState:
 
 @given(st.integers(0, 999), st.lists(st.tuples(st.integers(0, 79), st.sampled_from(VARIATIONS))))
 @settings(max_examples=200, deadline=None)
+@pytest.mark.slow
 def test_the_first_step_that_breaks_a_rule_is_found(
     seed: int, changes: list[tuple[int, Callable[[NodeState], NodeState]]]
 ) -> None:

@@ -210,6 +210,7 @@ def require_no_line(traces: Iterable[list[bytes]]) -> None:
             assert found.violation is None, lines[number]
 
 
+@pytest.mark.slow
 def test_any_line_may_be_missing() -> None:
     require_no_line([*map(lines_of, APART), random_trace(3, 60, 1), random_trace(3, 60, 2)])
 

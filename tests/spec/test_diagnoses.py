@@ -225,6 +225,7 @@ def _verdicts(item: Property, steps: list[RaftStep]) -> Iterator[str | None]:
 
 
 @pytest.mark.parametrize("item", PROPERTIES, ids=lambda item: item.name)
+@pytest.mark.slow
 def test_the_explanation_of_any_violation_reads_well(item: Property) -> None:
     explanations: list[str] = []
 

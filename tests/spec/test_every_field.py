@@ -365,6 +365,7 @@ def test_a_judged_state_shows_every_field_of_the_server() -> None:
         ]
 
 
+@pytest.mark.slow
 def test_strategies_vary_every_field() -> None:
     states = drawn(strategies.node_states(replace(EXTENDED, servers=frozenset(range(1, 6)))))
     found: dict[type, list[object]] = {}

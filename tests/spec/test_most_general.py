@@ -111,9 +111,8 @@ def allowed(guards: list[Rule], before: MonitorState, event: Event) -> set[NodeS
     }
 
 
-@pytest.mark.parametrize(
-    "without", [None, *(pytest.param(rule.id, marks=pytest.mark.slow) for rule in BASIC_GUARDS)]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("without", [None, *(rule.id for rule in BASIC_GUARDS)])
 def test_it_does_all_that_the_rules_allow(without: str | None) -> None:
     """As much as plain trial of all states finds, but for what it may do by itself later."""
     guards = [rule for rule in BASIC_GUARDS if rule.id != without]
@@ -342,6 +341,7 @@ def validated(text: str) -> dict[str, Any]:
     return report
 
 
+@pytest.mark.slow
 def test_necessary_shows_the_run(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["rules", "necessary", "--id", "ELECT-CANDIDATE"]
     assert run(arguments) == 0

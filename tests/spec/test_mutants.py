@@ -130,6 +130,7 @@ def test_the_checker_gives_the_expected_verdict(name: str) -> None:
         for name in PROPERTY_NAMES
     ],
 )
+@pytest.mark.slow
 def test_without_this_property_a_mutant_survives(name: str) -> None:
     """So every property is needed."""
     assert run_mutant(MUTANTS[ALONE[name]]).killed_by == name

@@ -486,6 +486,7 @@ def test_the_profiles_are_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert report["profiles"]["paper"] == []
 
 
+@pytest.mark.slow
 def test_check_names_the_first_rule_that_a_mutant_breaks(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

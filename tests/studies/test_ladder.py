@@ -245,6 +245,7 @@ def test_conforms_carries_its_detection_power_everywhere(
     assert "vote-sent-before-it-is-durable" in power["missed"]
 
 
+@pytest.mark.slow
 def test_a_finding_with_other_servers_is_saved_and_replayed(only: Callable[..., None]) -> None:
     only("four-servers")
     options = ["--option", "mutant=quorum-is-half", "--save-schedule", "run.txt"]
