@@ -66,7 +66,8 @@ SNAPSHOT = InstallSnapshot(
     ],
 )
 def test_a_message_at_the_limits_is_handled(message: Message) -> None:
-    step(SERVER_1, NodeState(), Receive(message))
+    state = step(SERVER_1, NodeState(), Receive(message)).state
+    assert state.current_term == (0 if isinstance(message, PreVote) else message.term)
 
 
 UP_TO_TERM = "from 1 to the message's term 3"

@@ -89,8 +89,8 @@ FALSE_VOTE = {
     # Otherwise the leader that it elects.
     *("ELECT-QUORUM", "ElectionSafety", "LeaderCompleteness"),
 }
-"""What a vote that should have been refused can violate first. That depends on why it should have
-been refused, and so on the order in which goroutines run."""
+"""The rules and properties that a wrongly granted vote can violate. Which one is violated first
+depends on the order in which goroutines run."""
 
 
 @pytest.mark.parametrize(
