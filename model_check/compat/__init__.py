@@ -1,0 +1,1 @@
+"""Everything that `model_check` keeps only for earlier releases."""

@@ -1,0 +1,1 @@
+"""Everything that `raft_ref` keeps only for earlier releases."""

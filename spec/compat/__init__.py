@@ -1,0 +1,1 @@
+"""Everything that `spec` keeps only for earlier releases."""
