@@ -1,4 +1,4 @@
-"""Traces in the format of etcd: random runs of the core, and traces by etcd if they are there."""
+"""Traces in the format of etcd: random runs of the core, and recordings of etcd's Raft."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
 from spec.monitor.profiles import ETCD
 from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
-from tests.support.paths import TRACES
+from tests.support.paths import ROOT, TRACES
 from tests.support.recorded_runs import placed
 
 Json: TypeAlias = dict[str, Any]
@@ -236,6 +236,17 @@ def test_traces_by_etcd_conform_to_their_end(name: str) -> None:
     found = verdict_on(written_by_etcd(name))
     assert (found.violation, found.reason) == (None, None)
     assert found.matched == len(found.trace.steps)
+
+
+EXAMPLE = ROOT / "../shared/traces/etcd/example.ndjson"
+"""The trace that etcd-io/raft ships with its TLA+ model. It is not ours, and so is not here."""
+
+
+@pytest.mark.skipif(not EXAMPLE.exists(), reason="needs ../shared/traces/etcd/example.ndjson")
+def test_the_example_that_etcd_ships_conforms_to_its_end() -> None:
+    found = verdict_on(EXAMPLE.read_bytes().splitlines(keepends=True))
+    assert (found.violation, found.reason) == (None, None)
+    assert found.matched == len(found.trace.steps) > 0
 
 
 @pytest.mark.parametrize(

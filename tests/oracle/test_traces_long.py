@@ -12,8 +12,9 @@ from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.native.reader import read as read_native
 from model_check.oracle.traces.steps import TraceStep
 from raft_ref import AppendEntries, Entry
+from spec.monitor.profiles import ETCD
 from spec.observation import shared_log
-from tests.support.etcd_traces import random_etcd_trace
+from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import CALM, placed, random_trace
 
@@ -37,6 +38,16 @@ def test_spilling_changes_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     in_memory = verdicts()
     spill_early(monkeypatch)
     assert verdicts() == in_memory
+
+
+def test_a_recording_of_etcd_that_spills_conforms_to_its_end(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    spill_early(monkeypatch)
+    trace = read_etcd(placed(written_by_etcd("interaction_slow_follower_after_compaction")))
+    found = judge_trace(trace, ETCD)
+    assert (found.violation, found.reason) == (None, None)
+    assert found.matched == len(trace.steps) > 2 * spilling.PAGE
 
 
 def test_steps_messages_and_entries_leave_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:

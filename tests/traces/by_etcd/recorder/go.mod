@@ -1,5 +1,0 @@
-module etcdtraced
-
-go 1.23
-
-require go.etcd.io/raft/v3 v3.6.0
