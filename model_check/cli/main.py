@@ -52,6 +52,7 @@ _PLACES = {
     "conform replay": "model_check.cli.schedule:conform_replay_command",
     "schedule": "model_check.cli.schedule:schedule_command",
     "adapter": "model_check.cli.adapter:adapter_command",
+    "toy": "model_check.cli.toy:toy_command",
     "trace": "model_check.cli.trace:trace_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",
     "mutants": "model_check.cli.mutants:mutants_command",

@@ -18,6 +18,11 @@ EXIT_INTERNAL = 70
 def main() -> NoReturn:
     """Run the command line of this process, and exit with its exit code."""
     try:
+        if sys.argv[1:] == ["toy"]:  # an adapter is started often, and needs nothing of the checker
+            from raft_ref.examples import toy
+
+            toy.main()
+            sys.exit(0)
         find_ours_first()
         # Imported only after the path is set; a failed import is an internal error, too.
         from model_check.cli.main import main as command_line

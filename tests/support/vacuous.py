@@ -26,9 +26,8 @@ RENAMED: dict[str, Callable[[str], str]] = {
 
 def toy() -> dict[str, Any]:
     """The toy, without the loop that reads requests."""
-    source, _, _ = TOY.read_text().partition("\nfor line in sys.stdin:")
     names: dict[str, Any] = {}
-    exec(compile(source, str(TOY), "exec"), names)  # noqa: S102 - our own
+    exec(compile(TOY.read_text(), str(TOY), "exec"), names)  # noqa: S102 - our own
     return names
 
 

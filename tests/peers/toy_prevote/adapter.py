@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The toy of ``tests/peers/toy`` with a pre-vote before each election, and its adapter.
+"""The toy of ``raft_ref/examples`` with a pre-vote before each election, and its adapter.
 
 It needs only the standard library. ``--option bug=NAME`` enables one of `BUGS`.
 """

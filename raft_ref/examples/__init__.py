@@ -1,0 +1,1 @@
+"""Programs to read, run and copy. Each is one file, and needs only the standard library."""
