@@ -187,4 +187,6 @@ async def _write(writer: asyncio.StreamWriter, content: bytes) -> None:
 def _limit_unsent(writer: asyncio.StreamWriter) -> None:
     if sys.platform == "linux":
         connected: socket.socket = writer.get_extra_info("socket")
-        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, MAX_UNSENT)
+        # Python lacks the name if it was built with old headers, as conda-forge's is.
+        option = getattr(socket, "TCP_NOTSENT_LOWAT", 25)
+        connected.setsockopt(socket.IPPROTO_TCP, option, MAX_UNSENT)
