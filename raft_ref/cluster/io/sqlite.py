@@ -15,6 +15,10 @@ write, and a database that was replaced by an older copy, or removed with all fi
 
 The database is locked while a server uses it. It records the server, the cluster and the cluster's
 members, and a server does not start with the database of another server or cluster.
+
+Every format records its number in the column ``format`` of the table ``identity``, which is read
+before anything else. A database of an unknown format is refused, and not changed. One of an earlier
+format is verified, and then migrated in one transaction (see `raft_ref.compat.storage`).
 """
 
 from __future__ import annotations
@@ -24,12 +28,14 @@ import json
 import os
 import sqlite3
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from zlib import crc32
 
+from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.wal_check import find_damage
 from raft_ref.cluster.server.storage import Change, Identity, StorageError
+from raft_ref.compat.storage import MIGRATIONS
 from raft_ref.types import Entry, Log, NodeId, PersistentState
 
 _SCHEMA = """
@@ -55,13 +61,15 @@ CREATE TABLE entry (
 """
 _FORMAT = 2
 
+_log = EventLog("storage")
+
 
 class SqliteStorage:
     """Reads the persistent state of one server, and saves its changes.
 
     Raises:
-        StorageError: if the database is damaged, in use, of another server or another cluster, or
-            cannot be used.
+        StorageError: if the database is damaged, in use, of another server or another cluster, of
+            an unknown format, or cannot be used.
     """
 
     def __init__(self, path: Path, identity: Identity) -> None:
@@ -71,15 +79,20 @@ class SqliteStorage:
                 self._create(identity)
             elif path.stat().st_size == 0:
                 raise self._damaged("it is empty")
+            else:
+                self._refuse_unknown_format()
             if problem := find_damage(_beside(path, "-wal")):
                 raise self._damaged(problem)
             self._database = sqlite3.connect(
                 path, isolation_level=None, check_same_thread=False, timeout=0
             )
             try:
-                self._prepare(identity)
+                version = self._prepare(identity)
                 self.persistent = PersistentState(*self._read_vote(), self._read_log())
                 self.note = self._read_note()
+                if version < _FORMAT:  # only now: a database that is refused stays as it is
+                    self._migrate(version, identity)
+                self._require_cluster(identity)
             except BaseException:
                 self._database.close()
                 raise
@@ -127,9 +140,48 @@ class SqliteStorage:
         new.replace(self._path)
         _sync_directory(self._path.parent)
 
-    def _prepare(self, identity: Identity) -> None:
+    def _refuse_unknown_format(self) -> None:
+        """Read the format without writing: closing a connection that may write is a checkpoint.
+
+        If it cannot be read like this, `_prepare` finds out why.
+        """
+        log, index = _beside(self._path, "-wal"), _beside(self._path, "-shm")
+        # Without "immutable", SQLite would create a write-ahead log; with it, it ignores one.
+        mode = "mode=ro" if log.exists() else "immutable=1"
+        address, had_index = f"{self._path.absolute().as_uri()}?{mode}", index.exists()
+        try:
+            with (
+                suppress(sqlite3.Error, UnicodeDecodeError),
+                closing(sqlite3.connect(address, uri=True, timeout=0)) as database,
+            ):
+                self._read_format(database)
+        finally:
+            if not had_index:  # a reader leaves it behind, and servers do not use it
+                with suppress(OSError):
+                    index.unlink()
+
+    def _read_format(self, database: sqlite3.Connection) -> int | None:
+        """The format, which is a known one; None if there is no record of it."""
+        row = database.execute("SELECT format FROM identity").fetchone()
+        if row is None:
+            return None
+        (version,) = row
+        if version == _FORMAT or version in MIGRATIONS:
+            return int(version)
+        is_newer = isinstance(version, int) and version > _FORMAT
+        raise StorageError(
+            f"{self._path} was written by {'a newer' if is_newer else 'an unknown'} raft-ref, in "
+            f"format {version!r}; this one supports formats {min(MIGRATIONS)} to {_FORMAT}: run "
+            "the release that wrote it, or a later one"
+        )
+
+    def _prepare(self, identity: Identity) -> int:
+        """Lock the database, and check its structure and its server; returns its format."""
         execute = self._database.execute
         execute("PRAGMA locking_mode = EXCLUSIVE")
+        version = self._read_format(self._database)
+        if version is None:
+            raise self._damaged("it does not record its server")
         execute("PRAGMA journal_mode = WAL")
         execute("PRAGMA synchronous = FULL")
         execute("PRAGMA fullfsync = ON")  # where fsync alone does not reach the disk
@@ -138,21 +190,30 @@ class SqliteStorage:
         (verdict,) = execute("PRAGMA integrity_check(1)").fetchone()
         if verdict != "ok":
             raise self._damaged(" ".join(str(verdict).split()))
-        self._require_identity(identity)
-
-    def _require_identity(self, identity: Identity) -> None:
-        found = self._database.execute("SELECT server, format, cluster, members FROM identity")
-        row = found.fetchone()
-        if row is None:
-            raise self._damaged("it does not record its server")
-        owner, version, cluster, members = row
-        if version > _FORMAT:
-            raise StorageError(
-                f"{self._path} was written by a newer raft-ref, in format {version}; this one "
-                f"supports format {_FORMAT}"
-            )
+        (owner,) = execute("SELECT server FROM identity").fetchone()
         if owner != identity.server:
             raise self._of_another(f"server {owner}", f"server {identity.server}", "id, directory")
+        return version
+
+    def _migrate(self, version: int, identity: Identity) -> None:
+        """After an error, the caller closes the database, which rolls the transaction back."""
+        with self._storage_errors("migrate"):
+            self._database.execute("BEGIN IMMEDIATE")
+            for each in range(version, _FORMAT):
+                MIGRATIONS[each](self._database, identity.cluster, _members(identity))
+            self._database.execute("COMMIT")
+        _log.info(
+            "database migrated",
+            path=str(self._path),
+            from_format=version,
+            to_format=_FORMAT,
+            cluster=identity.cluster,
+            members=identity.members,
+        )
+
+    def _require_cluster(self, identity: Identity) -> None:
+        found = self._database.execute("SELECT cluster, members FROM identity")
+        cluster, members = found.fetchone()
         if cluster != identity.cluster:
             raise self._of_another(
                 f"cluster {cluster!r}", f"cluster {identity.cluster!r}", "cluster, directory"
