@@ -41,10 +41,13 @@ def watch(cluster: LocalCluster, max_seconds: float | None) -> None:
         ServiceError: if all its servers have ended.
     """
     end = None if max_seconds is None else time.monotonic() + max_seconds
+    first = cluster.members[1]
+    for problem in first.settings.warnings:
+        click.echo(f"warning: {first.path}: {problem}", err=True)
     with cluster:
         for member in cluster.members.values():
             click.echo(f"{member} serves clients at {member.settings.client}")
-        port = cluster.members[1].settings.client.port
+        port = first.settings.client.port
         click.echo(f"try: redis-cli -p {port} set color blue; Ctrl-C stops the cluster")
         try:
             _show(cluster, end)

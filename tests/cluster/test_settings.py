@@ -67,11 +67,10 @@ def test_timing_can_be_set(tmp_path: Path) -> None:
             "must be longer than 0, and finite",
         ),
         (
-            SHORTEST.replace('secret = "s"\n', "") + SERVERS,
-            "servers cannot authenticate each other: give",
+            SHORTEST.replace('secret = "s"\n', "") + SERVERS.replace("127.0.0.1", "192.0.2.1"),
+            "servers cannot authenticate each other, and other machines can reach servers.1",
         ),
-        (SHORTEST.replace('cluster = "c"\n', "") + SERVERS, "missing required field `cluster`"),
-        (SHORTEST.replace('"c"', '""') + SERVERS, "length >= 1 - at `$.cluster`"),
+        (SHORTEST.replace('"c"', "1") + SERVERS, "Expected `str`, got `int` - at `$.cluster`"),
         (SHORTEST + SERVERS + "[clients]\nmaxclients = 0\n", "maxclients must be at least 1"),
         (
             SHORTEST + SERVERS + "[clients]\nmaxclient = 1\n",

@@ -32,6 +32,8 @@ def serve(settings: Settings) -> None:
         ServiceError: if it cannot start or continue.
     """
     with json_logs(settings.config.id, sys.stderr):
+        for problem in settings.warnings:
+            _log.warning("settings should be changed", problem=problem)
         try:
             _make_directory(settings.directory)
             asyncio.run(_serve(settings))

@@ -29,11 +29,11 @@
     key = "server.key"
     authority = "authority.pem"
 
-Servers need a secret, certificates, or both. A secret authenticates servers when a connection is
-opened (see `handshake`), but neither encrypts the connection nor protects it from modification.
-Certificates do all three. Therefore an address that is not loopback is refused, unless it is for
-servers with certificates, or ``insecure = true`` declares the network trusted. Clients are not
-authenticated.
+Servers need a secret, certificates, or both; with neither, one starts only on loopback, and warns.
+A secret authenticates servers when a connection is opened (see `handshake`), but neither encrypts
+the connection nor protects it from modification. Certificates do all three. Therefore an address
+that is not loopback is refused, unless it is for servers with certificates, or ``insecure = true``
+declares the network trusted. Clients are not authenticated.
 
 The name of the cluster and the numbers of its servers are stored with a server's state, so a server
 does not start with the directory of another cluster. ``raft-ref cluster run`` chooses a random
@@ -42,9 +42,10 @@ name.
 
 from __future__ import annotations
 
+import shlex
 import tomllib
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from ipaddress import ip_address
 from pathlib import Path
 from types import MappingProxyType
@@ -57,6 +58,7 @@ from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, client_limits
 from raft_ref.cluster.server.replication import replicating
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Timing
+from raft_ref.compat.settings import upgrade_settings
 from raft_ref.config import Config
 from raft_ref.types import NodeId
 
@@ -114,9 +116,11 @@ class Settings:
     trace: bool
     metrics: Address | None
     certificates: Certificates | None
-    secret: Path | None
-    """A file. Required unless there are certificates, or only one server."""
-    limits: ClientLimits
+    secret: Path | None = None
+    """A file with the secret that all servers share."""
+    limits: ClientLimits = field(default_factory=ClientLimits)
+    warnings: tuple[str, ...] = ()
+    """The settings that should be changed, each with how."""
 
     @property
     def identity(self) -> Identity:
@@ -164,8 +168,9 @@ def read_settings(path: Path, options: Options = MappingProxyType({})) -> Settin
         SettingsError: if they cannot be used.
     """
     try:
-        found = msgspec.convert(tomllib.loads(path.read_text("utf-8")), _File)
-        return _settings(_with_options(found, options), path.parent)
+        content, warnings = upgrade_settings(tomllib.loads(path.read_text("utf-8")), MAX_CLUSTER)
+        found = _with_options(msgspec.convert(content, _File), options)
+        return _settings(found, path.parent, warnings)
     except OSError as error:
         raise SettingsError(f"cannot read {path}: {error.strerror}") from None
     except (ValueError, TypeError, msgspec.ValidationError) as error:
@@ -182,7 +187,7 @@ def _with_options(found: _File, options: Options) -> _File:
     )
 
 
-def _settings(found: _File, base: Path) -> Settings:
+def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
     servers = {_server(name): _address(text) for name, text in found.servers.items()}
     if len(servers) < len(found.servers):
         raise ValueError("[servers] names a server twice")
@@ -192,10 +197,10 @@ def _settings(found: _File, base: Path) -> Settings:
     client = _address(found.client)
     metrics = None if found.metrics is None else _address(found.metrics)
     if len(servers) > 1 and found.secret is None and found.tls is None:
-        raise ValueError(
-            "servers cannot authenticate each other: give all of them the same secret (secret = "
-            "FILE; head -c 32 /dev/urandom | base64 makes one), or certificates ([tls])"
-        )
+        if not servers[found.id].is_loopback:
+            where = f"servers.{found.id} = {str(servers[found.id])!r}"
+            raise ValueError(_no_secret(f"other machines can reach {where}", base))
+        warnings = [*warnings, _no_secret("any process on this machine can act as one", base)]
     if not found.insecure:
         _require_loopback("client", client)
         if found.tls is None:
@@ -214,6 +219,17 @@ def _settings(found: _File, base: Path) -> Settings:
         certificates=None if found.tls is None else _certificates(found.tls, base),
         secret=None if found.secret is None else base / found.secret,
         limits=client_limits(found.clients),
+        warnings=tuple(warnings),
+    )
+
+
+def _no_secret(consequence: str, base: Path) -> str:
+    file = shlex.quote(str(base / SECRET))
+    return (
+        f"servers cannot authenticate each other, and {consequence}: add the line "
+        f'secret = "{SECRET}" at the top of the settings of all servers, and give each a copy of '
+        f"the file that (umask 077; head -c 32 /dev/urandom | base64 > {file}) makes; or use "
+        "certificates ([tls])"
     )
 
 

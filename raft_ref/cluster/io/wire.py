@@ -74,7 +74,8 @@ LENGTH_SIZE = 4
 _TLS_HANDSHAKE = b"\x16\x03"
 """The first bytes of every TLS connection. As a length they would be too large."""
 
-_Node = Annotated[int, Meta(ge=0, lt=2**53)]
+_Node = Annotated[int, Meta(ge=0, le=2**63 - 1)]
+"""The number of a server: any that its database can store."""
 _Limited = Annotated[int, Meta(ge=0, le=MAX_NUMBER)]
 """A term or an index."""
 _Number = Annotated[int, Meta(ge=0, lt=2**53)]
