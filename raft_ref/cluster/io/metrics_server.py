@@ -1,14 +1,19 @@
 """The HTTP server for Prometheus, with limits on the number of connections and their duration.
 
 The server in `prometheus_client` starts a thread for each connection without a limit, and waits for
-a request without a timeout.
+a request without a timeout. So only its WSGI application is used, which negotiates format and
+compression, and selects metrics by ``?name[]=``.
 """
 
 from __future__ import annotations
 
 import asyncio
+import sys
+from email.parser import BytesHeaderParser
+from io import BytesIO
+from wsgiref.handlers import SimpleHandler
 
-from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest
+from prometheus_client import CollectorRegistry, make_wsgi_app
 
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.settings import Address
@@ -31,9 +36,7 @@ async def serve_metrics(address: Address, registry: CollectorRegistry) -> asynci
         try:
             if not room.locked():
                 async with room, asyncio.timeout(MAX_DURATION):
-                    await reader.readuntil(b"\r\n\r\n")
-                    head = f"HTTP/1.0 200 OK\r\nContent-Type: {CONTENT_TYPE_LATEST}\r\n\r\n"
-                    writer.write(head.encode() + generate_latest(registry))
+                    writer.write(_response(await reader.readuntil(b"\r\n\r\n"), registry))
                     await writer.drain()
         except (OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
             writer.transport.abort()  # `close` would wait until the client has read everything
@@ -42,3 +45,20 @@ async def serve_metrics(address: Address, registry: CollectorRegistry) -> asynci
             writer.close()
 
     return await asyncio.start_server(answer, *address)
+
+
+def _response(request: bytes, registry: CollectorRegistry) -> bytes:
+    """The response to the head of a request, whatever its method and path."""
+    line, _, rest = request.partition(b"\r\n")
+    headers = BytesHeaderParser().parsebytes(rest)
+    environment = {
+        "REQUEST_METHOD": "GET",
+        "PATH_INFO": "/metrics",
+        "SERVER_PROTOCOL": "HTTP/1.0",
+        "QUERY_STRING": line.decode("latin-1").partition("?")[2].partition(" ")[0],
+        "HTTP_ACCEPT": ",".join(map(str, headers.get_all("Accept", []))),
+        "HTTP_ACCEPT_ENCODING": ",".join(map(str, headers.get_all("Accept-Encoding", []))),
+    }
+    response = BytesIO()
+    SimpleHandler(BytesIO(), response, sys.stderr, environment).run(make_wsgi_app(registry))
+    return response.getvalue()
