@@ -11,9 +11,10 @@
                                           <- Welcome, or Refusal with the reason
 
 Challenge and Proof are omitted if the servers share no secret. Then they are authenticated by their
-certificates (see `tls`). A proof is an HMAC-SHA256 under the secret. It covers the role (connecting
-or accepting), the hello, and the nonce of the accepting server. So it is valid for one direction of
-one connection between two servers, and cannot be replayed, reflected, or relayed to a third server.
+certificates (see `tls`), or not at all, which `settings` allows only on loopback. A proof is an
+HMAC-SHA256 under the secret. It covers the role (connecting or accepting), the hello, and the nonce
+of the accepting server. So it is valid for one direction of one connection between two servers, and
+cannot be replayed, reflected, or relayed to a third server.
 
 The secret proves that a peer belongs to the cluster, but not which server it is: any holder can
 claim to be any member. A certificate is issued for one server. The handshake authenticates the peer
@@ -31,6 +32,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable
+from contextlib import suppress
 from hashlib import sha256
 from hmac import compare_digest, digest
 from typing import Annotated, TypeAlias
@@ -47,20 +49,31 @@ NONCE_SIZE = 32
 MAX_HANDSHAKE = 4096
 """The longest frame of a handshake, in bytes."""
 
+SAME_RELEASE = "run the same release of raft-ref on all servers: stop all, upgrade, and start them"
+"""The remedy for servers that use different versions of the protocol."""
+
 _Nonce = Annotated[bytes, Meta(min_length=NONCE_SIZE, max_length=NONCE_SIZE)]
+_Version = Annotated[int, Meta(ge=0, lt=2**31)]
 _Digest = Annotated[bytes, Meta(min_length=32, max_length=32)]
 
 
 class Hello(Struct, frozen=True, tag="hello", forbid_unknown_fields=True):
     """The first frame of a connection: the identity and configuration of the connecting server."""
 
-    version: Annotated[int, Meta(ge=0, lt=2**31)]
+    version: _Version
     """The version of the frames that follow; see `frames.VERSION`."""
     cluster: str
     members: tuple[NodeId, ...]
     source: NodeId
     destination: NodeId
     nonce: _Nonce
+
+
+class _AnyHello(Struct, frozen=True, tag="hello"):
+    """The fields of a hello in every version."""
+
+    version: _Version
+    source: NodeId
 
 
 class Challenge(Struct, frozen=True, tag="challenge", forbid_unknown_fields=True):
@@ -90,6 +103,7 @@ _Step: TypeAlias = Hello | Challenge | PeerProof | Welcome | HandshakeRefusal
 
 _encoder = msgspec.json.Encoder()
 _decoder: msgspec.json.Decoder[_Step] = msgspec.json.Decoder(_Step)
+_UNREADABLE = (msgspec.DecodeError, UnicodeDecodeError, RecursionError)
 
 
 class Refused(Exception):
@@ -186,11 +200,7 @@ class Accepting:
         if not self._is_certified(hello.source):
             raise Malformed(f"the certificate is not that of server {hello.source}")
         if hello.version != VERSION:
-            raise Refused(
-                f"server {hello.source} uses version {hello.version} of the protocol between "
-                f"servers, and server {this.server} version {VERSION}: run the same release of "
-                "raft-ref on all servers"
-            )
+            raise Refused(_other_version(hello, f"server {this.server}"))
         if hello.cluster != this.cluster:
             raise Refused(
                 f"server {hello.source} belongs to cluster {hello.cluster!r}, and server "
@@ -223,8 +233,19 @@ def _proof(secret: bytes, role: bytes, hello: bytes, nonce: bytes) -> bytes:
     return digest(secret, b"raft-ref " + role + sha256(hello).digest() + nonce, "sha256")
 
 
+def _other_version(hello: Hello | _AnyHello, this: str) -> str:
+    return (
+        f"server {hello.source} uses version {hello.version} of the protocol between servers, and "
+        f"{this} version {VERSION}: {SAME_RELEASE}"
+    )
+
+
 def _decode(content: bytes) -> _Step:
     try:
         return _decoder.decode(content)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+    except _UNREADABLE as error:
+        with suppress(*_UNREADABLE):
+            hello = msgspec.json.decode(content, type=_AnyHello)
+            if hello.version != VERSION:  # not `Refused`, since the peer is not authenticated
+                raise Malformed(_other_version(hello, "this server")) from None
         raise Malformed(f"not a handshake: {error}") from None

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from raft_ref.cluster.io import wire
-from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Connecting, Refused
+from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, SAME_RELEASE, Connecting, Refused
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.settings import Settings
@@ -44,6 +44,11 @@ FIRST_PAUSE: Seconds = 0.05
 """The pause after the first attempt to connect. It doubles up to `MAX_PAUSE`."""
 
 MAX_PAUSE: Seconds = 1.0
+
+_UNANSWERED = (
+    "the peer closed the connection, and its log may say why; if it runs another release, "
+    + SAME_RELEASE
+)
 
 _log = EventLog("transport")
 
@@ -118,7 +123,11 @@ class PeerSender:
             self.metrics.untrusted.inc()
             _log.warning("handshake failed", peer=self.peer, problem=str(error))
             return 0.0
-        except (asyncio.IncompleteReadError, OSError) as error:
+        except asyncio.IncompleteReadError:  # only the handshake reads frames
+            problem = _UNANSWERED
+            _log.warning("handshake failed", peer=self.peer, problem=problem)
+            return 0.0
+        except OSError as error:
             reason = str(error) or "the peer does not answer"
         finally:
             writer.close()
