@@ -4,11 +4,16 @@ pytest-xdist, and those of the tests, are started.
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
+import subprocess
+import sys
 
 import pytest
 from hypothesis import HealthCheck, settings
+
+pytest_plugins = ["tests.support.processor_time"]
 
 # The same examples in every run, and no verdict that depends on how fast the machine is.
 settings.register_profile(
@@ -39,6 +44,28 @@ os.environ.pop("COLUMNS", None)
 # Tests start hundreds of processes. Without bytecode, each would compile its sources again, which
 # doubles the time to start pytest or raft-ref.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+
+
+_COMPILE = """
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.engine.prepared import prepare
+prepare(Deadline())
+"""
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """If all tests are run, compile the engine while they are collected and the first ones run."""
+    config = session.config
+    is_all = config.args_source is pytest.Config.ArgsSource.TESTPATHS
+    if is_all and not hasattr(config, "workerinput") and not config.getoption("collectonly"):
+        compiler = subprocess.Popen([sys.executable, "-c", _COMPILE], stderr=subprocess.DEVNULL)  # noqa: S603
+        config.add_cleanup(compiler.wait)
+        config.add_cleanup(lambda: compiler.send_signal(signal.SIGINT))
+
+
+def pytest_collection_finish() -> None:
+    """Spare each garbage collection the modules and test cases, which live to the end anyway."""
+    gc.freeze()
 
 
 @pytest.hookimpl(optionalhook=True)

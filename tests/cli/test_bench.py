@@ -116,19 +116,6 @@ def test_a_usage_error_is_one_line(
     assert len(captured.err.splitlines()) == 1
 
 
-@pytest.mark.tlc
-@pytest.mark.slow
-def test_tlc_is_measured_beside_ours(capsys: pytest.CaptureFixture[str]) -> None:
-    code = run(["bench", "--size", "small", "--against-tlc", "--json", "-"])
-    captured = capsys.readouterr()
-    if code == 2:
-        pytest.skip(captured.err)
-    report = json.loads(captured.out)
-    Draft202012Validator(formats.schema("bench_report")).validate(report)
-    assert [each["configuration"] for each in report["against_tlc"]] == ["complete"]
-    assert all(each["ratio"] > 0 for each in report["against_tlc"])
-
-
 def test_without_java_it_is_said_before_the_work(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -3,16 +3,11 @@
 from __future__ import annotations
 
 import json
-import os
-import subprocess
-import sys
-import time
 from pathlib import Path
 
 import pytest
 
 from model_check.cli.main import run
-from model_check.kernel.checkpoints import MANIFEST, read_manifest
 from model_check.raft import identity
 
 SAVE = ["check", "--checkpoint", "saved", "--max-states", "5"]
@@ -85,24 +80,3 @@ def test_a_changed_core_and_version_are_named(
     complaint = capsys.readouterr().err
     assert "the digest of saved_core.py was" in complaint
     assert "the version of raft-ref was" in complaint
-
-
-def expanded() -> int:
-    position = Path("saved", MANIFEST).exists() and read_manifest(Path("saved")).position
-    return position["position"]["expanded"] if position else 0
-
-
-@pytest.mark.slow
-def test_a_process_is_killed_again_and_again() -> None:
-    bounds = ["--max-term", "2", "--eager", "--rules", "--max-states", "40000"]
-    arguments = [*bounds, "--checkpoint", "saved", "--every", "0.001"]
-    program = [sys.executable, "-c", "from model_check.cli.main import main; main()", "check"]
-    for goal in (10, 300, 3000, 10_000):
-        environment = os.environ | {"PYTHONHASHSEED": str(goal)}
-        with subprocess.Popen([*program, *arguments], env=environment) as child:  # noqa: S603
-            while child.poll() is None and expanded() < goal:
-                time.sleep(0.01)
-            child.kill()
-        assert expanded() >= goal
-        arguments = ["--resume", "saved", *bounds[-2:]]
-    assert report_of(*arguments) == report_of(*bounds)

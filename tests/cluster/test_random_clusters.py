@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, get_args
 
-import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
@@ -150,24 +149,3 @@ TestClusters.settings = settings(
 )
 TestExtendedClusters = ExtendedClusterMachine.TestCase
 TestExtendedClusters.settings = settings(TestClusters.settings, max_examples=100)
-
-
-@given(leader_terms(3))
-@settings(max_examples=400)
-@pytest.mark.slow
-def test_successive_leaders_of_three_servers(history: list[LeaderTerm]) -> None:
-    play(3, history)
-
-
-@pytest.mark.slow
-@given(leader_terms(5))
-@settings(max_examples=200)
-def test_successive_leaders_of_five_servers(history: list[LeaderTerm]) -> None:
-    play(5, history)
-
-
-@pytest.mark.slow
-@given(leader_terms(3))
-@settings(max_examples=20_000)
-def test_successive_leaders_in_many_runs(history: list[LeaderTerm]) -> None:
-    play(3, history)

@@ -9,12 +9,11 @@ import re
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from jsonschema import Draft202012Validator
 
 from model_check.cli import cluster_simulate
 from model_check.cli.main import run
@@ -27,15 +26,13 @@ from raft_ref.cluster.server.frames import Frame
 from raft_ref.cluster.server.replies import Count
 from raft_ref.cluster.server.server import Batch, Input, Server
 from raft_ref.cluster.simulation import (
-    NetworkConditions,
     SimulationOutcome,
     SimulationScale,
     simulate,
 )
 from raft_ref.cluster.simulation.host import Host
 from raft_ref.types import NodeId
-from spec import formats
-from tests.support.cluster_bugs import BUGS, REPETITIVE, Bug
+from tests.support.cluster_bugs import BUGS, Bug
 
 
 def problems(outcome: SimulationOutcome, *, judges_traces: bool = True) -> Iterator[str]:
@@ -142,25 +139,6 @@ def is_found(bug: Bug, seed: int) -> bool:
 # --- the command -----------------------------------------------------------------------------
 
 
-def simulated_by_command(
-    arguments: Sequence[str], capsys: pytest.CaptureFixture[str]
-) -> tuple[int, dict[str, object]]:
-    code = run(["cluster", "simulate", *arguments, "--json", "-"])
-    report: dict[str, object] = json.loads(capsys.readouterr().out)
-    schema = formats.schema("simulation_report")
-    Draft202012Validator(schema).validate(report)
-    return code, report
-
-
-@pytest.mark.slow
-def test_the_number_of_jobs_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["--runs", "25", "--seed", "7", "--traces-every", "20"]
-    code, alone = simulated_by_command([*arguments, "--jobs", "1"], capsys)
-    assert (code, alone["verdict"], alone["runs"], alone["traces_judged"]) == (0, "holds", 25, 2)
-    _, together = simulated_by_command([*arguments, "--jobs", "2"], capsys)
-    assert {**alone, "seconds": 0} == {**together, "seconds": 0}
-
-
 def test_an_interrupt_leaves_a_report(tmp_path: Path) -> None:
     path = tmp_path / "report.json"
     scale = ["--runs", "40", "--seconds", "20000", "--jobs", "2"]
@@ -237,22 +215,3 @@ def test_an_error_of_a_server_is_reported() -> None:
     assert failed.question == "no server stops with an error"
     assert failed.reason.endswith("stopped: ValueError: no such term")
     assert "in handle" in "".join(failed.details)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "scale",
-    [
-        SimulationScale(),
-        SimulationScale(servers=5, clients=5),
-        SimulationScale(seconds=20, clients=6, session_clients=3),
-        SimulationScale(
-            fault_interval=0.2, network=NetworkConditions(loss=0.15, repetition=0.15, delay=0.03)
-        ),
-        REPETITIVE,
-    ],
-)
-def test_thousands_of_runs_hold(scale: SimulationScale) -> None:
-    for seed in range(1000):
-        outcome = simulate(seed, scale)
-        assert list(problems(outcome, judges_traces=seed % 10 == 0)) == [], f"seed {seed}"

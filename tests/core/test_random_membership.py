@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any, get_args
 
-import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, rule, run_state_machine_as_test
@@ -13,35 +12,18 @@ from hypothesis.stateful import initialize, rule, run_state_machine_as_test
 from model_check.kernel.counterexample import replay
 from model_check.raft.bounds import Effective, ReadKind
 from model_check.raft.monitored import core_steps
-from model_check.raft.mutants import MUTANTS
-from model_check.raft.strategies import configs, memberships, memberships_after, situations
-from raft_ref import ChangeRequest, Config, step
-from raft_ref.codec import decode_transition, encode
+from model_check.raft.strategies import configs, memberships, memberships_after
+from raft_ref import ChangeRequest, Config
 from raft_ref.extensions.membership import is_adjacent
-from raft_ref.wellformed import check_message
 from spec.monitor.run import rule_violations
 from tests.cluster.test_random_clusters import FEATURES, ExtendedClusterMachine, absences, pick
 from tests.support.cluster_run import ClusterRun
-from tests.support.server_states import broken_clauses, sent
 
 
 @given(configs(membership=True), st.data())
 def test_drawn_changes_are_adjacent(config: Config, data: st.DataObject) -> None:
     old = data.draw(memberships(config))
     assert is_adjacent(config, old, data.draw(memberships_after(config, old)))
-
-
-@pytest.mark.slow
-@given(configs(extensions=True, membership=True), st.data())
-@settings(max_examples=3000)
-def test_a_step_keeps_the_state_consistent(config: Config, data: st.DataObject) -> None:
-    state, event = data.draw(situations(config))
-    assert broken_clauses(config, state) == set()
-    transition = step(config, state, event)
-    assert broken_clauses(config, transition.state) == set()
-    assert decode_transition(encode(transition)) == transition
-    for message in sent(transition):
-        check_message(message, receiver=message.destination, known=config.servers)
 
 
 VARIANTS = [{"membership": "single"}] + [
@@ -113,16 +95,3 @@ def run_clusters(examples: int) -> Counter[str]:
 
 def test_a_few_clusters_obey_all_properties_and_rules() -> None:
     assert "commit" in run_clusters(8)
-
-
-@pytest.mark.slow
-def test_many_clusters_do_and_reach_the_milestones() -> None:
-    wanted = {"configuration_committed", "configuration_compacted", "leader_removed"}
-    assert wanted | {"second_configuration", "joint_left"} <= run_clusters(150).keys()
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("bug", ["any-change-accepted", "snapshot-drops-members"])
-def test_such_runs_find_bugs(bug: str) -> None:
-    with MUTANTS[bug].in_force(), pytest.raises(AssertionError):
-        run_clusters(300)

@@ -12,7 +12,6 @@ from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.engine import explorer
 from model_check.kernel.explore import Exploration
 from model_check.oracle.traces.delivery import Delivery
-from model_check.raft.check import Setup
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.studies import tlc as tlc_study
@@ -20,7 +19,7 @@ from raft_ref import Log
 from spec.monitor.profiles import PROFILES, Departure, Profile
 from spec.proof.guards import GUARDS
 from spec.rules import RULES_BY_ID
-from tests.differential import explorers, guards, tlc, traces
+from tests.differential import explorers, guards, traces
 from tests.differential.harness import Case, Comparison, Rounds
 from tests.support.random_systems import RandomSystem
 
@@ -67,12 +66,6 @@ def test_the_sides_agree(comparison: Comparison[Any], cases: int) -> None:
     assert_agrees(comparison, cases)
 
 
-@pytest.mark.tlc
-@pytest.mark.usefixtures("_java")
-def test_tlc_agrees() -> None:
-    assert_agrees(tlc.COMPARISON, 4)
-
-
 def test_an_explorer_that_miscounts_with_several_workers_is_found(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -116,18 +109,3 @@ def test_a_trace_checker_that_misses_a_broken_rule_is_found(
     monkeypatch.setattr("tests.support.trace_lines.PROFILES", {**PROFILES, "paper": lenient})
     with pytest.raises(AssertionError, match="trace: None"):
         traces.compare(case)
-
-
-@pytest.mark.slow
-@pytest.mark.tlc
-@pytest.mark.usefixtures("_java")
-def test_a_specification_without_restarts_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    configuration = tlc_study.configuration
-
-    def without_restarts(setup: Setup) -> str:
-        return configuration(replace(setup, bounds=replace(setup.bounds, restarts=False)))
-
-    monkeypatch.setattr(tlc_study, "configuration", without_restarts)
-    setup = shrunk(tlc.COMPARISON)
-    assert setup.bounds.restarts
-    assert (setup.bounds.features, setup.network) == (frozenset(), "replayable")

@@ -108,13 +108,6 @@ def test_the_rules_of_features_are_checked() -> None:
     )
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", ["SNAPSHOT-KEEPS", "READ-CONFIRMED", "LEASE-KEPT"])
-def test_a_rule_of_snapshots_or_reads_opens_at_the_run_without_it(rule: str) -> None:
-    assert rule in alarms(PAGES.page(PAGES.opened(rule)))
-    assert PAGES.answer(f"open={rule}", is_part=True).status == 200
-
-
 @pytest.mark.parametrize(
     ("name", "label", "logs"),
     [

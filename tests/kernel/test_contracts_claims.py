@@ -6,28 +6,21 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import cast
 
 import pytest
-from hypothesis import assume, given, settings
 
 from model_check.kernel.engine import explorer
 from model_check.kernel.engine.search import EngineOptions
-from model_check.kernel.explore import UNLIMITED, AsymmetryError, Budget, UnsoundReductionError
+from model_check.kernel.explore import UNLIMITED, AsymmetryError, UnsoundReductionError
 from model_check.kernel.node import Outcome, T
 from spec.property_forms import HistoryProperty, Property, Renaming, Step
 from tests.support.engines import (
-    assert_replays,
     both_agree,
-    by_reference,
     compiled,
-    summary,
 )
-from tests.support.random_systems import MisrenamedNodes, RandomSystem, random_systems
 from tests.support.toys import Counters, NeverCountsDown, Nondeterministic, Ping, counters
 
 ToyEvent = str | Ping
 ToyOutcome = Outcome[int, str, Ping]
 ToyStep = Step[int, ToyEvent, str]
-
-SMALL_ENOUGH = Budget(max_states=1500)
 
 
 # --- renaming ----------------------------------------------------------------------------------
@@ -152,21 +145,6 @@ class OnlyOneDoes(Pair):
 )
 def test_an_asymmetric_event_is_detected(node: Counters, complaint: str) -> None:
     refused_or_explored_without(node, complaint)
-
-
-@pytest.mark.slow
-@given(random_systems(of=MisrenamedNodes))
-@settings(max_examples=100)
-def test_wrong_renamings_are_detected_or_harmless(
-    random_system: RandomSystem,
-) -> None:
-    system = random_system.system()
-    expected = by_reference(system, SMALL_ENOUGH)
-    assume(expected.verdict != "inconclusive")
-    found = compiled(system)
-    assert summary(found) == summary(expected)
-    if found.violation is not None:
-        assert_replays(system, found)
 
 
 class Labels(HistoryProperty[int, ToyEvent, str, tuple[int, str], frozenset[tuple[int, str]]]):

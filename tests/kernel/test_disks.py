@@ -23,9 +23,6 @@ from spec.observation.disk import DiskState
 from tests.support.paths import ROOT
 
 ELECTIONS = Bounds(disk="async", max_log=0, restarts=True)
-ENTRIES = Bounds(
-    disk="async", servers=2, values=1, max_term=2, max_log=2, max_writes=2, restarts=True
-)
 
 
 def figures(setup: Setup, engine: EngineName, *, symmetry: bool = True) -> tuple[int, int, int]:
@@ -67,11 +64,6 @@ def test_a_renamed_step_is_a_step_also_while_messages_wait_for_a_write(*, rules:
             )
             assert outcome.state == node.rename(after.nodes[server - 1], renaming)
         state = after
-
-
-@pytest.mark.slow
-def test_the_properties_hold_in_two_terms_with_entries() -> None:
-    assert figures(Setup(bounds=ENTRIES), "compiled")[0] > 100_000
 
 
 def test_a_change_to_a_single_voter_is_refused_only_with_an_asynchronous_disk() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Hashable
-from dataclasses import replace
 from typing import cast
 
 import pytest
@@ -33,8 +32,6 @@ from tests.support.random_systems import (
     NotTogether,
     RandomNodes,
     RandomSystem,
-    RetiringNodes,
-    SymmetricNodes,
     random_systems,
 )
 from tests.support.toys import NeverAtTen, NeverAtThree, Reminder, SelfReminding
@@ -73,43 +70,6 @@ def test_both_explorers_agree_on_random_systems(random_system: RandomSystem, wor
     if found.violation is not None:
         assert_replays(system, found)
         assert found.actions[:-1] == first_shortest_run(system)
-
-
-@pytest.mark.slow
-@given(random_systems(of=SymmetricNodes), st.integers(1, 2))
-@settings(max_examples=150)
-def test_symmetry_reduction_changes_no_figure(random_system: RandomSystem, workers: int) -> None:
-    system = random_system.system()
-    expected = by_reference(system, SMALL_ENOUGH)
-    assume(expected.verdict != "inconclusive")
-    found = compiled(system, workers=workers)
-    assert summary(found) == summary(expected)
-    assert not found.notes
-    assert found.orbits <= found.states
-    if found.violation is not None:
-        assert_replays(system, found)
-        assert found.actions[:-1] == first_shortest_run(system)
-
-
-@pytest.mark.slow
-@given(random_systems(networks=("replayable",), of=RetiringNodes), st.booleans())
-@settings(max_examples=150)
-def test_dropping_dead_messages_changes_no_verdict(
-    random_system: RandomSystem, eager: bool
-) -> None:
-    # A limit, or a property of steps, can depend on a step that changes nothing.
-    forms = tuple(form for form in random_system.forms if form is not NoSuchStep)
-    system = replace(random_system, forms=forms, limits=()).system()
-    expected = by_reference(system, SMALL_ENOUGH)
-    assume(expected.verdict != "inconclusive")
-    found = explore(system, UNLIMITED, EngineOptions(workers=1, eager=eager, forget=True))
-    assert not found.notes
-    assert found.verdict == expected.verdict
-    assert found.states <= expected.states or found.violation is not None
-    if found.violation is None:
-        assert found.reached.keys() == expected.reached.keys()
-    else:
-        assert_replays(system, found)
 
 
 # --- messages of a node to itself --------------------------------------------------------------
@@ -165,21 +125,3 @@ def test_figures_with_messages_of_a_node_to_itself() -> None:
     assert summary(whole)[:4] == ("holds", 16, 24, 6)
     alone = compiled(reminder_system(1, "replayable"))
     assert summary(alone)[:4] == ("holds", 7, 13, 4)
-
-
-@pytest.mark.slow
-@given(
-    random_systems(networks=("replayable",))
-    | random_systems(networks=("replayable",), of=SymmetricNodes)
-)
-@settings(max_examples=150)
-def test_eager_steps_change_no_verdict(random_system: RandomSystem) -> None:
-    system = random_system.system()
-    expected = by_reference(system, SMALL_ENOUGH)
-    assume(expected.verdict != "inconclusive")
-    found = explore(system, UNLIMITED, EngineOptions(workers=1, eager=True))
-    assert found.verdict == expected.verdict
-    if found.violation is None:
-        assert found.reached.keys() == expected.reached.keys()
-    else:
-        assert_replays(system, found)

@@ -7,7 +7,6 @@ from itertools import combinations
 from typing import cast
 
 import pytest
-from hypothesis import assume, given, settings
 
 from model_check.kernel.engine import symmetry
 from model_check.kernel.explore import AsymmetryError, Budget
@@ -16,13 +15,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from spec.property_forms import Milestone, Renaming
 from tests.kernel.test_engine_symmetry import ASYMMETRIC, SETUPS, ToySystem, toy
-from tests.support.engines import assert_replays, by_reference, compiled, orbits, summary
-from tests.support.random_systems import (
-    MisrenamedNodes,
-    RandomSystem,
-    SymmetricNodes,
-    random_systems,
-)
+from tests.support.engines import compiled, orbits, summary
 from tests.support.toys import Counters, Ping
 
 
@@ -122,27 +115,6 @@ def test_labelling_finds_the_same_orbits_as_tables(
     label_all(monkeypatch)
     found = compiled(setup.system(), symmetry=True, workers=2)
     assert (summary(found), found.orbits) == (summary(expected), expected.orbits)
-
-
-@pytest.mark.slow
-def test_six_servers_have_the_same_figures_without_symmetry() -> None:
-    system = Setup(bounds=Bounds(servers=6, max_log=0, max_election_timeouts=1)).system()
-    assert summary(compiled(system, symmetry=True)) == summary(compiled(system, symmetry=False))
-
-
-@pytest.mark.slow
-@given(random_systems(of=SymmetricNodes) | random_systems(of=MisrenamedNodes))
-@settings(max_examples=200)
-def test_labelling_agrees_with_the_reference(random_system: RandomSystem) -> None:
-    system = random_system.system()
-    expected = by_reference(system, Budget(max_states=1500))
-    assume(expected.stopped_by is None)
-    with pytest.MonkeyPatch.context() as monkeypatch:
-        label_all(monkeypatch)
-        found = compiled(system)
-    assert summary(found) == summary(expected)
-    if found.violation is not None:
-        assert_replays(system, found)
 
 
 @pytest.mark.parametrize(

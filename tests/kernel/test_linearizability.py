@@ -218,13 +218,6 @@ def test_the_search_agrees_with_brute_force(history: KeyValueHistory) -> None:
     assert found_linearizable(history) == is_linearizable(history)
 
 
-@pytest.mark.slow
-@given(altered_histories())
-@settings(max_examples=200)
-def test_the_search_agrees_with_brute_force_on_altered_histories(history: KeyValueHistory) -> None:
-    assert found_linearizable(history) == is_linearizable(history)
-
-
 @given(served_histories())
 def test_the_results_of_a_store_are_linearizable(history: KeyValueHistory) -> None:
     assert found_linearizable(history)

@@ -21,13 +21,12 @@ import pytest
 from tests.mutation import plugin
 from tests.mutation.faults import Fault
 from tests.mutation.packages import COMPILED
+from tests.support.processor_time import LIMIT
 
 PATIENCE = 180
 """Seconds after which a test counts as one that never ends. The tests take a minute at most."""
 MOST_MEMORY = 4 << 30
 """Bytes above which a test counts as one that never ends."""
-ELIGIBLE = "not peers and not browser and not node and not tlc and (ray or not slow)"
-"""The tests that may kill a fault: they are fast, or the only ones of their subject."""
 
 _NOT_COPIED = shutil.ignore_patterns(".*", "node_modules")
 _COMPILED_FILES = ("*.nbi", "*.nbc", "raft-ref-*")
@@ -79,7 +78,7 @@ class Workspace:
             (directory / plugin.CHOSEN).write_text(json.dumps(list(tests)), "utf-8")
             started = directory / plugin.STARTED
             started.touch()
-            arguments = ["-x", "-m", ELIGIBLE, f"--chosen-in={directory}", *files]
+            arguments = ["-x", f"--chosen-in={directory}", *files]
             with self.pytest(*arguments, f"--basetemp={directory / 'tmp'}") as process:
                 code = _wait(process, started)
             if code in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
@@ -93,7 +92,7 @@ class Workspace:
     def pytest(self, *arguments: str) -> Iterator[psutil.Popen]:
         """Start pytest. It and its descendants end with the context."""
         environment = os.environ | {"PYTHONPATH": str(self.root)}
-        for name in ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE"):
+        for name in ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE", LIMIT):
             environment.pop(name, None)
         command = [sys.executable, "-m", "pytest", "-q", "--tb=no", "-p", plugin.__name__]
         process = psutil.Popen(

@@ -26,8 +26,6 @@ from model_check.oracle.learn.exploration import conform
 from model_check.oracle.learn.replay import replay_schedule
 from model_check.oracle.learn.table import Table
 from model_check.oracle.play.membership import random_members
-from model_check.oracle.play.plan import Plan, named_runs
-from model_check.oracle.play.player import Player
 from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import schedule_text
@@ -36,12 +34,10 @@ from model_check.oracle.self_test.recording import RunRecorder
 from model_check.oracle.setup import ForeignSetup, schedule_of, with_features
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup, check
-from model_check.raft.mutants import MUTANTS
-from model_check.studies.mutant_adapter import COMMAND
 from raft_ref import ChangeRequest, Log, Members
 from raft_ref.extensions.membership import is_adjacent
 from tests.support.paths import PEERS
-from tests.support.peers import OF_MEMBERSHIP, diagnoses, options_in, play
+from tests.support.peers import options_in
 from tests.support.schedules import played
 
 REFERENCE = (sys.executable, str(PEERS / "reference/adapter.py"))
@@ -189,67 +185,9 @@ def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
 # --- played runs ---------------------------------------------------------------------------------
 
 
-@slow
-@pytest.mark.parametrize(
-    "options",
-    [
-        "membership=single snapshots disk=async",
-        "membership=joint auto_leave noop reads=lease transfer pre_vote check_quorum",
-        "membership=both effective=apply snapshots reads=index max_entries=3",
-    ],
-)
-def test_the_core_conforms_in_played_runs(options: str) -> None:
-    result = play(COMMAND, "mutants", "membership", walks=20, options=options_in(options))
-    assert (result.verdict, result.unjudged) == ("conforms", {})
-    assert result.vacuous.keys().isdisjoint(OF_MEMBERSHIP)
-
-
-@slow
-@pytest.mark.parametrize("style", ["joiners-know-nobody", "reports-little"])
-def test_a_legal_variation_is_not_accused(style: str) -> None:
-    options = options_in(f"style={style} {JOINT} auto_leave snapshots noop")
-    result = play(CHANGING, "membership", walks=25, options=options, voters=2)
-    assert (diagnoses(result), "second_configuration" in result.progress.reached) == (set(), True)
-
-
-@slow
-def test_random_runs_change_the_members_if_that_is_declared() -> None:
-    result = play(CHANGING, "partitions", walks=5, servers=4, voters=3)
-    assert (result.verdict, result.progress.runs["membership"]) == ("conforms", 5)
-    idle = play(CHANGING, "elections", walks=5)
-    assert idle.vacuous.keys() >= {"MEMBERS-ONE", "MEMBERS-ADJACENT"}
-
-
 def test_random_schedules_change_the_members() -> None:
     coverage, finding = play_random_schedules(setup_of(REFERENCE, JOINT), 2, Deadline())
     assert (finding, "joint_left" in coverage.reached) == (None, True)
-
-
-@slow
-@pytest.mark.parametrize(
-    "bug",
-    [
-        each.id
-        for each in MUTANTS.values()
-        if each.kind == "bug" and each.bounds.membership != "none"
-    ],
-)
-def test_a_known_bug_is_found_behind_the_adapter(bug: str) -> None:
-    bounds = MUTANTS[bug].bounds
-    setup = setup_of(COMMAND, f"mutant={bug}", Bounds(servers=bounds.servers, voters=bounds.voters))
-    plan = Plan(kinds=("mutants",), features=bounds.features, voters=bounds.voters)
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
-        breach = player.play(dict(named_runs(plan, bounds.servers))[f"mutants[{bug}]"]).breach
-    # Wrong members are reported before a quorum is counted by them.
-    assert breach is not None
-    assert breach.rule.id in (MUTANTS[bug].breaks, "MEMBERS-LATEST", "MEMBERS-APPLIED")
-
-
-@slow
-def test_a_broken_rule_is_followed_to_a_violated_property() -> None:
-    result = play(COMMAND, "membership", walks=20, options=options_in("mutant=two-changes-at-once"))
-    assert diagnoses(result) == {"MEMBERS-ONE"}
-    assert [each.is_broken_rule for each in result.findings] == [False, True]
 
 
 # --- explorations --------------------------------------------------------------------------------

@@ -21,12 +21,11 @@ from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.setup import ForeignSetup, schedule_of, with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
-from model_check.studies.mutant_adapter import COMMAND
 from raft_ref import Compact, Entry, Log, NodeState, ReadLost, ReadReady, Restart, Restore
 from spec.properties import RaftStep, SnapshotsAreCommitted
 from spec.property_forms import Step
 from tests.support.paths import PEERS
-from tests.support.peers import OF_READS, OF_SNAPSHOTS, options_in, play, situations
+from tests.support.peers import OF_SNAPSHOTS, options_in, play, situations
 from tests.support.schedules import played
 
 REFERENCE = (sys.executable, str(PEERS / "reference/adapter.py"))
@@ -158,17 +157,6 @@ def test_most_played_runs_install_a_snapshot_however_it_travels(sends: str) -> N
 def test_played_runs_read_at_new_and_at_deposed_leaders() -> None:
     found = situations(REFERENCE, "read_index noop", "reads", walks=10)
     assert found.keys() >= {"read", "read_at_new_leader", "read_at_stale_leader"}
-
-
-@slow
-@pytest.mark.parametrize(
-    "options", ["reads=index", "reads=index disk=async noop", "reads=lease transfer noop pre_vote"]
-)
-def test_the_core_conforms_in_played_runs(options: str) -> None:
-    chosen = options_in(f"snapshots max_entries=3 {options}")
-    result = play(COMMAND, "mutants", "partitions", walks=25, options=chosen)
-    assert (result.verdict, result.unjudged) == ("conforms", {})
-    assert result.vacuous.keys().isdisjoint(OF_SNAPSHOTS | OF_READS)
 
 
 def test_runs_without_snapshots_and_reads_say_so() -> None:

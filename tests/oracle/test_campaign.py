@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import sys
-from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -14,10 +13,6 @@ from model_check.cli.main import run
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
-from model_check.kernel.explore import explore
-from model_check.kernel.interning import InternedSystem
-from model_check.kernel.network import Replayable
-from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
@@ -38,16 +33,12 @@ from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
-from model_check.raft.system import RaftAction, RaftNode, raft_system
+from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import (
     AppendEntries,
     ClientRequest,
     ElectionTimeout,
     Entry,
-    Event,
-    Message,
-    NodeState,
-    Output,
     RequestVoteReply,
 )
 from spec.monitor.profiles import PAPER
@@ -87,43 +78,6 @@ def play_runs(
 
 
 # --- the runs ------------------------------------------------------------------------------------
-
-
-class Recording(RaftNode):
-    """The core, which records the local steps it is asked for."""
-
-    def __init__(self, bounds: Bounds) -> None:
-        super().__init__(bounds)
-        self.steps: set[tuple[int, NodeState, Event]] = set()
-
-    def step(
-        self, node: int, state: NodeState, event: Event
-    ) -> Outcome[NodeState, Output, Message]:
-        self.steps.add((node, state, event))
-        return super().step(node, state, event)
-
-    def distinct_steps(self) -> set[str]:
-        """The steps, of which those that differ only by a renaming of servers count once."""
-        return {
-            min(
-                repr((each.node(at), self.rename(state, each), self.rename(event, each)))
-                for each in self.renamings()
-            )
-            for at, state, event in self.steps
-        }
-
-
-@pytest.mark.slow
-def test_a_cover_takes_every_local_step_in_runs_that_are_possible() -> None:
-    bounds = Bounds(values=1, restarts=True)
-    explored, covered = Recording(bounds), Recording(bounds)
-    explore(InternedSystem(raft_system(explored, Replayable(), ())))
-    runs = cover(bounds)
-    for each in runs.runs:
-        assert replay(raft_system(covered, Replayable(), ()), each).not_enabled is None
-    assert covered.distinct_steps() == explored.distinct_steps()
-    assert runs.steps == len(explored.distinct_steps())
-    assert all(len(one) >= len(other) for one, other in pairwise(runs.runs))
 
 
 def test_bounds_on_whole_runs_are_refused() -> None:

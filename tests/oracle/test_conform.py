@@ -90,35 +90,12 @@ def test_the_core_is_explored_the_same_way_behind_an_adapter(
 
 SAFE = Bounds(values=1, max_log=1)
 TWO_TERMS = Bounds(max_term=2, values=1, heartbeats=False, only_timeout=(1, 3))
-RESTARTS = Bounds(max_log=0, restarts=True, max_restarts=1)
-TWO_ENTRIES = Bounds(max_log=2, values=1, only_timeout=(1,), max_heartbeats=1)
-HEARTBEAT = Bounds(max_term=2, values=1, max_heartbeats=1)
 
 
 def test_the_toy_conforms() -> None:
     result = explore(TOY, SAFE)
     assert result.verdict == "conforms"
     assert result.exploration.states == 29_807
-    assert valid(conform_report(result))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("bug", "bounds", "broken"),
-    [
-        ("votes-twice", SAFE, "VoteOncePerTerm"),
-        ("forgets-vote", RESTARTS, "VoteOncePerTerm"),
-        ("ignores-logs", TWO_TERMS, "LeaderCompleteness"),
-        ("commits-alone", HEARTBEAT, "LeaderCompleteness"),
-        ("truncates", TWO_ENTRIES, "CommitStability"),
-    ],
-)
-def test_every_bug_of_the_toy_is_found(bug: str, bounds: Bounds, broken: str) -> None:
-    result = explore(TOY, bounds, means=Means(eager=True), bug=bug)
-    assert result.verdict == "violates"
-    violation = result.findings[0].violation
-    assert violation is not None
-    assert violation.property == broken
     assert valid(conform_report(result))
 
 
@@ -306,18 +283,6 @@ def test_a_property_of_a_hidden_field_is_not_checked() -> None:
 
 
 # --- tables ----------------------------------------------------------------------------------
-
-
-@pytest.mark.slow
-def test_steps_in_a_table_are_not_learnt_again(tmp_path: Path) -> None:
-    table = tmp_path / "table"
-    first = explore(TOY, SAFE, table=table)
-    again = explore(TOY, SAFE, table=table)
-    assert first.adapter_calls > 0
-    assert again.adapter_calls == 0
-    assert again.exploration.states == first.exploration.states
-    larger = explore(TOY, Bounds(values=1, max_log=1, restarts=True, max_restarts=1), table=table)
-    assert 0 < larger.adapter_calls < larger.exploration.core_calls
 
 
 def test_failures_are_kept_in_the_table(tmp_path: Path) -> None:

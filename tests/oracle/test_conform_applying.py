@@ -117,20 +117,6 @@ def test_rules_on_fields_that_are_not_reported_are_not_checked(reports: str, fau
         }
 
 
-@pytest.mark.slow
-def test_the_command_reports_an_uncommitted_entry_that_is_applied(
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    arguments = ["explore", "--values", "1", "--restarts", "--max-restarts", "1", "--eager"]
-    arguments += ["--only-timeout", "1", "--no-heartbeats", "--property", "LogMatching"]
-    bug = ["--option", "bug=applies-uncommitted", "--json", "-"]
-    assert run(["conform", *arguments, *bug, "--", sys.executable, str(TOY)]) == 1
-    report = json.loads(capsys.readouterr().out)
-    assert report["verdict"] == "violates"
-    assert "APPLY-COMMITTED" in str(report["findings"])
-    assert report["unjudged"] == {}
-
-
 # --- the protocol --------------------------------------------------------------------------------
 
 STATE = StatePart(current_term=1, voted_for=None, role="follower", log=[], commit_index=0)

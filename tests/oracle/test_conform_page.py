@@ -16,7 +16,6 @@ from model_check.cli.main import run
 from model_check.oracle.setup import reported_rules
 from model_check.present.html.verdict import write_verdict
 from spec.rules import RULES_BY_ID
-from tests.support.browser import drawn_in
 from tests.support.page import Page
 from tests.support.paths import SUPPORT, TESTS
 
@@ -287,12 +286,3 @@ def test_a_page_that_cannot_be_written_in_the_end_is_reported(
     page = tmp_path / "page.html"
     assert run(["conform", *PLAYED, "--html", str(page), "--", *MISBEHAVING, "not-json"]) == 2
     assert f"cannot write {page}: No space left" in capsys.readouterr().err
-
-
-@pytest.mark.browser
-def test_a_browser_without_network_draws_the_run_and_the_violation(
-    explored: Judgement, tmp_path: Path
-) -> None:
-    colours = ("follower", "candidate", "leader", "alarm")
-    for name, pixels in drawn_in(explored.path, colours, tmp_path):
-        assert pixels > 300, f"the browser drew {pixels} pixels in the colour {name}"

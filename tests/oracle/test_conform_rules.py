@@ -114,18 +114,6 @@ def test_the_first_rule_broken_is_the_diagnosis(
     assert found(result)[0] == (violated, broken)
 
 
-@pytest.mark.slow
-def test_a_broken_rule_is_found_where_no_property_is_violated() -> None:
-    """Within these bounds; the escalation goes beyond them."""
-    result = explore(TOY, HEARTBEAT, bug="acknowledges-all")
-    assert result.exploration.verdict == "holds"
-    assert result.verdict == "violates"
-    assert found(result)[:2] == [
-        ("LeaderCompleteness", "ACK-CONFIRMED"),
-        ("ACK-CONFIRMED", "ACK-CONFIRMED"),
-    ]
-
-
 def test_the_escalation_of_a_broken_rule_goes_beyond_the_bounds(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -31,7 +31,6 @@ from spec.properties import RaftStep
 from spec.property_forms import Step
 from spec.rules import FEATURE_RULES
 from tests.support.paths import PEERS
-from tests.support.peers import explore, play
 from tests.support.record_traces import trace_of
 from tests.support.schedules import played
 from tests.support.sparse import sparse
@@ -109,22 +108,6 @@ def test_a_rule_is_broken_behind_an_adapter_and_in_its_trace(rule: str) -> None:
     assert verdict_on(claiming(traced(rule), complete=[])).verdict != "violates"
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", RULE_IDS)
-def test_played_runs_find_a_broken_rule(rule: str) -> None:
-    result = play(BROKEN, "elections", options=(("breaks", rule),))
-    assert [each.violation.property for each in result.findings] == [rule]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", ["PREVOTE-CONTACT", "QUORUM-CHECK", "TRANSFER-TARGET"])
-def test_an_exploration_keeps_the_evidence_of_a_rule(rule: str) -> None:
-    script = ("timeout 1", "request 1" if rule == "TRANSFER-TARGET" else "restart 1", "timeout 1")
-    bounds = Bounds(servers=2, max_term=2, max_log=2, values=1, restarts=True, script=script)
-    result = explore(BROKEN, bounds, eager=True, options=(("breaks", rule),))
-    assert [each.violation.property for each in result.findings] == [rule]
-
-
 # --- the core behind an adapter ------------------------------------------------------------------
 
 
@@ -151,14 +134,6 @@ def test_the_counts_are_those_of_the_core(
         own.depth,
     )
     assert found.reached == own.reached
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("disk", ["sync", "async"])
-def test_the_core_conforms_in_played_runs(disk: str) -> None:
-    result = play(COMMAND, "partitions", walks=30, options=(*switched_on(ALL), ("disk", disk)))
-    assert (result.verdict, result.unjudged) == ("conforms", {})
-    assert result.vacuous.keys().isdisjoint(RULE_IDS)
 
 
 def test_the_self_test_causes_the_events_and_misses_a_declared_feature() -> None:

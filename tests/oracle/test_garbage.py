@@ -5,8 +5,6 @@ from __future__ import annotations
 import sys
 
 import pytest
-from hypothesis import given, settings
-from hypothesis import strategies as st
 
 from model_check.kernel.explore import Budget
 from model_check.oracle.adapter.cluster import Adapter
@@ -17,7 +15,7 @@ from model_check.oracle.play.plan import Plan
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup
-from tests.support.garbage import HARMFUL, STRANGE
+from tests.support.garbage import HARMFUL
 from tests.support.paths import SUPPORT
 
 GARBAGE = str(SUPPORT / "garbage.py")
@@ -58,10 +56,3 @@ def played(kind: str, seed: int, share: float) -> ConformanceVerdict:
 def test_an_adapter_with_impossible_states_never_conforms(kind: str) -> None:
     assert explored(kind, 0, 1.0) in ("violates", "adapter-failed")
     assert played(kind, 0, 1.0) in ("violates", "adapter-failed")
-
-
-@pytest.mark.slow
-@given(st.sampled_from(sorted(STRANGE)), st.integers(0, 999), st.sampled_from((0.02, 0.3, 1.0)))
-@settings(max_examples=40, deadline=None)
-def test_there_is_a_verdict_on_any_replies(kind: str, seed: int, share: float) -> None:
-    assert explored(kind, seed, share)

@@ -5,21 +5,16 @@ from __future__ import annotations
 import json
 import sys
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.kernel.actions import Deliver
-from model_check.kernel.counterexample import Moment, replay
+from model_check.kernel.counterexample import Moment
 from model_check.oracle.adapter.observed import ForeignMoment
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
-from model_check.oracle.schedules.writer import core_schedule_text, schedule_text
-from model_check.raft.check import Setup
-from model_check.raft.known_runs import recorded_runs
-from model_check.raft.mutants import MUTANTS
-from model_check.studies import mutant_adapter
+from model_check.oracle.schedules.writer import schedule_text
 from spec import formats
 from tests.support.paths import PEERS, SUPPORT, TESTS
 from tests.support.schedules import played
@@ -138,20 +133,3 @@ def test_the_python_package_reports_a_disk() -> None:
     text = "manual writes\ntimeout 1\nsettle\nexpect term 2 = 0\ncrash 1\nexpect term 1 = 0\n"
     text += "timeout 1\nwrite 1\nsettle\nwrite 2\nsettle\nexpect leader 1"
     assert played(f"option mistake=slow-disk\n{text}", CARELESS).verdict == "played"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("bug", recorded_runs())
-def test_the_run_of_each_bug_shows_it_as_a_schedule(bug: str) -> None:
-    setup = Setup(bounds=MUTANTS[bug].bounds, properties=MUTANTS[bug].violable, mutant=bug)
-    text = core_schedule_text(setup, replay(setup.system(), recorded_runs()[bug]))
-    result = played(f"option mutant={bug}\n{text}", mutant_adapter.COMMAND)
-    assert (bool(result.replay.findings), result.reason) == (True, "")
-
-
-@pytest.mark.slow
-def test_a_counterexample_with_writes_is_saved_and_played(tmp_path: Path) -> None:
-    mutant, path = ["--mutant", "vote-sent-before-it-is-durable"], str(tmp_path / "run.txt")
-    assert run(["check", *mutant, "--save-schedule", path]) == 1
-    assert run(["schedule", path, *mutant]) == 1
-    assert run(["schedule", path]) == 4, "the core holds that vote back"

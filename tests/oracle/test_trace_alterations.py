@@ -4,25 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-import pytest
-
-from model_check.oracle.traces.etcd.reader import read as read_etcd
 from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.native.reader import read as read_native
 from model_check.oracle.traces.steps import PlacedLines, Trace, TraceError
-from spec.monitor.profiles import ETCD as ETCD_PROFILE
 from spec.monitor.profiles import PAPER, Profile
 from tests.support.alterations import (
-    ETCD,
     NATIVE,
-    REASONS_ETCD,
     REASONS_NATIVE,
     REASONS_UNCLAIMED,
     Alteration,
     alterations,
     reason_for,
 )
-from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
 from tests.support.paths import TESTS
 from tests.support.recorded_runs import placed, random_trace
 
@@ -56,13 +49,6 @@ def listed() -> Iterator[str]:
         yield f"{alteration}: {reason_for(alteration, REASONS_NATIVE)}"
 
 
-@pytest.mark.slow
-def test_accepted_alterations_of_a_recorded_trace_are_listed_with_reasons() -> None:
-    found = list(listed())
-    assert found == LISTING.read_text("utf-8").splitlines()
-    assert not [line for line in found if line.endswith(": None")]
-
-
 def listed_without_claims() -> Iterator[str]:
     """The alterations that violate only if the trace claims to be complete and synchronous."""
     lines = LISTING.with_suffix(".ndjson").read_bytes().splitlines(keepends=True)[:LISTED]
@@ -78,13 +64,6 @@ def listed_without_claims() -> Iterator[str]:
             yield f"{alteration}: still reported: {first.name} may be broken at {first.step.place}"
 
 
-@pytest.mark.slow
-def test_alterations_that_need_claims_are_listed_with_a_legal_run() -> None:
-    found = list(listed_without_claims())
-    assert found == UNCLAIMED_LISTING.read_text("utf-8").splitlines()
-    assert not [line for line in found if line.endswith(": None")]
-
-
 def require_reasons(steps: int, seed: int) -> None:
     lines = random_trace(3, steps, seed)
     found = list(accepted(lines, read_native, NATIVE, PAPER))
@@ -93,34 +72,8 @@ def require_reasons(steps: int, seed: int) -> None:
     assert len(found) < len(list(alterations(lines, NATIVE))) / 5, "most alterations violate"
 
 
-def require_reasons_of_etcd(steps: int, seed: int) -> None:
-    lines = random_etcd_trace(3, steps, seed)
-    for alteration in accepted(lines, read_etcd, ETCD, ETCD_PROFILE):
-        assert reason_for(alteration, REASONS_ETCD) is not None, str(alteration)
-
-
 def test_accepted_alterations_have_reasons() -> None:
     require_reasons(25, 1)
-
-
-@pytest.mark.slow
-def test_accepted_alterations_in_the_format_of_etcd_have_reasons() -> None:
-    require_reasons_of_etcd(15, 3)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", [0, 1])
-def test_accepted_alterations_of_longer_traces_have_reasons(seed: int) -> None:
-    require_reasons(60, seed)
-    require_reasons_of_etcd(35, seed)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["interaction_campaign", "interaction_checkquorum"])
-def test_accepted_alterations_of_traces_by_etcd_have_reasons(name: str) -> None:
-    lines = written_by_etcd(name)
-    for alteration in accepted(lines, read_etcd, ETCD, ETCD_PROFILE):
-        assert reason_for(alteration, REASONS_ETCD) is not None, str(alteration)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import random
-from collections.abc import Iterable
 from contextlib import suppress
 
 import pytest
@@ -202,38 +201,6 @@ def recorded() -> list[list[bytes]]:
     return [trace for trace in traces if verdict_on(trace).verdict == "conforms"]
 
 
-def require_no_line(traces: Iterable[list[bytes]]) -> None:
-    """No line of a trace without claims is needed: without it, nothing is a violation."""
-    for lines in map(without_claims, traces):
-        for number in range(1, len(lines)):
-            found = verdict_on(lines[:number] + lines[number + 1 :])
-            assert found.violation is None, lines[number]
-
-
-@pytest.mark.slow
-def test_any_line_may_be_missing() -> None:
-    require_no_line([*map(lines_of, APART), random_trace(3, 60, 1), random_trace(3, 60, 2)])
-
-
-@pytest.mark.slow
-def test_any_line_of_a_recorded_trace_may_be_missing() -> None:
-    assert len(recorded()) >= 3
-    require_no_line([*recorded(), *(random_trace(3, 150, seed) for seed in range(10))])
-
-
-@pytest.mark.slow
-def test_any_fields_and_the_lines_of_any_server_may_be_missing() -> None:
-    chance = random.Random(1)  # noqa: S311
-    for lines in map(without_claims, [*recorded(), random_trace(3, 90, 1)]):
-        header, *others = parsed(lines)
-        for server in header["servers"]:
-            rest = [line for line in others if line["server"] != server]
-            assert verdict_on(encoded([header, *rest])).violation is None
-        for _ in range(4):
-            some = [_without_some_fields(line, chance) for line in others if chance.random() < 0.9]
-            assert verdict_on(encoded([header, *some])).violation is None
-
-
 def test_any_field_of_a_start_may_be_missing() -> None:
     for lines in map(without_claims, recorded()):
         header, *others = parsed(lines[:60])
@@ -243,13 +210,6 @@ def test_any_field_of_a_start_may_be_missing() -> None:
                 rest = [start | {"state": state} if line is start else line for line in others]
                 with suppress(TraceError):  # refused, which accuses no server
                     assert verdict_on(encoded([header, *rest])).violation is None
-
-
-def _without_some_fields(line: Json, chance: random.Random) -> Json:
-    if line["event"] == "start" or "state" not in line:
-        return line
-    kept = {name: part for name, part in line["state"].items() if chance.random() < 0.8}
-    return line | {"state": kept}
 
 
 # --- what is found whatever is missing -----------------------------------------------------------

@@ -82,10 +82,3 @@ def test_a_change_among_other_entries_is_inconclusive() -> None:
     *events, change, acknowledgement = events_of("v1_remove_leader")[:56]
     batch = [change, change | {"name": "Replicate"}, acknowledgement | {"log": 5}]
     assert outcome([*events, *batch]).endswith("proposed with other entries")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["v2_add_double_implicit", "v2_replace_leader_stepdown"])
-def test_a_trace_may_end_after_any_line(name: str) -> None:
-    events = events_of(name)
-    assert {outcome(events[:end]) for end in range(12, len(events))} == {"conforms"}

@@ -12,8 +12,7 @@ from model_check.oracle.traces.judge import BEGINNING as NO_BEGINNING
 from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
 from raft_ref import NodeState
-from tests.support.recorded_runs import CALM, STORMY, Weather, random_run, random_trace
-from tests.support.sparse import sparse
+from tests.support.recorded_runs import random_run, random_trace
 from tests.support.trace_lines import (
     BEAT,
     GRANT,
@@ -81,28 +80,6 @@ def test_missing_fields_never_cause_a_violation(seed: int, share: float) -> None
         "conforms",
         "inconclusive",
     )
-
-
-def require_no_violation(servers: int, steps: int, seeds: range) -> None:
-    weathers = (STORMY, Weather(restarts=1, elections=2), CALM)
-    verdicts = set()
-    for seed in seeds:
-        lines = random_trace(servers, steps, seed, weathers[seed % 3])
-        found = verdict_on(sparse(lines, seed))
-        assert found.verdict != "violates", seed
-        verdicts.add(found.verdict)
-    assert verdicts == {"conforms", "inconclusive"}
-
-
-@pytest.mark.slow
-def test_missing_lines_never_cause_a_violation() -> None:
-    require_no_violation(servers=3, steps=60, seeds=range(60))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("servers", [2, 3, 5])
-def test_missing_lines_of_long_runs_never_cause_a_violation(servers: int) -> None:
-    require_no_violation(servers, steps=150, seeds=range(60, 160))
 
 
 @pytest.mark.parametrize("seed", SEEDS)

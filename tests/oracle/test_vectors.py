@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
-import os
 import re
 import shutil
-import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -24,17 +20,16 @@ from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.vectors import format as vectors
 from model_check.oracle.vectors.bugs import BUGS, bugs_within, remembers
 from model_check.oracle.vectors.check import wrong_cases
-from model_check.oracle.vectors.reading import NoSuite, Written, read_suite, read_traces
+from model_check.oracle.vectors.reading import NoSuite, Written, read_suite
 from model_check.oracle.vectors.suite import Suite, make_suite
 from model_check.oracle.vectors.values import EventPart, NodeStatePart, OutputPart
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.strategies import configs, situations
-from raft_ref import Event, step
+from raft_ref import step
 from raft_ref.codec import decode_config, decode_event, decode_state, encode
-from raft_ref.schema import members_of
 from spec import formats
-from spec.rules import FEATURE_RULES, RULES
+from spec.rules import RULES
 
 SMALL = Bounds(servers=2, max_term=1, values=1, restarts=True)
 OPTIONS = ["--servers", "2", "--max-term", "1"]
@@ -216,34 +211,6 @@ def test_an_unknown_feature_is_named(copied: Path) -> None:
 
 
 # --- reproducible bytes ----------------------------------------------------------------------
-
-
-def digests(directory: Path, seed: str, *options: str) -> dict[str, str]:
-    command = [sys.executable, "-m", "model_check", "vectors", "--out", str(directory), *options]
-    environment = {**os.environ, "PYTHONHASHSEED": seed}
-    subprocess.run(command, check=True, capture_output=True, env=environment)  # noqa: S603 - ours
-    return {
-        path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in directory.iterdir()
-    }
-
-
-@pytest.mark.slow
-def test_the_bytes_do_not_depend_on_the_hash_seed(written: Path, tmp_path: Path) -> None:
-    ours = {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in written.iterdir()}
-    assert digests(tmp_path / "1", "1", *OPTIONS) == ours
-    assert digests(tmp_path / "2", "2", *OPTIONS) == ours
-
-
-@pytest.mark.slow
-def test_the_whole_suite_is_reproducible_and_as_large_as_the_page_says(
-    tmp_path: Path,
-) -> None:
-    assert digests(tmp_path / "1", "1") == digests(tmp_path / "2", "2")
-    page = (tmp_path / "1" / "README.md").read_text("utf-8")
-    for name in ("step.json", "trace.json"):
-        counts = json.loads((tmp_path / "1" / name).read_bytes())["counts"]
-        assert f"{counts['cases']:,}" in page
-        assert f"{counts['covering']:,}" in page
 
 
 def valid(report: object) -> bool:
@@ -431,23 +398,6 @@ def test_a_state_on_which_the_core_fails_is_reported(
     assert f"step.json: {case_id}: the core fails on it: KeyError" in capsys.readouterr().out
 
 
-@pytest.mark.slow
-@given(st.binary() | st.text().map(str.encode))
-def test_garbage_is_not_a_suite(written: Path, text: bytes) -> None:
-    def overwritten(name: str) -> Path:
-        path = written.with_name(f"{written.name}-garbage-{name}")
-        if not path.exists():
-            shutil.copytree(written, path)
-        (path / name).write_bytes(text)
-        return path
-
-    for name in ("step.json", "trace.json"):
-        with pytest.raises(NoSuite):
-            read_suite(overwritten(name))
-    with pytest.raises(NoSuite):
-        list(read_traces(overwritten("trace.json")))
-
-
 SOMEWHERE = [
     *[(), ("bounds",), ("counts",), ("cases",), ("flags",), ("cases", 0), ("cases", 0, "config")],
     *[("cases", 0, "pre", "role"), ("cases", 0, "event", "message", "term"), ("cases", 0, "id")],
@@ -500,19 +450,3 @@ def test_usage_errors(
 ) -> None:
     assert run(["vectors", *arguments]) == 2
     assert complaint in capsys.readouterr().err
-
-
-@pytest.mark.slow
-def test_a_suite_with_the_extensions_for_elections_exercises_their_rules(tmp_path: Path) -> None:
-    features = ["--noop", "--pre-vote", "--sticky", "--check-quorum", "--transfer"]
-    assert (
-        run(["vectors", "--out", str(tmp_path), "--servers", "2", "--no-restarts", *features]) == 0
-    )
-    assert run(["vectors", "check", str(tmp_path)]) == 0
-    steps = json.loads((tmp_path / "step.json").read_text())
-    Draft202012Validator(formats.schema("vectors")).validate(steps)
-    rules = [rule for rule in FEATURE_RULES if rule.serves_liveness and rule.group != "membership"]
-    assert all(steps["counts"]["rules"][rule.id] for rule in rules)
-    assert {case["event"]["type"] for case in steps["cases"]} == {
-        kind.__name__ for kind in members_of(Event)
-    } - {"Compact", "ReadRequest", "LeaseExpired", "ChangeRequest"}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import fields, replace
+from dataclasses import fields
 from typing import Any
 
 import msgspec
@@ -11,7 +11,6 @@ import pytest
 
 from model_check.oracle.describe import changes, describe_event, describe_output
 from model_check.oracle.vectors import values
-from model_check.raft import strategies
 from model_check.raft.monitored import monitored
 from raft_ref import (
     Config,
@@ -20,7 +19,6 @@ from raft_ref import (
     Follower,
     HeartbeatTimeout,
     IndexMap,
-    Leader,
     Log,
     NodeState,
     PersistentState,
@@ -41,7 +39,6 @@ from raft_ref.codec import (
     encode,
 )
 from raft_ref.schema import fields_of
-from raft_ref.types import Reads, WaitingRead
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
@@ -54,7 +51,7 @@ from spec.observation.reads import LeaseEvidence, ReadEvidence
 from spec.proof.step import SymbolicServer
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename
-from tests.support.consumers import EXTENDED, STATE, TLA, camel_case, drawn, names
+from tests.support.consumers import STATE, TLA, camel_case, names
 from tests.support.every_kind import (
     COMMANDS,
     EVENTS,
@@ -363,21 +360,3 @@ def test_a_judged_state_shows_every_field_of_the_server() -> None:
         assert [getattr(seen, each.name) for each in fields(NodeState)] == [
             getattr(sample, each.name) for each in fields(NodeState)
         ]
-
-
-@pytest.mark.slow
-def test_strategies_vary_every_field() -> None:
-    states = drawn(strategies.node_states(replace(EXTENDED, servers=frozenset(range(1, 6)))))
-    found: dict[type, list[object]] = {}
-    for state in states:
-        for part in (state, state.persistent, state.log, state.role, *state.log.entries):
-            found.setdefault(type(part), []).append(part)
-    for part in (*drawn(strategies.events(EXTENDED)), *drawn(strategies.outputs(EXTENDED))):
-        found.setdefault(type(part), []).append(part)
-    reads = [each.role.reads for each in states if isinstance(each.role, Leader)]
-    found |= {Reads: [*reads], WaitingRead: [read for each in reads for read in each.waiting]}
-    for kind in (*AS_STATE, *EVENTS, *OUTPUTS, Reads, WaitingRead):
-        assert found.get(kind), f"strategies never draw a {kind.__name__}"
-        for field in fields(kind):
-            drawn_of_field = {getattr(each, field.name) for each in found[kind]}
-            assert len(drawn_of_field) > 1, f"{kind.__name__}.{field.name} never varies"

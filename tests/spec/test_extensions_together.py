@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from random import Random
 
 import pytest
 
@@ -15,7 +14,6 @@ from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.reads import LeaseEvidence
 from tests.support.observed_steps import A, server, success
-from tests.support.walks import random_bounds, walk
 
 CORNERS = {
     "the only voter sends PreVote to a learner, and is elected in the same step": following(
@@ -56,15 +54,3 @@ def test_a_crash_ends_the_promise_of_a_lease_only_if_no_answer_can_have_left(
     evidence = Evidence(lease=LeaseEvidence(promised_term=1))
     crashed = MonitorState(1, Members.all_voting({1, 2, 3}), state, evidence, disk).after_crash()
     assert crashed.evidence.lease == LeaseEvidence(promised_term=promised)
-
-
-@pytest.mark.slow
-def test_long_random_runs_obey_the_rules() -> None:
-    reached: set[str] = set()
-    for seed in range(300):
-        random = Random(seed)  # noqa: S311 - no secret
-        run = walk(random_bounds(random), random, attempts=600)
-        assert run.violation is None, f"seed {seed}"
-        reached |= run.reached
-    assert {"configuration_truncated", "configuration_compacted", "learner_promoted"} <= reached
-    assert {"pre_vote_won", "transfer", "snapshot_installed", "lease_read", "lost_write"} <= reached

@@ -18,10 +18,8 @@ from model_check.kernel.explore import Budget
 from model_check.raft.check import Means, explore_system
 from model_check.raft.most_general import Forged, most_general_system
 from model_check.studies import necessity
-from model_check.studies.kept_runs import run_without
 from model_check.studies.necessity import (
     NECESSITY,
-    SUFFICIENT,
     Necessity,
     SearchScope,
     explore_most_general,
@@ -40,14 +38,13 @@ from raft_ref import (
     PersistentState,
     Receive,
     RequestVote,
-    RequestVoteReply,
     Restart,
     Send,
 )
 from raft_ref.types import Members
 from spec import formats
 from spec.most_general.scope import Scope
-from spec.most_general.server import FIELDS, GUARDS, ROLES, AllowedStep, MostGeneralServer
+from spec.most_general.server import FIELDS, GUARDS, ROLES, MostGeneralServer
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
@@ -101,41 +98,6 @@ def messages() -> Iterator[Message]:
     )
 
 
-def allowed(guards: list[Rule], before: MonitorState, event: Event) -> set[NodeState]:
-    """All states that ``guards`` allow after ``event``, each tried."""
-    of_states = [rule for rule in guards if rule.observes <= set(FIELDS)]
-    return {
-        state
-        for state in all_states()
-        if all(rule.predicate(observe(before, event, state, ())) is None for rule in of_states)
-    }
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("without", [None, *(rule.id for rule in BASIC_GUARDS)])
-def test_it_does_all_that_the_rules_allow(without: str | None) -> None:
-    """As much as plain trial of all states finds, but for what it may do by itself later."""
-    guards = [rule for rule in BASIC_GUARDS if rule.id != without]
-    server = MostGeneralServer(WORLD, guards)
-    for state, evidence in product(BEFORE[:: 1 if without is None else 11], KNOWING):
-        before = MonitorState(1, Members.all_voting(SERVERS), state, evidence)
-        for event in events():
-            by_itself: set[NodeState] = set()
-            if isinstance(event, Receive):
-                noted = observe(before, event, state, ()).after
-                for own in (HeartbeatTimeout(), ElectionTimeout()):
-                    by_itself |= allowed(guards, noted, own)
-            chosen = [_chosen(choice) for choice in server.choices(before, event)]
-            if isinstance(event, HeartbeatTimeout):
-                for command in WORLD.commands:
-                    request = next(iter([e for e in server.events(before) if command in str(e)]))
-                    chosen += [_chosen(each) for each in server.choices(before, request)]
-            expected = allowed(guards, before, event) - by_itself
-            if isinstance(event, ElectionTimeout):
-                expected = {each for each in expected if each.current_term != state.current_term}
-            assert set(chosen) - {state} == expected - {state}
-
-
 def test_with_snapshots_it_tries_all_logs_that_the_rules_allow() -> None:
     scope = replace(WORLD, max_log=2, snapshots=True)
     # Under another id, a rule justifies no shortcut.
@@ -147,26 +109,6 @@ def test_with_snapshots_it_tries_all_logs_that_the_rules_allow() -> None:
         before = MonitorState(1, Members.all_voting(SERVERS), state)
         for event in (*quick.events(before), *map(Receive, [*messages(), *snapshots])):
             assert {*quick.choices(before, event)} == {*plain.choices(before, event)}
-
-
-def _chosen(choice: AllowedStep) -> NodeState:
-    """A state, but for what was applied, which is an output rather than chosen."""
-    return replace(choice.after.state, last_applied=0)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("message", [*messages()], ids=lambda message: type(message).__name__)
-def test_a_reply_lets_a_server_do_no_more_than_a_timeout(message: Message) -> None:
-    reply = RequestVoteReply(source=2, destination=1, term=message.term, vote_granted=True)
-    for rule in [None, *BASIC_GUARDS]:
-        guards = [guard for guard in BASIC_GUARDS if guard is not rule]
-        for state in BEFORE[::13]:
-            before = MonitorState(1, Members.all_voting(SERVERS), state)
-            noted = observe(before, Receive(reply), state, ()).after
-            by_itself = allowed(guards, noted, HeartbeatTimeout()) | allowed(
-                guards, noted, ElectionTimeout()
-            )
-            assert allowed(guards, before, Receive(reply)) <= by_itself
 
 
 @pytest.mark.parametrize("rule", BASIC_GUARDS, ids=lambda rule: rule.id)
@@ -280,20 +222,6 @@ def test_a_rule_is_needed(rule_id: str) -> None:
     assert found.is_as_known
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("rule_id", [rule.id for rule in SAFETY_RULES if rule.id not in QUICK])
-def test_what_is_known_of_the_need_for_each_rule(rule_id: str) -> None:
-    found, kept = find_need(RULES_BY_ID[rule_id]), run_without(RULES_BY_ID[rule_id])
-    assert found.is_as_known
-    assert found.breaks == (kept.violation.property if kept and kept.violation else None)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("search", SUFFICIENT, ids=str)
-def test_the_rules_are_enough_wherever_it_is_said(search: SearchScope) -> None:
-    assert find_sufficiency(search).exploration.verdict == "holds"
-
-
 def test_something_is_known_of_each_rule_and_redundancy_was_searched_for_widely() -> None:
     assert NECESSITY.keys() == {rule.id for rule in SAFETY_RULES}
     for known in NECESSITY.values():
@@ -339,22 +267,6 @@ def validated(text: str) -> dict[str, Any]:
     report: dict[str, Any] = json.loads(text)
     Draft202012Validator(formats.schema("claims_report")).validate(report)
     return report
-
-
-@pytest.mark.slow
-def test_necessary_shows_the_run(capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["rules", "necessary", "--id", "ELECT-CANDIDATE"]
-    assert run(arguments) == 0
-    out = capsys.readouterr().out
-    assert "Without ELECT-CANDIDATE" in out
-    assert "ElectionSafety: term 1 has had more than one leader: S1, S2" in out
-    assert run([*arguments, "--json", "-"]) == 0
-    (row,) = validated(capsys.readouterr().out)["rules"]
-    assert (row["need"], row["property"], len(row["run"]["actions"])) == (
-        "needed",
-        "ElectionSafety",
-        6,
-    )
 
 
 def test_an_interrupt_ends_it_all(

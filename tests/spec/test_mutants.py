@@ -12,11 +12,10 @@ from jsonschema import Draft202012Validator, ValidationError
 
 from model_check.cli import output
 from model_check.cli.main import run
-from model_check.kernel.explore import Beam
 from model_check.present.html.pages import found_page, kept_page
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
-from model_check.raft.mutant_run import WORKERS_OF_BEAM, MutantRun, run_mutant
+from model_check.raft.mutant_run import MutantRun, run_mutant
 from model_check.raft.mutants import MUTANTS, Mutant, catalogue
 from model_check.raft.mutants.mutant import mutant
 from raft_ref import NodeState, RequestVote, Term, election
@@ -67,23 +66,6 @@ TAKES_LONG = frozenset(
 )
 """Mutants that take more than two seconds, and those of features."""
 
-ALONE = {
-    "ElectionSafety": "quorum-is-half",
-    "LeaderAppendOnly": "leader-truncates-on-rejection",
-    "LogMatching": "entry-with-term-of-last",
-    "LeaderCompleteness": "vote-without-log-check",
-    "StateMachineSafety": "entries-stored-with-own-term",
-    "MonotonicTerm": "term-persisted-with-vote-only",
-    "VoteOncePerTerm": "candidate-clears-its-vote",
-    "CommitStability": "follower-commit-falls",
-    "StateMachineOrder": "newest-entry-applied-first",
-    "ClientRedirection": "vote-named-as-leader",
-    "SnapshotsAreCommitted": "snapshot-sent-with-last-index",
-    "LogTermOrder": "snapshot-keeps-conflicting-suffix",
-    "LinearizableReads": "follower-answers-read",
-}
-"""For each property, a mutant that only this property detects within the mutant's bounds."""
-
 
 def is_as_expected(run: MutantRun) -> bool:
     """Whether the result is the one that the catalogue predicts."""
@@ -117,41 +99,6 @@ def test_the_checker_gives_the_expected_verdict(name: str) -> None:
     if kept.run is not None and kept.is_shortest:
         assert new.is_shortest
         assert len(kept.run.moments) == found.result.exploration.depth
-
-
-@pytest.mark.parametrize(
-    "name",
-    [
-        pytest.param(
-            name,
-            marks=[pytest.mark.slow]
-            * (name in ("LeaderCompleteness", "LogMatching", "LogTermOrder")),
-        )
-        for name in PROPERTY_NAMES
-    ],
-)
-@pytest.mark.slow
-def test_without_this_property_a_mutant_survives(name: str) -> None:
-    """So every property is needed."""
-    assert run_mutant(MUTANTS[ALONE[name]]).killed_by == name
-    found = run_mutant(MUTANTS[ALONE[name]], without=name)
-    assert found.result.exploration.verdict == "holds"
-
-
-WITHIN = {(each.bounds, each.beam): name for name, each in MUTANTS.items()}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("bounds", "beam"), WITHIN, ids=list(WITHIN.values()))
-def test_the_core_itself_holds_within_the_bounds_of_every_mutant(
-    bounds: Bounds, beam: Beam | None
-) -> None:
-    """If a beam search finds the mutant, the same search finds nothing on the core."""
-    means = Means(eager=True, forget=True)
-    if beam is not None:
-        means = Means(eager=True, beam=beam, workers=WORKERS_OF_BEAM)
-    found = check(Setup(bounds=bounds), means=means)
-    assert found.exploration.verdict == ("holds" if beam is None else "inconclusive")
 
 
 # --- the catalogue -------------------------------------------------------------------------------
@@ -196,15 +143,6 @@ def test_each_rule_of_snapshots_reads_and_membership_is_the_first_that_some_bug_
 
 
 OF_FEATURES = [name for name, each in MUTANTS.items() if each.bounds.needed_features]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in OF_FEATURES if MUTANTS[name].kind != "bug"])
-def test_a_legal_variant_of_a_feature_breaks_no_rule(name: str) -> None:
-    setup = Setup(bounds=MUTANTS[name].bounds, mutant=name, rules=True)
-    found = check(setup, means=Means(eager=True)).exploration
-    assert found.verdict == "holds", found.violation
-    assert found.reached.keys() & {"snapshot_installed", "read", "second_configuration"}
 
 
 def test_the_docs_name_every_mutant_of_a_feature() -> None:

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from model_check.cli.main import run
 from model_check.present.html.pages import kept_page
 from model_check.present.pytest_file import as_pytest
-from model_check.raft.check import Means, Setup, check
+from model_check.raft.check import Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS, Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
@@ -62,23 +60,6 @@ def test_with_the_fix_both_changes_are_made_and_the_old_leader_is_not_elected() 
     for one, other in zip(fixed.last, broken.last, strict=True):
         assert members(config, one) == members(config, other)
     assert [role_name(each.role) for each in fixed.last[:2]] == ["candidate", "leader"]
-
-
-@pytest.mark.slow
-def test_the_page_of_the_bug_draws_the_fix(tmp_path: Path) -> None:
-    assert run(["mutants", "--id", OF_2015, "--html", str(tmp_path)]) == 0
-    bug, _, fix = (tmp_path / f"{OF_2015}.html").read_text("utf-8").partition('id="fix"')
-    assert "violates LeaderCompleteness" in bug
-    assert "vote refused in term 3" in fix
-    assert "violates" not in fix
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", [each.id for each in BUGS if each.bounds.servers == 3])
-def test_the_core_breaks_no_rule_where_a_bug_does(name: str) -> None:
-    setup = Setup(bounds=MUTANTS[name].bounds, rules=True)
-    found = check(setup, means=Means(eager=True, workers=1)).exploration
-    assert found.verdict == "holds", found.violation
 
 
 def test_a_generated_test_names_members() -> None:

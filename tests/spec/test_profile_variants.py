@@ -12,7 +12,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.studies.departures import ExploredProfile, explore_departures, scopes_for
+from model_check.studies.departures import ExploredProfile, scopes_for
 from model_check.studies.mutant_adapter import COMMAND
 from model_check.studies.necessity import Explored
 from raft_ref import HeartbeatTimeout, Log, Members, NodeState
@@ -112,23 +112,3 @@ def test_another_variant_is_refused_as_soon_as_an_adapter_declares_it() -> None:
     assert setup.declaring(["single_server_changes"]).features == {"single_server_changes"}
     with pytest.raises(ProfileError, match="is only for single_server_changes"):
         setup.declaring(["joint_consensus"])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("command", ["conform", "conform play", "conform explore"])
-def test_an_adapter_of_another_variant_is_refused(
-    command: str, capsys: pytest.CaptureFixture[str]
-) -> None:
-    options = f"{command} --profile even-quorum --option membership=single --"
-    assert run([*options.split(), *COMMAND]) == 2
-    assert "is only for fixed members" in capsys.readouterr().err
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "text", [SINGLE + EVEN, dropping("MEMBERS-OWN-TERM")], ids=["even", "2015"]
-)
-def test_changing_members_refute_a_departure(text: str) -> None:
-    profile = parse_profile("", text)
-    scopes = (each for each in scopes_for(profile) if each.configurations)
-    assert "violated" in (explore_departures(profile, each).exploration.verdict for each in scopes)

@@ -90,19 +90,6 @@ def test_election_safety_is_proved(capsys: pytest.CaptureFixture[str]) -> None:
     }
 
 
-@pytest.mark.slow
-def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["prove", "--solver", "both", "--json", "-"]) == 0
-    report = validated(capsys.readouterr().out)
-    assert len(report["obligations"]) == 2 * len(UNSAT_CORES)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(100, 1100, 100))
-def test_all_properties_are_proved_with_other_seeds(seed: int) -> None:
-    assert run(["prove", "--seed", str(seed)]) == 0
-
-
 # --- what is not ---------------------------------------------------------------------------------
 
 

@@ -33,8 +33,6 @@ from spec.proof.logic.evaluation import compiled
 from spec.proof.logic.formulas import Expr
 from tests.spec.test_proof_guards import (
     KNOWLEDGE,
-    PAIR,
-    THREE,
     Bounds,
     appends,
     small_messages,
@@ -163,12 +161,6 @@ def disagreement(bounds: Bounds) -> Any:
 
 def test_actions_update_evidence_as_a_monitor_does() -> None:
     assert disagreement(Bounds(terms=(1, 2), entries=(Entry(1, "a"),), max_log=1)) is None
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("bounds", [PAIR, THREE], ids=["two", "three"])
-def test_actions_update_evidence_as_a_monitor_does_with_longer_logs(bounds: Bounds) -> None:
-    assert disagreement(bounds) is None
 
 
 @pytest.mark.parametrize("wrong", ["enter-term", "receive"])

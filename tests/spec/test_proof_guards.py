@@ -37,7 +37,7 @@ from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.guards import GUARDS, WITHOUT_GUARD, Guard
 from spec.proof.interpretation import FiniteGuard, Undefined
-from spec.proof.logic.formulas import FALSE, TRUE, And, Equal, Expr, Implies, Or, subexpressions
+from spec.proof.logic.formulas import And, Equal, Implies, Or, subexpressions
 from spec.proof.obligations import PROPERTY_LAYERS
 from spec.proof.state import ClusterState
 from spec.proof.step import ANY_STEP
@@ -71,7 +71,6 @@ class Bounds:
 THREE = Bounds()
 ALONE = Bounds(servers=frozenset({1}), terms=(1, 2), max_log=1)
 PAIR = Bounds(servers=frozenset({1, 2}), terms=(1, 2), max_log=1)
-WIDE = Bounds(terms=(1, 2), entries=(Entry(1, "a"), Entry(1, "b"), Entry(2, "a")))
 
 
 def states(rule: Rule, bounds: Bounds) -> Iterator[NodeState]:
@@ -241,20 +240,6 @@ def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
     assert disagreement(rule, GUARDS[rule.id], ALONE, UNDEFINED[:1]) is None
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("bounds", [ALONE, PAIR], ids=["one", "two"])
-@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
-def test_a_guard_does_not_depend_on_undefined_values(rule: Rule, bounds: Bounds) -> None:
-    assert disagreement(rule, GUARDS[rule.id], bounds) is None
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("bounds", [THREE, WIDE], ids=["three", "two-values"])
-@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
-def test_a_guard_is_equivalent_to_its_rule_with_longer_logs(rule: Rule, bounds: Bounds) -> None:
-    assert disagreement(rule, GUARDS[rule.id], bounds, UNDEFINED[:2]) is None
-
-
 @pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule_on_breaches_of_every_rule(rule: Rule) -> None:
     finite = [FiniteGuard.of(GUARDS[rule.id], frozenset({1, 2, 3}), 5, each) for each in UNDEFINED]
@@ -263,13 +248,6 @@ def test_a_guard_is_equivalent_to_its_rule_on_breaches_of_every_rule(rule: Rule)
             continue  # the proof assumes synchronous writes
         is_obeyed = rule.predicate(step) is None
         assert all(each.obeys(step) is is_obeyed for each in finite)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("wrong", [TRUE, FALSE], ids=["nothing", "everything"])
-@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
-def test_a_guard_that_forbids_nothing_or_everything_is_found(rule: Rule, wrong: Expr) -> None:
-    assert disagreement(rule, lambda _: wrong, PAIR) is not None
 
 
 def test_a_guard_that_is_slightly_too_strong_or_too_weak_is_found() -> None:

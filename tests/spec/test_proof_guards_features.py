@@ -30,7 +30,6 @@ from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.observation.reads import PendingRead, ReadEvidence
 from spec.proof.guards import GUARDS
-from spec.proof.logic.formulas import FALSE, TRUE
 from spec.rules.apply import apply_committed
 from spec.rules.rule import Rule
 from tests.spec.test_proof_guards import (
@@ -47,9 +46,6 @@ from tests.support.guards import GUARDED, UNDEFINED
 from tests.support.random_steps import Way
 
 OF_FEATURES = [rule for rule in GUARDED if rule not in BASIC]
-CONCERNED = [
-    rule for rule in GUARDED if "log" in rule.observes or rule.group in ("read", "message")
-]
 
 
 def logs(bounds: Bounds) -> list[Log]:
@@ -139,19 +135,6 @@ def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
 @pytest.mark.parametrize("rule", OF_FEATURES, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
     assert disagreement(rule, GUARDS[rule.id], PAIR, UNDEFINED[:1], steps) is None
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", CONCERNED, ids=lambda rule: rule.id)
-def test_a_guard_is_equivalent_to_its_rule_whatever_was_discarded(rule: Rule) -> None:
-    assert disagreement(rule, GUARDS[rule.id], Bounds(terms=(1, 2)), UNDEFINED, steps) is None
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", CONCERNED, ids=lambda rule: rule.id)
-def test_a_guard_that_forbids_nothing_or_everything_is_found(rule: Rule) -> None:
-    for wrong in (lambda _: TRUE, lambda _: FALSE):
-        assert disagreement(rule, wrong, Bounds(terms=(1, 2)), UNDEFINED[:1], steps) is not None
 
 
 @pytest.mark.parametrize(("index", "is_allowed"), [(1, True), (2, True), (3, False)])

@@ -156,11 +156,6 @@ def test_actions_remember_what_a_monitor_does() -> None:
     assert disagreement(range(100)) is None
 
 
-@pytest.mark.slow
-def test_actions_remember_what_a_monitor_does_in_many_runs() -> None:
-    assert disagreement(range(100, 2100)) is None
-
-
 @pytest.mark.parametrize(
     "action",
     [each.name for each in ACTIONS if each.name not in ("vote", "append", "propose", "compact")],

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.cli.main import run
 from model_check.studies.necessity import NECESSITY
 from model_check.studies.proof.finite_models import counterexample, find_counterexample
-from model_check.studies.proof.prove import UNSAT_CORES, ProofQuestion, discharge
+from model_check.studies.proof.prove import UNSAT_CORES
 from spec.proof.finite_domains import FiniteDomains
 from spec.proof.guards import DERIVED, GUARDS
 from spec.proof.invariants import INVARIANTS
@@ -206,11 +205,6 @@ def obligation_of(theory: Theory, name: str) -> Obligation:
     return next(each for each in theory.obligations() if each.name == name)
 
 
-def is_lost(obligation: Obligation) -> bool:
-    """Whether every strategy of the command fails to prove it."""
-    return discharge(ProofQuestion.of(obligation), "z3", 0).verdict == "unknown"
-
-
 # --- rules ---------------------------------------------------------------------------------------
 
 
@@ -230,15 +224,6 @@ def test_a_counterexample_shows_why_an_obligation_is_lost_without_a_rule(rule: s
     assert sum("->" in line for line in servers) == 1
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", BY_RULE)
-def test_without_a_necessary_rule_an_obligation_is_lost(rule: str) -> None:
-    name, domains = BY_RULE[rule]
-    lost = obligation_of(without_rule(rule), name)
-    assert counterexample(lost, domains) is not None
-    assert is_lost(lost)
-
-
 @pytest.mark.parametrize("rule", ["VOTE-ONCE", "COMMIT-CURRENT-TERM"])
 def test_with_all_rules_there_is_no_counterexample(rule: str) -> None:
     name, domains = BY_RULE[rule]
@@ -248,12 +233,6 @@ def test_with_all_rules_there_is_no_counterexample(rule: str) -> None:
 def test_the_rules_proved_redundant_are_those_without_which_all_is_proved() -> None:
     proved = {rule for rule, known in NECESSITY.items() if known.proved_redundant}
     assert proved == {*REDUNDANT, DERIVED}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", REDUNDANT)
-def test_without_a_redundant_rule_all_is_proved(rule: str) -> None:
-    assert run(["prove", "--without", rule]) == 0
 
 
 # --- invariants ----------------------------------------------------------------------------------
@@ -267,15 +246,6 @@ def test_an_invariant_that_is_left_out_is_no_hypothesis() -> None:
     name = "candidates-vote-for-themselves"  # a hypothesis of decomposition, too
     assert any(name in each.hypotheses for each in Theory().obligations())
     assert not any(name in each.hypotheses for each in without_invariant(name).obligations())
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", BY_INVARIANT)
-def test_without_an_invariant_an_obligation_is_lost(name: str) -> None:
-    about, domains = BY_INVARIANT[name]
-    lost = obligation_of(without_invariant(name), about)
-    assert counterexample(lost, domains) is not None
-    assert is_lost(lost)
 
 
 # --- the counterexample that the command shows ---------------------------------------------------

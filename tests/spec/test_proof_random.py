@@ -46,14 +46,6 @@ def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: Rule) -> None:
     assert disagreement(rule, GUARDS[rule.id], usual_steps()) is None
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(1, 11))
-def test_guards_are_equivalent_to_rules_on_many_random_steps(seed: int) -> None:
-    steps = list(random_steps(seed, 10_000))
-    for rule in GUARDED:
-        assert disagreement(rule, GUARDS[rule.id], steps) is None
-
-
 def test_a_guard_that_forbids_what_raft_needs_is_found() -> None:
     """One lets no candidate request votes on a timeout, the other no leader answer a message."""
     too_strong: dict[str, Guard] = {

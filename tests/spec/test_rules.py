@@ -359,13 +359,6 @@ def test_the_core_obeys_every_rule_on_other_networks(network: str) -> None:
     assert check(setup).exploration.verdict == "holds"
 
 
-@pytest.mark.slow
-def test_the_core_obeys_every_rule_in_two_terms_with_restarts() -> None:
-    setup = Setup(bounds=Bounds(max_term=2, values=1, restarts=True), rules=True)
-    found = check(setup, means=Means(eager=True, forget=True)).exploration
-    assert found.verdict == "holds"
-
-
 def test_both_engines_find_the_same_states_with_rules() -> None:
     setup = Setup(bounds=Bounds(servers=2), rules=True)
     ways = Means(engine="reference"), Means(engine="compiled")
@@ -484,18 +477,3 @@ def test_the_profiles_are_shown(capsys: pytest.CaptureFixture[str]) -> None:
     report = json.loads(capsys.readouterr().out)
     Draft202012Validator(formats.schema("rules_report")).validate(report)
     assert report["profiles"]["paper"] == []
-
-
-@pytest.mark.slow
-def test_check_names_the_first_rule_that_a_mutant_breaks(
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    arguments = ["check", "--mutant", "truncate-without-conflict", "--rules"]
-    assert run([*arguments, "--json", "-"]) == 1
-    report = json.loads(capsys.readouterr().out)
-    assert report["rules"] is True
-    assert report["violation"]["property"] == "FOLLOWER-SPLICE-CONFLICT"
-    assert run(arguments) == 1
-    out = capsys.readouterr().out
-    assert "rule         A non-leader that changes its log deletes the first entry" in out
-    assert f"rules        all {len(RULES)}" in out

@@ -9,8 +9,8 @@ from importlib.resources import files
 import pytest
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, Setup, check
-from model_check.studies.tlc import INVARIANTS, TlcMissing, configuration, run_tlc
+from model_check.raft.check import Setup
+from model_check.studies.tlc import INVARIANTS, configuration
 
 CONFIGURATIONS = [
     Setup(bounds=Bounds(servers=1, max_term=2, max_log=2, restarts=True), properties=()),
@@ -97,33 +97,6 @@ CHANGES = {
 """Bounds in which the members change, each by a milestone that it must reach."""
 CONFIGURATIONS += [Setup(bounds=each, properties=()) for each in [*CHANGES.values()][:2]]
 LARGER += [*CHANGES.values()][2:]
-SLOW = [pytest.param(Setup(bounds=each, properties=()), marks=pytest.mark.slow) for each in LARGER]
-
-
-def describe(setup: Setup) -> str:
-    defaults = Setup(bounds=Bounds()).described_bounds()
-    changed = (each for each in setup.described_bounds().items() if each not in defaults.items())
-    return "-".join([setup.network, *(f"{name}={value}" for name, value in changed)])
-
-
-@pytest.mark.tlc
-@pytest.mark.parametrize(
-    "setup",
-    [*CONFIGURATIONS, *SLOW],
-    ids=describe,
-)
-def test_tlc_finds_as_many_states_and_transitions(setup: Setup) -> None:
-    try:
-        found = run_tlc(setup, workers=1)  # several report a depth that is not quite exact
-    except TlcMissing as missing:
-        pytest.skip(str(missing))
-    ours = check(setup, means=Means(symmetry=False)).exploration
-    assert (found.states, found.transitions, found.depth) == (
-        ours.states,
-        ours.transitions,
-        ours.depth,
-    )
-    assert {name for name in CHANGES if CHANGES[name] == setup.bounds} <= ours.reached.keys()
 
 
 def test_the_configuration_beside_the_specification_is_that_of_a_plain_check() -> None:

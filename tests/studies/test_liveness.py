@@ -13,8 +13,8 @@ import pytest
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.fair_cycles import Streett, fair_part
 from model_check.kernel.graphs.graph import explore_graph
-from model_check.raft.bounds import Bounds, Effective
-from model_check.raft.check import Means, Setup, check
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 from model_check.raft.liveness import marks, search
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.dead_ends import find_dead_ends
@@ -190,14 +190,6 @@ def test_only_all_features_are_live_in_all_topologies(
     assert not any("inconclusive" in each for each in verdicts)
 
 
-@SLOW
-@pytest.mark.parametrize("variant", ["single", "joint", "single,on-apply", "joint,on-apply"])
-def test_a_server_is_replaced_in_spite_of_a_dead_link(variant: str) -> None:
-    assumed = Assumptions(servers=4, dead="1-2", members="1+2+3,1+2+3+L4,1+2+3+4,2+3+4")
-    result = checked(f"all,{variant}", assumed)
-    assert (result.verdict, result.changes) == ("live", 3)
-
-
 # --- mutants and rules ---------------------------------------------------------------------------
 
 QUICK = (
@@ -246,17 +238,6 @@ def test_a_mutant_is_not_killed_where_the_core_fails_too_or_neither_does() -> No
     assert run_liveness_bug(replace(bug, assumptions=Assumptions())).verdict == "survived"
 
 
-@SLOW
-@pytest.mark.parametrize("name", [each for each in OF_FEATURES if ALL_MUTANTS[each].breaks])
-def test_a_mutant_breaks_its_rule_within_its_bounds(name: str) -> None:
-    mutant = ALL_MUTANTS[name]
-    others = frozenset(each.id for each in mutant.bounds.checker.rules if each.id != mutant.breaks)
-    setup = Setup(bounds=mutant.bounds, mutant=name, rules=True, ignored=others)
-    violation = check(setup, means=Means(engine="reference")).exploration.violation
-    assert violation is not None
-    assert violation.property == mutant.breaks
-
-
 # --- dead ends -----------------------------------------------------------------------------------
 
 TWO = Bounds(servers=2, max_term=2, max_log=2, values=1, restarts=True)
@@ -287,16 +268,6 @@ def test_the_run_to_a_dead_end_reaches_it_in_the_fewest_actions() -> None:
     assert (len(run.moments), run.not_enabled) == (4, None)
     last = {(type(each.role), each.current_term) for each in run.last}
     assert last == {(Candidate, 1), (Follower, 0)}
-
-
-@SLOW
-@pytest.mark.parametrize(("effective", "verdict"), [("append", "holds"), ("apply", "violated")])
-def test_a_leader_that_leaves_is_a_dead_end_only_on_apply(
-    effective: Effective, verdict: str
-) -> None:
-    bounds = replace(TWO, max_log=3, restarts=False, membership="single", configurations=("2",))
-    setup = Setup(bounds=replace(bounds, effective=effective), network="fifo", max_in_flight=1)
-    assert find_dead_ends(setup).verdict == verdict
 
 
 def test_dead_ends_need_the_whole_graph_and_a_state_with_room() -> None:

@@ -12,12 +12,10 @@ import pytest
 
 from docs.site.links import broken_links
 from model_check.cli.main import run
-from model_check.studies.mutant_adapter import COMMAND
 from spec import formats
 from tests.support.paths import ROOT
 
 Captured = pytest.CaptureFixture[str]
-ALL = "--option pre_vote=true --option sticky=true --option check_quorum=true"
 
 
 def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, Any]]:
@@ -118,25 +116,6 @@ def test_each_failure_of_a_table_has_a_page(tmp_path: Path) -> None:
 
 def kinds(found: dict[str, Any]) -> list[list[str]]:
     return [[each["kind"] for each in cell["failures"]] for cell in found["cells"]]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("features", "options"),
-    [
-        ("none", ""),
-        ("pre-vote", "--option pre_vote=true"),
-        ("check-quorum,sticky", "--option sticky=true --option check_quorum=true"),
-        ("all", ALL),
-        ("all", f"{ALL} --option disk=async"),
-    ],
-)
-def test_the_core_fails_alike_behind_an_adapter(
-    capsys: Captured, features: str, options: str
-) -> None:
-    code, direct = report(capsys, f"liveness --features {features}")
-    other, learnt = report(capsys, f"conform liveness {options}", *COMMAND)
-    assert (other, kinds(learnt)) == (code, kinds(direct))
 
 
 def test_the_toy_has_the_livelock_of_figure_2(capsys: Captured) -> None:

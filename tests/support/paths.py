@@ -9,8 +9,6 @@ ROOT = Path(__file__).parents[2]
 TESTS = ROOT / "tests"
 SUPPORT = TESTS / "support"
 """Adapters for tests, among other modules."""
-SUPPORT = TESTS / "support"
-"""Adapters for tests, among other modules."""
 TRACES = TESTS / "traces"
 CASES = TRACES / "cases"
 """Small traces, each with one thing that is odd."""

@@ -1,0 +1,22 @@
+"""``raft-ref bench cluster`` measures everything. The tests do not depend on the speed."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.cli.main import run
+
+
+@pytest.mark.parametrize(
+    ("arguments", "complaint"),
+    [
+        (["--against-tlc"], "No such option '--against-tlc'"),
+        (["--clients", "0"], "Invalid value for '--clients': 0 is not in the range"),
+        (["--json", "/nowhere/out.json"], "cannot write /nowhere/out.json"),
+    ],
+)
+def test_a_usage_error_is_one_line(
+    arguments: list[str], complaint: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["bench", "cluster", *arguments]) == 2
+    assert complaint in capsys.readouterr().err

@@ -1,0 +1,308 @@
+"""The documentation is true: its commands and its Python are run, in a clone.
+
+Blocks of commands begin with ``$``, blocks of Python are marked ``python``. Seconds, and what
+follows from them, are not compared; nor is what a page leaves out, with ``...`` or by leaving a
+line out. Commands that take over 20 seconds are slow.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import doctest
+import io
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.engine import prepared
+from tests.support.markdown import DOCS, FENCED, README, name_of
+from tests.support.paths import ROOT
+
+TAKES_LONG = ("raft-ref conform -- ", "raft-ref cluster ")
+ELSEWHERE = "raft-ref cluster torture "
+"""Takes a quarter of an hour, and comes out otherwise each time: see .ci/slow."""
+FIRST, SECOND = re.findall(r"^    (python3 -m venv .*)$", README.read_text("utf-8"), re.MULTILINE)
+
+
+class Change(NamedTuple):
+    """A change of the core that a page asks for."""
+
+    function: str
+    path: str
+    result: str
+
+
+CHANGE = re.compile(r"Make\s+`(\w+)`\s+in\s+`([\w/]+\.py)`\s+return\s+`(\w+)`")
+
+
+class Shown(NamedTuple):
+    """A command, what a page shows of its output, and the change of the core that comes before."""
+
+    command: str
+    lines: tuple[str, ...]
+    change: Change | None = None
+
+    @property
+    def takes_long(self) -> bool:
+        return self.command.startswith(TAKES_LONG)
+
+
+class Code(NamedTuple):
+    """Python, as a script or as a session of the interpreter."""
+
+    text: str
+    takes_long: bool = False
+
+
+def examples(page: Path) -> Iterator[Shown | Code]:
+    """The commands and the Python of a page, in their order. A change of the core is in force up to
+    the next heading."""
+    for section in re.split(r"^(?=#+ )", page.read_text("utf-8"), flags=re.MULTILINE):
+        asked = CHANGE.search(section)
+        for block in FENCED.finditer(section):
+            _, language, text = block.groups()
+            if language == "python":
+                yield Code(text)
+            elif text.startswith("$ "):
+                is_changed = asked is not None and asked.start() < block.start()
+                change = Change(*asked.groups()) if asked and is_changed else None
+                yield from (shown(part, change) for part in re.split(r"^\$ ", text, flags=re.M)[1:])
+
+
+def shown(text: str, change: Change | None) -> Shown:
+    command, _, output = text.replace("\\\n", " ").partition("\n")
+    lines = tuple(line for line in output.splitlines() if line.strip())
+    return Shown(" ".join(command.split()), lines, change)
+
+
+TIMING = re.compile(r"([\d,.]+ (?:s\b|states/s|workers?\b|runs a minute))")
+
+
+def pattern(line: str) -> str:
+    """A line of a page, as it appears where it is run."""
+    parts = []
+    for part in TIMING.split(collapsed(line)):
+        if TIMING.fullmatch(part):
+            unit = part.partition(" ")[2].removesuffix("s") if "worker" in part else None
+            parts.append(rf"[\d,.]+ {f'{unit}s?' if unit else re.escape(part.partition(' ')[2])}")
+        else:
+            parts.append(re.escape(part).replace(r"\.\.\.", ".*?"))
+    return "".join(parts)
+
+
+def collapsed(text: str) -> str:
+    """Without what is a matter of width."""
+    return " ".join(text.replace("┃", "│").split())
+
+
+def differences(lines: tuple[str, ...], output: str) -> list[str]:
+    """The lines of which there is nothing like in what is left of the output."""
+    position, missing, text = 0, [], collapsed(output)
+    for line in lines:
+        match = re.compile(pattern(line)).search(text, position)
+        if match is None:
+            missing.append(line)
+        else:
+            position = match.end()
+    return missing
+
+
+# --- a clone -------------------------------------------------------------------------------------
+
+
+def cloned(target: Path) -> Path:
+    """The files that are committed, or would be."""
+    listed = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
+    done = subprocess.run(listed, cwd=ROOT, capture_output=True, text=True, check=False)  # noqa: S603
+    if done.returncode != 0:
+        pytest.skip("this is no clone")
+    for name in done.stdout.splitlines():
+        if (ROOT / name).is_file():
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(ROOT / name, target / name)
+    return target
+
+
+def without_a_venv(target: Path) -> dict[str, str]:
+    """An environment in which ``raft-ref`` is that of the clone, its explorer compiled already."""
+    prepared.prepare(Deadline())
+    shutil.copytree(prepared.directory(), target / "model_check/kernel/engine/__pycache__")
+    script = target / ".venv/bin/raft-ref"
+    script.parent.mkdir(parents=True)
+    path = f"import sys; sys.path.insert(0, {str(target)!r})"
+    main = f"{path}; from model_check.cli.main import main; main()"
+    script.write_text(f'#!/bin/sh\nexec "{sys.executable}" -c "{main}" "$@"\n')
+    script.chmod(0o755)
+    return with_path(script.parent, Path(sys.executable).parent)
+
+
+def with_path(*directories: Path) -> dict[str, str]:
+    kept = {name: value for name, value in os.environ.items() if name != "NUMBA_CACHE_DIR"}
+    return kept | {"PATH": os.pathsep.join([*map(str, directories), os.environ["PATH"]])}
+
+
+def run(command: str, clone: Path, environment: dict[str, str]) -> str:
+    """The output of a command, as a shell runs it there."""
+    done = subprocess.run(  # noqa: S602 - as it is written
+        command,
+        shell=True,
+        executable="/bin/bash",
+        cwd=clone,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert "Traceback" not in done.stderr, done.stderr
+    return done.stdout
+
+
+def make(change: Change, clone: Path) -> None:
+    """Change the core as a page says."""
+    path = clone / change.path
+    source = path.read_text("utf-8")
+    body = re.compile(
+        rf"(^def {change.function}\(.*?\n    return ).*?(?=\n(?:\n\n|\Z))", re.MULTILINE | re.DOTALL
+    )
+    changed, count = body.subn(rf"\g<1>{change.result}", source)
+    assert count == 1
+    path.write_text(changed, "utf-8")
+
+
+def run_python(code: Code, names: dict[str, Any]) -> str:
+    """The differences between ``code`` and what an interpreter shows."""
+    if not code.text.startswith(">>> "):
+        exec(code.text, names)  # noqa: S102 - as it is written
+        return ""
+    session = doctest.DocTestParser().get_doctest(code.text, names, "page", None, None)
+    flags = doctest.ELLIPSIS | doctest.IGNORE_EXCEPTION_DETAIL
+    with contextlib.redirect_stdout(io.StringIO()) as problems:
+        doctest.DocTestRunner(optionflags=flags).run(session, clear_globs=False)
+    names |= session.globs
+    return problems.getvalue()
+
+
+@pytest.fixture(scope="module")
+def clone(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, dict[str, str]]:
+    target = cloned(tmp_path_factory.mktemp("clone"))
+    return target, without_a_venv(target)
+
+
+# --- the pages -----------------------------------------------------------------------------------
+
+
+def examples_to_run(page: Path, takes_long: bool) -> list[Shown | Code]:
+    return [
+        each
+        for each in examples(page)
+        if each.takes_long == takes_long
+        and not (isinstance(each, Shown) and each.command.startswith(ELSEWHERE))
+    ]
+
+
+@pytest.mark.parametrize(
+    ("page", "takes_long"),
+    [
+        pytest.param(page, is_slow, marks=[pytest.mark.slow] * is_slow, id=name_of(page))
+        for is_slow in (False, True)
+        for page in DOCS
+        if examples_to_run(page, is_slow)
+    ],
+)
+def test_a_page_shows_what_happens(
+    page: Path,
+    takes_long: bool,
+    clone: tuple[Path, dict[str, str]],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    names: dict[str, Any] = {}
+    problems = []
+    monkeypatch.chdir(clone[0])
+    try:
+        for each in examples_to_run(page, takes_long):
+            if isinstance(each, Code):
+                problems.append(run_python(each, names))
+                continue
+            output = run(
+                each.command, *(clone if each.change is None else changed(each.change, tmp_path))
+            )
+            if missing := differences(each.lines, output):
+                problems.append("\n".join((f"$ {each.command}", output, "lacks:", *missing)))
+    finally:
+        if "cluster" in names:
+            names["cluster"].stop()
+    if any(problems):
+        pytest.fail("\n".join(filter(None, problems)), pytrace=False)
+
+
+def changed(change: Change, directory: Path) -> tuple[Path, dict[str, str]]:
+    """A clone with a change, made when it is first asked for."""
+    target = directory / change.function
+    if target.exists():
+        return target, with_path(target / ".venv/bin", Path(sys.executable).parent)
+    target.mkdir()
+    environment = without_a_venv(cloned(target))
+    make(change, target)
+    return target, environment
+
+
+def test_both_first_commands_install_what_can_be_edited() -> None:
+    assert "install -q -e ." in FIRST
+    assert "install -q -e '.[dev]'" in SECOND
+
+
+def test_what_takes_too_long_for_this_is_run_elsewhere() -> None:
+    shown_there = (each for page in DOCS for each in examples(page) if isinstance(each, Shown))
+    (command,) = (each.command for each in shown_there if each.command.startswith(ELSEWHERE))
+    assert command in (ROOT / ".ci/slow").read_text("utf-8")
+
+
+# --- the comparison itself -----------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("line", "output", "is_alike"),
+    [
+        (
+            "  explored  4 states, in 1.0 s (4 states/s)",
+            "explored 4 states, in 2 s (2 states/s)",
+            True,
+        ),
+        ("  explored  40 states, in 1.0 s", "explored 41 states, in 1.0 s", False),
+        ("  by  compiled engine, 2 workers, ...", "by compiled engine, 1 worker, 7 calls", True),
+        ("  by  compiled engine, 2 workers, ...", "by reference engine, 1 worker", False),
+        ("  reached  election (3), ...", "reached election (4), append (3)", False),
+    ],
+)
+def test_figures_are_compared_and_seconds_are_not(line: str, output: str, is_alike: bool) -> None:
+    assert (differences((line,), output) == []) == is_alike
+
+
+def test_lines_are_compared_in_their_order() -> None:
+    assert differences(("one", "two"), "zero one and two") == []
+    assert differences(("one", "two"), "two one") == ["two"]
+
+
+def test_what_is_not_as_in_a_session_is_told() -> None:
+    names: dict[str, Any] = {}
+    assert run_python(Code("two = 2\n"), names) == ""
+    assert run_python(Code(">>> two + two\n4\n"), names) == ""
+    assert "Got:\n    4" in run_python(Code(">>> two + two\n5\n"), names)
+
+
+def test_there_are_examples_to_run() -> None:
+    first, *others = examples(README)
+    assert isinstance(first, Shown)
+    assert first.command == "raft-ref check --restarts"
+    assert any(isinstance(each, Shown) and each.change for each in others)
+    assert sum(len(list(examples(page))) for page in DOCS) >= 25

@@ -1,0 +1,15 @@
+"""Each comparison agrees on fixed cases, and finds and shrinks a fault on one of its sides."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.differential import tlc
+from tests.differential.test_comparisons import _java, assert_agrees
+
+__all__ = ["_java"]  # fixtures
+
+
+@pytest.mark.usefixtures("_java")
+def test_tlc_agrees() -> None:
+    assert_agrees(tlc.COMPARISON, 4)

@@ -1,0 +1,31 @@
+"""Schedules as text: read, played, and written."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.kernel.counterexample import replay
+from model_check.oracle.schedules.writer import core_schedule_text
+from model_check.raft.check import Setup
+from model_check.raft.known_runs import recorded_runs
+from model_check.raft.mutants import MUTANTS
+from model_check.studies import mutant_adapter
+from tests.support.schedules import played
+
+
+@pytest.mark.parametrize("bug", recorded_runs())
+def test_the_run_of_each_bug_shows_it_as_a_schedule(bug: str) -> None:
+    setup = Setup(bounds=MUTANTS[bug].bounds, properties=MUTANTS[bug].violable, mutant=bug)
+    text = core_schedule_text(setup, replay(setup.system(), recorded_runs()[bug]))
+    result = played(f"option mutant={bug}\n{text}", mutant_adapter.COMMAND)
+    assert (bool(result.replay.findings), result.reason) == (True, "")
+
+
+def test_a_counterexample_with_writes_is_saved_and_played(tmp_path: Path) -> None:
+    mutant, path = ["--mutant", "vote-sent-before-it-is-durable"], str(tmp_path / "run.txt")
+    assert run(["check", *mutant, "--save-schedule", path]) == 1
+    assert run(["schedule", path, *mutant]) == 1
+    assert run(["schedule", path]) == 4, "the core holds that vote back"

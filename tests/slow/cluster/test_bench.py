@@ -1,0 +1,36 @@
+"""``raft-ref bench cluster`` measures everything. The tests do not depend on the speed."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+from jsonschema import Draft202012Validator
+
+from model_check.cli.main import run
+from model_check.studies.cluster import bench
+from model_check.studies.cluster.catch_up import Backlog
+from spec import formats
+
+SCHEMA = formats.schema("bench_cluster_report")
+
+
+def report_of(capsys: pytest.CaptureFixture[str], *arguments: str) -> Any:
+    assert run(["bench", "cluster", "--json", "-", *arguments]) == 0
+    report = json.loads(capsys.readouterr().out)
+    Draft202012Validator(SCHEMA).validate(report)
+    return report
+
+
+def test_raft_ref_is_measured(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(bench, "BACKLOG", Backlog(tiny=5, large=2, conflicting=3))
+    report = report_of(capsys, "--clients", "1", "--clients", "8", "--seconds", "0.5")
+    assert report["catch_up"]["entries"] > 7
+    assert [each["clients"] for each in report["measurements"]] == [1, 8]
+    found = report["measurements"][1]
+    assert 0 < found["saves"] <= found["operations"] + 20, "each save has at least one write"
+    assert found["latency_seconds"]["p50"] <= found["latency_seconds"]["p99"] < 0.5
+    assert sum(found["shares"].values()) > 0

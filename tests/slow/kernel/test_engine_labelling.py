@@ -1,0 +1,37 @@
+"""Symmetry reduction with large groups: generators and canonical labelling."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import assume, given, settings
+
+from model_check.kernel.explore import Budget
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from tests.kernel.test_engine_labelling import label_all
+from tests.support.engines import assert_replays, by_reference, compiled, summary
+from tests.support.random_systems import (
+    MisrenamedNodes,
+    RandomSystem,
+    SymmetricNodes,
+    random_systems,
+)
+
+
+def test_six_servers_have_the_same_figures_without_symmetry() -> None:
+    system = Setup(bounds=Bounds(servers=6, max_log=0, max_election_timeouts=1)).system()
+    assert summary(compiled(system, symmetry=True)) == summary(compiled(system, symmetry=False))
+
+
+@given(random_systems(of=SymmetricNodes) | random_systems(of=MisrenamedNodes))
+@settings(max_examples=200)
+def test_labelling_agrees_with_the_reference(random_system: RandomSystem) -> None:
+    system = random_system.system()
+    expected = by_reference(system, Budget(max_states=1500))
+    assume(expected.stopped_by is None)
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        label_all(monkeypatch)
+        found = compiled(system)
+    assert summary(found) == summary(expected)
+    if found.violation is not None:
+        assert_replays(system, found)

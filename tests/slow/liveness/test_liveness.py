@@ -1,0 +1,40 @@
+"""Liveness of the core: the quotient loses no run, and every lasso is a true, fair, bad run."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from model_check.raft.bounds import Effective
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.liveness.assumptions import Assumptions
+from model_check.raft.liveness.dead_ends import find_dead_ends
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from tests.studies.test_liveness import OF_FEATURES, TWO, checked
+
+
+@pytest.mark.parametrize("variant", ["single", "joint", "single,on-apply", "joint,on-apply"])
+def test_a_server_is_replaced_in_spite_of_a_dead_link(variant: str) -> None:
+    assumed = Assumptions(servers=4, dead="1-2", members="1+2+3,1+2+3+L4,1+2+3+4,2+3+4")
+    result = checked(f"all,{variant}", assumed)
+    assert (result.verdict, result.changes) == ("live", 3)
+
+
+@pytest.mark.parametrize("name", [each for each in OF_FEATURES if ALL_MUTANTS[each].breaks])
+def test_a_mutant_breaks_its_rule_within_its_bounds(name: str) -> None:
+    mutant = ALL_MUTANTS[name]
+    others = frozenset(each.id for each in mutant.bounds.checker.rules if each.id != mutant.breaks)
+    setup = Setup(bounds=mutant.bounds, mutant=name, rules=True, ignored=others)
+    violation = check(setup, means=Means(engine="reference")).exploration.violation
+    assert violation is not None
+    assert violation.property == mutant.breaks
+
+
+@pytest.mark.parametrize(("effective", "verdict"), [("append", "holds"), ("apply", "violated")])
+def test_a_leader_that_leaves_is_a_dead_end_only_on_apply(
+    effective: Effective, verdict: str
+) -> None:
+    bounds = replace(TWO, max_log=3, restarts=False, membership="single", configurations=("2",))
+    setup = Setup(bounds=replace(bounds, effective=effective), network="fifo", max_in_flight=1)
+    assert find_dead_ends(setup).verdict == verdict

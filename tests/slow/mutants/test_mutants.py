@@ -1,0 +1,71 @@
+"""The checker finds every bug of the catalogue, and reports none in the controls."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.kernel.explore import Beam
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.mutant_run import WORKERS_OF_BEAM, run_mutant
+from model_check.raft.mutants import MUTANTS
+from spec.properties import PROPERTY_NAMES
+from tests.spec.test_mutants import OF_FEATURES
+
+ALONE = {
+    "ElectionSafety": "quorum-is-half",
+    "LeaderAppendOnly": "leader-truncates-on-rejection",
+    "LogMatching": "entry-with-term-of-last",
+    "LeaderCompleteness": "vote-without-log-check",
+    "StateMachineSafety": "entries-stored-with-own-term",
+    "MonotonicTerm": "term-persisted-with-vote-only",
+    "VoteOncePerTerm": "candidate-clears-its-vote",
+    "CommitStability": "follower-commit-falls",
+    "StateMachineOrder": "newest-entry-applied-first",
+    "ClientRedirection": "vote-named-as-leader",
+    "SnapshotsAreCommitted": "snapshot-sent-with-last-index",
+    "LogTermOrder": "snapshot-keeps-conflicting-suffix",
+    "LinearizableReads": "follower-answers-read",
+}
+"""For each property, a mutant that only this property detects within the mutant's bounds."""
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(
+            name,
+            marks=[pytest.mark.slow]
+            * (name in ("LeaderCompleteness", "LogMatching", "LogTermOrder")),
+        )
+        for name in PROPERTY_NAMES
+    ],
+)
+def test_without_this_property_a_mutant_survives(name: str) -> None:
+    """So every property is needed."""
+    assert run_mutant(MUTANTS[ALONE[name]]).killed_by == name
+    found = run_mutant(MUTANTS[ALONE[name]], without=name)
+    assert found.result.exploration.verdict == "holds"
+
+
+WITHIN = {(each.bounds, each.beam): name for name, each in MUTANTS.items()}
+
+
+@pytest.mark.parametrize(("bounds", "beam"), WITHIN, ids=list(WITHIN.values()))
+def test_the_core_itself_holds_within_the_bounds_of_every_mutant(
+    bounds: Bounds, beam: Beam | None
+) -> None:
+    """If a beam search finds the mutant, the same search finds nothing on the core."""
+    means = Means(eager=True, forget=True)
+    if beam is not None:
+        means = Means(eager=True, beam=beam, workers=WORKERS_OF_BEAM)
+    found = check(Setup(bounds=bounds), means=means)
+    assert found.exploration.verdict == ("holds" if beam is None else "inconclusive")
+
+
+@pytest.mark.parametrize("name", [name for name in OF_FEATURES if MUTANTS[name].kind != "bug"])
+def test_a_legal_variant_of_a_feature_breaks_no_rule(name: str) -> None:
+    setup = Setup(bounds=MUTANTS[name].bounds, mutant=name, rules=True)
+    found = check(setup, means=Means(eager=True)).exploration
+    assert found.verdict == "holds", found.violation
+    assert found.reached.keys() & {"snapshot_installed", "read", "second_configuration"}

@@ -1,0 +1,16 @@
+"""Checking the rules on explored implementations: the core, and a toy with bugs."""
+
+from __future__ import annotations
+
+from tests.oracle.test_conform_rules import HEARTBEAT, TOY, explore, found
+
+
+def test_a_broken_rule_is_found_where_no_property_is_violated() -> None:
+    """Within these bounds; the escalation goes beyond them."""
+    result = explore(TOY, HEARTBEAT, bug="acknowledges-all")
+    assert result.exploration.verdict == "holds"
+    assert result.verdict == "violates"
+    assert found(result)[:2] == [
+        ("LeaderCompleteness", "ACK-CONFIRMED"),
+        ("ACK-CONFIRMED", "ACK-CONFIRMED"),
+    ]

@@ -1,0 +1,15 @@
+"""Adapters with arbitrary replies neither crash the checker nor conform."""
+
+from __future__ import annotations
+
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from tests.oracle.test_garbage import explored
+from tests.support.garbage import STRANGE
+
+
+@given(st.sampled_from(sorted(STRANGE)), st.integers(0, 999), st.sampled_from((0.02, 0.3, 1.0)))
+@settings(max_examples=40, deadline=None)
+def test_there_is_a_verdict_on_any_replies(kind: str, seed: int, share: float) -> None:
+    assert explored(kind, seed, share)

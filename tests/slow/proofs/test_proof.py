@@ -1,0 +1,22 @@
+"""The obligations are proved, and wrong ones are not."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.studies.proof.prove import (
+    UNSAT_CORES,
+)
+from tests.spec.test_proof import validated
+
+
+def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["prove", "--solver", "both", "--json", "-"]) == 0
+    report = validated(capsys.readouterr().out)
+    assert len(report["obligations"]) == 2 * len(UNSAT_CORES)
+
+
+@pytest.mark.parametrize("seed", range(100, 1100, 100))
+def test_all_properties_are_proved_with_other_seeds(seed: int) -> None:
+    assert run(["prove", "--seed", str(seed)]) == 0

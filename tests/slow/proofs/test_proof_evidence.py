@@ -1,0 +1,18 @@
+"""The proof's actions update evidence as a monitor does
+(`spec.observation.evidence.updated_evidence`)."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.spec.test_proof_evidence import disagreement
+from tests.spec.test_proof_guards import (
+    PAIR,
+    THREE,
+    Bounds,
+)
+
+
+@pytest.mark.parametrize("bounds", [PAIR, THREE], ids=["two", "three"])
+def test_actions_update_evidence_as_a_monitor_does_with_longer_logs(bounds: Bounds) -> None:
+    assert disagreement(bounds) is None

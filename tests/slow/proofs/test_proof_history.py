@@ -1,0 +1,10 @@
+"""Along random runs with snapshots and reads, the proof's actions remember what a monitor does: the
+evidence, and the history of LinearizableReads."""
+
+from __future__ import annotations
+
+from tests.spec.test_proof_history import disagreement
+
+
+def test_actions_remember_what_a_monitor_does_in_many_runs() -> None:
+    assert disagreement(range(100, 2100)) is None

@@ -1,0 +1,48 @@
+"""The proof needs every invariant, and every rule that exploration found necessary.
+
+Without any of them, some obligation is *lost*: no solver proves it, and a finite model shows why:
+its hypotheses hold, and its goal does not.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.studies.proof.finite_models import counterexample
+from model_check.studies.proof.prove import ProofQuestion, discharge
+from spec.proof.obligations import Obligation
+from tests.spec.test_proof_needed import (
+    BY_INVARIANT,
+    BY_RULE,
+    REDUNDANT,
+    obligation_of,
+    without_invariant,
+    without_rule,
+)
+
+
+def is_lost(obligation: Obligation) -> bool:
+    """Whether every strategy of the command fails to prove it."""
+    return discharge(ProofQuestion.of(obligation), "z3", 0).verdict == "unknown"
+
+
+@pytest.mark.parametrize("rule", BY_RULE)
+def test_without_a_necessary_rule_an_obligation_is_lost(rule: str) -> None:
+    name, domains = BY_RULE[rule]
+    lost = obligation_of(without_rule(rule), name)
+    assert counterexample(lost, domains) is not None
+    assert is_lost(lost)
+
+
+@pytest.mark.parametrize("rule", REDUNDANT)
+def test_without_a_redundant_rule_all_is_proved(rule: str) -> None:
+    assert run(["prove", "--without", rule]) == 0
+
+
+@pytest.mark.parametrize("name", BY_INVARIANT)
+def test_without_an_invariant_an_obligation_is_lost(name: str) -> None:
+    about, domains = BY_INVARIANT[name]
+    lost = obligation_of(without_invariant(name), about)
+    assert counterexample(lost, domains) is not None
+    assert is_lost(lost)

@@ -1,0 +1,34 @@
+"""No field of a state, a role, an event or an output is forgotten where its like are handled."""
+
+from __future__ import annotations
+
+from dataclasses import fields, replace
+
+from model_check.raft import strategies
+from raft_ref import (
+    Leader,
+)
+from raft_ref.types import Reads, WaitingRead
+from tests.spec.test_every_field import AS_STATE
+from tests.support.consumers import EXTENDED, drawn
+from tests.support.every_kind import (
+    EVENTS,
+    OUTPUTS,
+)
+
+
+def test_strategies_vary_every_field() -> None:
+    states = drawn(strategies.node_states(replace(EXTENDED, servers=frozenset(range(1, 6)))))
+    found: dict[type, list[object]] = {}
+    for state in states:
+        for part in (state, state.persistent, state.log, state.role, *state.log.entries):
+            found.setdefault(type(part), []).append(part)
+    for part in (*drawn(strategies.events(EXTENDED)), *drawn(strategies.outputs(EXTENDED))):
+        found.setdefault(type(part), []).append(part)
+    reads = [each.role.reads for each in states if isinstance(each.role, Leader)]
+    found |= {Reads: [*reads], WaitingRead: [read for each in reads for read in each.waiting]}
+    for kind in (*AS_STATE, *EVENTS, *OUTPUTS, Reads, WaitingRead):
+        assert found.get(kind), f"strategies never draw a {kind.__name__}"
+        for field in fields(kind):
+            drawn_of_field = {getattr(each, field.name) for each in found[kind]}
+            assert len(drawn_of_field) > 1, f"{kind.__name__}.{field.name} never varies"

@@ -1,0 +1,30 @@
+"""The variants of membership changes, ``rules membership``, and ``check --without``."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.membership import variant_rows
+from model_check.raft.most_general import most_general_steps
+from model_check.studies.membership import CASES, MEMBERSHIP_RULES, explore_case
+from raft_ref import NodeState
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import rule_violations
+from spec.rules.rule import Rule
+
+PAGE = Path(__file__).parents[2] / "docs/explanation/membership.md"
+
+
+@pytest.mark.parametrize("rule", MEMBERSHIP_RULES, ids=lambda rule: rule.id)
+def test_the_table_is_what_the_searches_find(rule: Rule) -> None:
+    runs = {case: explore_case(case) for case in CASES if case.rule is rule}
+    for row in variant_rows(runs):
+        assert f"| {' | '.join(row)} |" in PAGE.read_text()
+    for found in (each.explored[-1] for each in runs.values()):
+        if found.run is not None:  # it must fail for lack of this rule, not by a gap in all rules
+            scope, steps = found.search, most_general_steps(found.run.moments)
+            first = (NodeState().with_log(scope.initial_log),) * scope.servers
+            broken = rule_violations(first, steps, RuleChecker(features=scope.features))
+            assert rule in {each.rule for each in broken}

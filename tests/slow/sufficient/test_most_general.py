@@ -1,0 +1,16 @@
+"""The most general server does everything that the rules allow, and nothing else."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.studies.necessity import (
+    SUFFICIENT,
+    SearchScope,
+    find_sufficiency,
+)
+
+
+@pytest.mark.parametrize("search", SUFFICIENT, ids=str)
+def test_the_rules_are_enough_wherever_it_is_said(search: SearchScope) -> None:
+    assert find_sufficiency(search).exploration.verdict == "holds"

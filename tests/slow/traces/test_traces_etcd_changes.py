@@ -1,0 +1,13 @@
+"""Traces by etcd with membership changes, as they were written and tampered with."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.oracle.test_traces_etcd_changes import events_of, outcome
+
+
+@pytest.mark.parametrize("name", ["v2_add_double_implicit", "v2_replace_leader_stepdown"])
+def test_a_trace_may_end_after_any_line(name: str) -> None:
+    events = events_of(name)
+    assert {outcome(events[:end]) for end in range(12, len(events))} == {"conforms"}

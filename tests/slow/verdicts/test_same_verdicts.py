@@ -1,0 +1,68 @@
+"""Reductions keep the verdict: on random systems and on all mutants, on every network."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+
+import pytest
+
+from model_check.kernel.actions import Deliver
+from model_check.kernel.explore import UNLIMITED, Budget
+from model_check.kernel.system import System
+from model_check.raft.check import Means, NetworkName, Setup, explore_system
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.system import RaftSystem
+from model_check.studies.kept_runs import kept_actions
+from tests.kernel.test_same_verdicts import EXPLICIT
+from tests.support.caught_within import caught_within, script_of
+from tests.support.paths import ROOT
+from tests.support.same_verdicts import SendingOnly, assert_same_verdict
+
+FULL = Means(workers=1)
+
+
+def narrowing(name: str, setup: Setup) -> Iterator[tuple[str, RaftSystem]]:
+    """Ever smaller systems with a mutant: its own bounds are often too wide for a full search."""
+    bounds, run = setup.bounds, kept_actions(name)
+    if 0 < len(run) < 10 or bounds.servers == 2 or bounds.max_term == 1:
+        yield "its own bounds", setup.system()
+    if not run:
+        two = replace(bounds, servers=2, max_heartbeats=1 if bounds.heartbeats else None)
+        yield "two servers", replace(setup, bounds=two).system()
+        yield "two servers", replace(setup, bounds=replace(two, max_log=1, max_term=2)).system()
+        return
+    system = replace(setup, bounds=replace(bounds, script=script_of(name))).system()
+    yield "the events of its run", system
+    node = SendingOnly(system.node, {each.message for each in run if isinstance(each, Deliver)})
+    yield "the events and messages of its run", System(node, system.network, system.monitor)
+
+
+@pytest.mark.parametrize(
+    ("network", "loss"), [("replayable", True), ("once", True), ("fifo", True), ("fifo", False)]
+)
+@pytest.mark.parametrize("name", MUTANTS)
+def test_mutants(name: str, network: NetworkName, loss: bool) -> None:
+    """``pytest -s`` shows in which system each was compared, and its verdict."""
+    mutant = MUTANTS[name]
+    setup = Setup(
+        bounds=mutant.bounds, properties=mutant.violable, mutant=name, network=network, loss=loss
+    )
+    within, system, full = next(
+        (within, system, full)
+        for within, system in narrowing(name, setup)
+        if not (full := explore_system(system, Budget(max_states=50_000), FULL)).stopped_by
+    )
+    print(f"\n{network}, loss {loss}, {mutant.kind}, {within}: {full.verdict}")
+    assert network != "replayable" or (full.verdict == "violated") == bool(mutant.expected)
+    for means in (replace(FULL, reduce=True), *[EXPLICIT[2]] * (network == "once")):
+        assert_same_verdict(system, full, explore_system(system, UNLIMITED, means))
+
+
+def test_the_widest_explorations_catch_the_bugs_that_the_docs_say() -> None:
+    page = (ROOT / "docs/reference/measurements.md").read_text("utf-8")
+    rows = re.findall(r"^\| `raft-ref check (.+)` .* (\d+) bugs \|$", page, re.MULTILINE)
+    assert rows
+    for options, bugs in rows:
+        assert len(caught_within(options.split())) >= int(bugs), options
