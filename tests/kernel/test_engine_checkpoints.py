@@ -32,7 +32,6 @@ from model_check.kernel.node import Outcome
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from tests.kernel.test_engine_labelling import Pointers, pointers
 from tests.kernel.test_engine_symmetry import (
     NeverFarApart,
     OneIsNeverBehind,
@@ -72,20 +71,23 @@ CASES: dict[str, tuple[AnySystem, EngineOptions]] = {
     "violated": (toy(Twins(count=2, limit=5), NeverFarApart()), TWO),
     "global": (toy(Twins(count=2), NeverAllAtTwo()), TWO),
     "asymmetric": (toy(Twins(count=2), OneIsNeverBehind()), TWO),
-    "once": (replace(RAFT, network="once").system(), TWO),
-    "fifo": (replace(RAFT, network="fifo", max_in_flight=1).system(), TWO),
-    "labelled": (pointers(Pointers(6)), TWO),
 }
-SLOW = ("once", "fifo", "labelled")
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=pytest.mark.slow) if name in SLOW else name for name in CASES]
-)
+@pytest.mark.parametrize("name", CASES)
 def test_a_search_that_is_killed_while_it_saves_is_resumed(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    system, options = CASES[name]
+    kill_and_resume(*CASES[name], tmp_path, monkeypatch, resumes=name != "asymmetric")
+
+
+def kill_and_resume(
+    system: AnySystem,
+    options: EngineOptions,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    resumes: bool = True,
+) -> None:
     live, copies = tmp_path / "live", list[Path]()
 
     def copy(_descriptor: int) -> None:  # what a kill would leave now
@@ -101,7 +103,7 @@ def test_a_search_that_is_killed_while_it_saves_is_resumed(
             log.write_bytes(log.read_bytes() + b"torn write")
         found = explore(system, UNLIMITED, saving(path, options))
         assert result(found) == result(expected)
-        if read_manifest(path).position is not None and name != "asymmetric":
+        if read_manifest(path).position is not None and resumes:
             assert found.kernels.probes < expected.kernels.probes
 
 

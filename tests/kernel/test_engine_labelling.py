@@ -98,16 +98,7 @@ def test_an_asymmetric_system_is_refused(
         compiled(system, symmetry=True)
 
 
-LARGER = [
-    Setup(bounds=Bounds(restarts=True)),
-    Setup(bounds=Bounds(), network="fifo", max_in_flight=1),
-    Setup(bounds=Bounds(servers=5, max_log=0, restarts=True)),
-]
-
-
-@pytest.mark.parametrize(
-    "setup", [*SETUPS[::2], *(pytest.param(each, marks=pytest.mark.slow) for each in LARGER)]
-)
+@pytest.mark.parametrize("setup", SETUPS[::2])
 def test_labelling_finds_the_same_orbits_as_tables(
     setup: Setup, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from itertools import count
 
-import pytest
-
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.raft.check import Means, explore_system
 from tests.support.engines import by_reference
@@ -21,11 +19,7 @@ EXPLICIT = (
 )
 
 
-@pytest.mark.parametrize(
-    ("first", "worlds"),
-    [(0, 100), *(pytest.param(n * 10**6, 1000, marks=pytest.mark.slow) for n in range(1, 11))],
-)
-def test_random_worlds(first: int, worlds: int) -> None:
+def compare_worlds(first: int, worlds: int) -> None:
     """A world counts if its full space is small enough to be explored, and is not trivial."""
     verdicts: Counter[str] = Counter()
     seeds = count(first)
@@ -43,3 +37,7 @@ def test_random_worlds(first: int, worlds: int) -> None:
                 raise
         verdicts[full.verdict] += 1
     assert min(verdicts["holds"], verdicts["violated"]) > worlds // 10
+
+
+def test_random_worlds() -> None:
+    compare_worlds(0, 100)

@@ -41,7 +41,7 @@ from raft_ref import Candidate, Follower
 from spec.observation.observed_step import becomes_leader
 from spec.rules import FEATURE_RULES
 
-SLOW = pytest.mark.slow
+LARGE_CASES = [each for each in KNOWN_CASES if each.startswith("leader-leaves")]
 
 
 def checked(features: str, assumed: Assumptions) -> search.LivenessResult:
@@ -56,15 +56,7 @@ def test_topologies_are_as_many_as_unlabelled_graphs() -> None:
     assert all(Topology.parse(4, str(each)) == each for each in everything)
 
 
-@pytest.mark.parametrize(
-    "features",
-    [
-        "transfer",
-        "sticky,check-quorum,transfer",
-        "all,transfer",
-        pytest.param("transfer,joint", marks=SLOW),
-    ],
-)
+@pytest.mark.parametrize("features", ["transfer", "sticky,check-quorum,transfer", "all,transfer"])
 def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) -> None:
     choice, servers = Random(0).choice, core_column(3, features).servers  # noqa: S311
     for topology in directed_topologies(3):
@@ -112,10 +104,7 @@ def test_every_unstable_cycle_is_of_some_kind() -> None:
         assert is_named == (cycle not in (marks.COMMITS, marks.STALLED | marks.DEAF))
 
 
-@pytest.mark.parametrize(
-    "name",
-    [pytest.param(each, marks=[SLOW] * each.startswith("leader-leaves")) for each in KNOWN_CASES],
-)
+@pytest.mark.parametrize("name", [each for each in KNOWN_CASES if each not in LARGE_CASES])
 def test_a_known_case_is_reproduced(name: str) -> None:
     assert KNOWN_CASES[name].is_reproduced_by(KNOWN_CASES[name].check())
 
@@ -168,17 +157,7 @@ def test_an_incomplete_search_is_never_live() -> None:
     assert checked("all,noop", Assumptions(dead="3")).verdict == "live"
 
 
-@pytest.mark.parametrize(
-    ("assumed", "live"),
-    [
-        (Assumptions(), [4, 6, 6, 9]),
-        pytest.param(Assumptions(order="any"), [4, 6, 6, 9], marks=SLOW),
-        pytest.param(Assumptions(servers=4), [5, 7, 7, 19], marks=SLOW),
-        pytest.param(Assumptions(servers=4, order="any"), [5, 7, 7, 19], marks=SLOW),
-        pytest.param(Assumptions(servers=5), [5, 25, 15, 40], marks=SLOW),
-        pytest.param(Assumptions(servers=5, max_log=0), [6, 25, 15, 40], marks=SLOW),
-    ],
-)
+@pytest.mark.parametrize(("assumed", "live"), [(Assumptions(), [4, 6, 6, 9])])
 def test_only_all_features_are_live_in_all_topologies(
     assumed: Assumptions, live: list[int]
 ) -> None:
@@ -206,9 +185,7 @@ def test_no_mutant_and_no_rule_of_a_feature_is_left_out() -> None:
     assert NEEDED_FOR_LIVENESS.keys() == {rule.id for rule in FEATURE_RULES if rule.serves_liveness}
 
 
-@pytest.mark.parametrize(
-    "name", [each if each in QUICK else pytest.param(each, marks=SLOW) for each in LIVENESS_BUGS]
-)
+@pytest.mark.parametrize("name", [each for each in LIVENESS_BUGS if each in QUICK])
 def test_a_mutant_fails_as_expected(name: str) -> None:
     bug = LIVENESS_BUGS[name]
     run = run_liveness_bug(bug)
@@ -218,9 +195,7 @@ def test_a_mutant_fails_as_expected(name: str) -> None:
     assert all(run.shows_need_of(rule) for rule, of in NEEDED_FOR_LIVENESS.items() if of is bug)
 
 
-@pytest.mark.parametrize(
-    "name", [each if each in QUICK else pytest.param(each, marks=SLOW) for each in STEP_BUGS]
-)
+@pytest.mark.parametrize("name", [each for each in STEP_BUGS if each in QUICK])
 def test_a_mutant_without_a_cycle_is_killed_by_a_step(name: str) -> None:
     run = run_step_bug(STEP_BUGS[name])
     assert (run.verdict, run.broken) == ("killed", run.bug.breaks)
@@ -247,7 +222,6 @@ TWO = Bounds(servers=2, max_term=2, max_log=2, values=1, restarts=True)
     ("mutant", "bounds"),
     [
         ("prevote-reply-carries-local-term", replace(TWO, max_log=1, pre_vote=True)),
-        pytest.param("commit-scan-stops-at-old-term", TWO, marks=SLOW),
     ],
 )
 def test_a_mutant_has_a_dead_end_and_the_core_has_none(mutant: str, bounds: Bounds) -> None:

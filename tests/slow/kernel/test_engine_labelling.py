@@ -8,7 +8,7 @@ from hypothesis import assume, given, settings
 from model_check.kernel.explore import Budget
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from tests.kernel.test_engine_labelling import label_all
+from tests.kernel import test_engine_labelling as small
 from tests.support.engines import assert_replays, by_reference, compiled, summary
 from tests.support.random_systems import (
     MisrenamedNodes,
@@ -30,8 +30,22 @@ def test_labelling_agrees_with_the_reference(random_system: RandomSystem) -> Non
     expected = by_reference(system, Budget(max_states=1500))
     assume(expected.stopped_by is None)
     with pytest.MonkeyPatch.context() as monkeypatch:
-        label_all(monkeypatch)
+        small.label_all(monkeypatch)
         found = compiled(system)
     assert summary(found) == summary(expected)
     if found.violation is not None:
         assert_replays(system, found)
+
+
+LARGER = [
+    Setup(bounds=Bounds(restarts=True)),
+    Setup(bounds=Bounds(), network="fifo", max_in_flight=1),
+    Setup(bounds=Bounds(servers=5, max_log=0, restarts=True)),
+]
+
+
+@pytest.mark.parametrize("setup", LARGER)
+def test_labelling_finds_the_same_orbits_as_tables(
+    setup: Setup, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    small.test_labelling_finds_the_same_orbits_as_tables(setup, monkeypatch)

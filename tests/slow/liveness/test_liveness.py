@@ -11,7 +11,10 @@ from model_check.raft.check import Means, Setup, check
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.dead_ends import find_dead_ends
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from tests.studies.test_liveness import OF_FEATURES, TWO, checked
+from model_check.studies.liveness.mutants import LIVENESS_BUGS
+from model_check.studies.liveness.step_bugs import STEP_BUGS
+from tests.studies import test_liveness as small
+from tests.studies.test_liveness import LARGE_CASES, OF_FEATURES, QUICK, TWO, checked
 
 
 @pytest.mark.parametrize("variant", ["single", "joint", "single,on-apply", "joint,on-apply"])
@@ -38,3 +41,42 @@ def test_a_leader_that_leaves_is_a_dead_end_only_on_apply(
     bounds = replace(TWO, max_log=3, restarts=False, membership="single", configurations=("2",))
     setup = Setup(bounds=replace(bounds, effective=effective), network="fifo", max_in_flight=1)
     assert find_dead_ends(setup).verdict == verdict
+
+
+def test_every_step_of_a_joint_change_is_an_edge_of_the_quotient() -> None:
+    small.test_every_step_with_true_terms_is_an_edge_of_the_quotient("transfer,joint")
+
+
+@pytest.mark.parametrize("name", LARGE_CASES)
+def test_a_known_case_is_reproduced(name: str) -> None:
+    small.test_a_known_case_is_reproduced(name)
+
+
+@pytest.mark.parametrize(
+    ("assumed", "live"),
+    [
+        (Assumptions(order="any"), [4, 6, 6, 9]),
+        (Assumptions(servers=4), [5, 7, 7, 19]),
+        (Assumptions(servers=4, order="any"), [5, 7, 7, 19]),
+        (Assumptions(servers=5), [5, 25, 15, 40]),
+        (Assumptions(servers=5, max_log=0), [6, 25, 15, 40]),
+    ],
+)
+def test_only_all_features_are_live_in_all_topologies(
+    assumed: Assumptions, live: list[int]
+) -> None:
+    small.test_only_all_features_are_live_in_all_topologies(assumed, live)
+
+
+@pytest.mark.parametrize("name", [each for each in LIVENESS_BUGS if each not in QUICK])
+def test_a_mutant_fails_as_expected(name: str) -> None:
+    small.test_a_mutant_fails_as_expected(name)
+
+
+@pytest.mark.parametrize("name", [each for each in STEP_BUGS if each not in QUICK])
+def test_a_mutant_without_a_cycle_is_killed_by_a_step(name: str) -> None:
+    small.test_a_mutant_without_a_cycle_is_killed_by_a_step(name)
+
+
+def test_a_mutant_has_a_dead_end_with_two_entries_and_the_core_has_none() -> None:
+    small.test_a_mutant_has_a_dead_end_and_the_core_has_none("commit-scan-stops-at-old-term", TWO)

@@ -15,12 +15,17 @@ from model_check.raft.check import Means, NetworkName, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.system import RaftSystem
 from model_check.studies.kept_runs import kept_actions
-from tests.kernel.test_same_verdicts import EXPLICIT
+from tests.kernel.test_same_verdicts import EXPLICIT, compare_worlds
 from tests.support.caught_within import caught_within, script_of
 from tests.support.paths import ROOT
 from tests.support.same_verdicts import SendingOnly, assert_same_verdict
 
 FULL = Means(workers=1)
+
+
+@pytest.mark.parametrize("million", range(1, 11))
+def test_random_worlds(million: int) -> None:
+    compare_worlds(million * 10**6, 1000)
 
 
 def narrowing(name: str, setup: Setup) -> Iterator[tuple[str, RaftSystem]]:
