@@ -44,7 +44,6 @@ REFERENCE = (sys.executable, str(PEERS / "reference/adapter.py"))
 CHANGING = (sys.executable, "-m", "tests.support.membership_adapter")
 SINGLE, JOINT, ON_APPLY = "single_server_changes", "joint_consensus", "members_on_apply"
 TWO_OF_THREE = Bounds(voters=2)
-slow = pytest.mark.slow
 
 
 def setup_of(command: tuple[str, ...], options: str, bounds: Bounds = TWO_OF_THREE) -> ForeignSetup:
@@ -172,9 +171,6 @@ def test_the_self_test_leaves_a_voter_and_two_with_an_asynchronous_disk(
     [
         ("ignores-voters", "the voters must be S1, S2, but"),
         ("no-base", "must have the field 'snapshot_members'"),
-        pytest.param("never-changes", "no log got an entry with other members", marks=slow),
-        pytest.param("not-sent", "no entry in an AppendEntries had members", marks=slow),
-        pytest.param("not-applied", "no entry in applied had members", marks=slow),
     ],
 )
 def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
@@ -197,11 +193,6 @@ def test_random_schedules_change_the_members() -> None:
     ("features", "bounds"),
     [
         (f"{SINGLE} {ON_APPLY}", following("timeout 1, change 1", servers=2, voters=1)),
-        pytest.param(SINGLE, Bounds(servers=2, voters=1, max_log=3, learners=True), marks=slow),
-        pytest.param(f"{JOINT} auto_leave", Bounds(servers=2, max_term=2), marks=slow),
-        pytest.param(
-            f"{JOINT} {ON_APPLY}", Bounds(servers=2, max_log=2, restarts=True), marks=slow
-        ),
     ],
 )
 def test_the_counts_are_those_of_the_core(features: str, bounds: Bounds, tmp_path: Path) -> None:

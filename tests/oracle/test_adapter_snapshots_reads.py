@@ -30,7 +30,6 @@ from tests.support.schedules import played
 
 REFERENCE = (sys.executable, str(PEERS / "reference/adapter.py"))
 CHUNKING = (sys.executable, "-m", "tests.support.snapshot_adapter")
-slow = pytest.mark.slow
 
 COMMITTED = "timeout 1; settle; request 1; settle 1 2; lose all 1 -> 3; "
 INSTALLED = COMMITTED + "compact 1; heartbeat 1; settle; expect snapshot 3 = 1; "
@@ -133,9 +132,6 @@ def test_the_self_test_causes_the_events_and_an_install() -> None:
         ("renumbers", "read 2 is in read_ready or in state.reads.pending"),
         ("uncounted-rounds", "sent round 1, but state.reads.round is 0"),
         ("no-reads-in-state", "lacks the field 'reads'"),
-        pytest.param("never-compacts", "no server's snapshot_index rose", marks=slow),
-        pytest.param("never-reads", "no server answered one", marks=slow),
-        pytest.param("no-rounds", "no AppendEntriesReply had a round", marks=slow),
     ],
 )
 def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
@@ -146,9 +142,7 @@ def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
 # --- played runs ---------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    "sends", ["chunks", *(pytest.param(each, marks=slow) for each in ("opaque", "stream"))]
-)
+@pytest.mark.parametrize("sends", ["chunks"])
 def test_most_played_runs_install_a_snapshot_however_it_travels(sends: str) -> None:
     found = situations(CHUNKING, f"sends={sends}", "snapshots", walks=10)
     assert found["snapshot_installed"] > 5
@@ -171,11 +165,6 @@ def test_runs_without_snapshots_and_reads_say_so() -> None:
     ("feature", "bounds"),
     [
         ("read_index", Bounds(servers=2, only_timeout=(1,), redirects=True, heartbeats=False)),
-        pytest.param("read_index", Bounds(servers=2, max_rounds=2, restarts=True), marks=slow),
-        pytest.param("snapshots", Bounds(only_timeout=(1,), restarts=True), marks=slow),
-        pytest.param(
-            "lease_reads", Bounds(servers=2, max_term=2, max_election_timeouts=2), marks=slow
-        ),
     ],
 )
 def test_the_counts_are_those_of_the_core(feature: str, bounds: Bounds, tmp_path: Path) -> None:

@@ -62,16 +62,16 @@ def valid(report: Report) -> bool:
 # --- the core itself -------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("engine", ["compiled", pytest.param("reference", marks=pytest.mark.slow)])
-@pytest.mark.parametrize(
-    ("bounds", "network"),
-    [
-        (Bounds(servers=2, restarts=True), "replayable"),
-        (Bounds(servers=3, max_log=0), "replayable"),
-        (Bounds(servers=2, max_log=2, values=1, max_restarts=1, restarts=True), "fifo"),
-        (Bounds(servers=2, max_term=2, max_log=0), "once"),
-    ],
-)
+SPACES = [
+    (Bounds(servers=2, restarts=True), "replayable"),
+    (Bounds(servers=3, max_log=0), "replayable"),
+    (Bounds(servers=2, max_log=2, values=1, max_restarts=1, restarts=True), "fifo"),
+    (Bounds(servers=2, max_term=2, max_log=0), "once"),
+]
+
+
+@pytest.mark.parametrize("engine", ["compiled"])
+@pytest.mark.parametrize(("bounds", "network"), SPACES)
 def test_the_core_is_explored_the_same_way_behind_an_adapter(
     bounds: Bounds, network: NetworkName, engine: EngineName
 ) -> None:

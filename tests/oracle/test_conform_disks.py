@@ -48,7 +48,7 @@ def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     assert breach.rule.id == MUTANTS[bug].breaks
 
 
-@pytest.mark.parametrize("writes", [pytest.param(1, marks=pytest.mark.slow), 2])
+@pytest.mark.parametrize("writes", [2])
 def test_the_core_has_the_same_states_behind_an_adapter(writes: int) -> None:
     bounds = Bounds(servers=2, values=1, restarts=True, max_writes=writes)
     chosen = setup(COMMAND, disk="async")

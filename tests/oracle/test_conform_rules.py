@@ -78,10 +78,7 @@ def found(result: Conformance) -> list[tuple[str, str | None]]:
 
 
 @pytest.mark.parametrize("command", [TOY, REFERENCE], ids=["toy", "core"])
-@pytest.mark.parametrize(
-    "bounds",
-    [ONE_TERM, *(pytest.param(each, marks=pytest.mark.slow) for each in (RESTARTS, TWO_TERMS))],
-)
+@pytest.mark.parametrize("bounds", [ONE_TERM])
 def test_correct_implementations_conform(command: tuple[str, ...], bounds: Bounds) -> None:
     result = explore(command, bounds)
     assert result.verdict == "conforms"
@@ -97,13 +94,6 @@ def test_correct_implementations_conform(command: tuple[str, ...], bounds: Bound
         ("forgets-vote", RESTARTS, "VoteOncePerTerm", "RESTART-VOTE"),
         ("ignores-logs", TWO_TERMS, "LeaderCompleteness", "VOTE-UP-TO-DATE"),
         ("truncates", TWO_ENTRIES, "CommitStability", "FOLLOWER-SPLICE-CONFLICT"),
-        pytest.param(
-            "commits-alone",
-            HEARTBEAT,
-            "LeaderCompleteness",
-            "COMMIT-QUORUM",
-            marks=pytest.mark.slow,
-        ),
     ],
 )
 def test_the_first_rule_broken_is_the_diagnosis(

@@ -24,7 +24,6 @@ from model_check.oracle.setup import ForeignSetup, schedule_of, with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from model_check.raft.system import RaftAction
-from model_check.studies.mutant_adapter import COMMAND
 from raft_ref import NodeState, Receive, step
 from raft_ref.features import events_of
 from spec.properties import RaftStep
@@ -111,14 +110,7 @@ def test_a_rule_is_broken_behind_an_adapter_and_in_its_trace(rule: str) -> None:
 # --- the core behind an adapter ------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    ("command", "features"),
-    [
-        (REFERENCE, ALL[1:]),
-        *(pytest.param(COMMAND, (each,), marks=pytest.mark.slow) for each in ALL),
-        pytest.param(COMMAND, ALL, marks=pytest.mark.slow),
-    ],
-)
+@pytest.mark.parametrize(("command", "features"), [(REFERENCE, ALL[1:])])
 def test_the_counts_are_those_of_the_core(
     command: tuple[str, ...], features: Sequence[str]
 ) -> None:
@@ -189,14 +181,7 @@ def core_runs(servers: int) -> list[list[RaftStep]]:
     return [[*core_steps(servers, each)] for each in election_runs(servers, ALL, 0, 0)]
 
 
-RUNS = pytest.mark.parametrize(
-    ("servers", "number"),
-    [
-        pytest.param(servers, number, marks=() if (servers, number) == (3, 0) else pytest.mark.slow)
-        for servers, count in ((1, 1), (3, 16), (5, 4))
-        for number in range(count)
-    ],
-)
+RUNS = pytest.mark.parametrize(("servers", "number"), [(3, 0)])
 
 
 @RUNS

@@ -15,7 +15,6 @@ from model_check.oracle.play.plan import Plan
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup
-from tests.support.garbage import HARMFUL
 from tests.support.paths import SUPPORT
 
 GARBAGE = str(SUPPORT / "garbage.py")
@@ -46,13 +45,7 @@ def played(kind: str, seed: int, share: float) -> ConformanceVerdict:
         return "adapter-failed"
 
 
-@pytest.mark.parametrize(
-    "kind",
-    [
-        pytest.param(each, marks=[pytest.mark.slow] * (each not in ("term", "log")))
-        for each in HARMFUL
-    ],
-)
+@pytest.mark.parametrize("kind", ["term", "log"])
 def test_an_adapter_with_impossible_states_never_conforms(kind: str) -> None:
     assert explored(kind, 0, 1.0) in ("violates", "adapter-failed")
     assert played(kind, 0, 1.0) in ("violates", "adapter-failed")

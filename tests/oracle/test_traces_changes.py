@@ -42,9 +42,7 @@ FEATURE_SETS = (
 
 
 @pytest.mark.parametrize("logger", LOGGERS)
-@pytest.mark.parametrize(
-    "seed", [1, *(pytest.param(each, marks=pytest.mark.slow) for each in range(2, 14))]
-)
+@pytest.mark.parametrize("seed", [1])
 def test_random_runs_of_the_core_are_not_accused(seed: int, logger: str) -> None:
     lines = feature_trace((3, 4, 2)[seed % 3], 200, seed, *FEATURE_SETS[seed % 4])
     found = verdict_on(LOGGERS[logger](lines, seed))

@@ -88,18 +88,14 @@ def line_of(server: int, event: ServerEvent, state: NodeState, log: str) -> Trac
     return {"event": "persist", "server": server, "durable": durable}
 
 
-@pytest.mark.parametrize(
-    "seed", [*range(4), *(pytest.param(each, marks=pytest.mark.slow) for each in range(4, 24))]
-)
+@pytest.mark.parametrize("seed", range(4))
 def test_a_correct_use_of_the_disk_is_not_accused(seed: int) -> None:
     mutant = "leader-writes-in-parallel" if seed & 1 else None
     lines = list(random_lines(seed, mutant, "log" if seed & 2 else "last_log_index"))
     require_conformance(lines)
 
 
-@pytest.mark.parametrize(
-    "seed", [0, *(pytest.param(each, marks=pytest.mark.slow) for each in range(1, 24))]
-)
+@pytest.mark.parametrize("seed", [0])
 def test_snapshots_that_a_crash_may_lose_are_not_accused(seed: int) -> None:
     log = "log" if seed & 1 else "last_log_index"
     require_conformance(list(random_lines(seed, None, log, replace(BOUNDS, snapshots=True))))

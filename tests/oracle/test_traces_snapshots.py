@@ -40,9 +40,7 @@ FEATURE_SETS = (
 
 
 @pytest.mark.parametrize("logger", LOGGERS)
-@pytest.mark.parametrize(
-    "seed", [1, 2, *(pytest.param(each, marks=pytest.mark.slow) for each in range(3, 21))]
-)
+@pytest.mark.parametrize("seed", [1, 2])
 def test_random_runs_of_the_core_are_not_accused(seed: int, logger: str) -> None:
     lines = feature_trace((3, 3, 3, 2, 3, 1, 5)[seed % 7], 200, seed, *FEATURE_SETS[seed % 3])
     found = verdict_on(LOGGERS[logger](lines, seed))
@@ -234,19 +232,17 @@ def kept_trace(name: str) -> list[Json]:
 
 OVSDB, HASHICORP = "ovsdb_snapshots.ndjson", "hashicorp_snapshots.ndjson.gz"
 TRUTHFUL = ("SNAPSHOT-TRUTHFUL", "SnapshotsAreCommitted", "COMMIT-QUORUM")
+CORRUPTIONS = [
+    ({}, ("conforms",)),
+    ({"members": {"voters": ["a", "b", "c"], "learners": ["d"]}}, ("conforms",)),
+    ({"last_included_term": 1}, TRUTHFUL),
+    ({"last_included_index": 999}, TRUTHFUL),
+    ({"members": {"voters": ["a", "b"]}}, TRUTHFUL),
+]
 
 
-@pytest.mark.parametrize("name", [OVSDB, pytest.param(HASHICORP, marks=pytest.mark.slow)])
-@pytest.mark.parametrize(
-    ("fields", "expected"),
-    [
-        ({}, ("conforms",)),
-        ({"members": {"voters": ["a", "b", "c"], "learners": ["d"]}}, ("conforms",)),
-        ({"last_included_term": 1}, TRUTHFUL),
-        ({"last_included_index": 999}, TRUTHFUL),
-        ({"members": {"voters": ["a", "b"]}}, TRUTHFUL),
-    ],
-)
+@pytest.mark.parametrize("name", [OVSDB])
+@pytest.mark.parametrize(("fields", "expected"), CORRUPTIONS)
 def test_a_corrupted_message_is_caught(name: str, fields: Json, expected: tuple[str, ...]) -> None:
     lines = kept_trace(name)
     for message in (line.get("message", {}) for line in lines):

@@ -11,7 +11,8 @@ from model_check.oracle.play.player import Player
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.studies.mutant_adapter import COMMAND
-from tests.oracle.test_adapter_membership import CHANGING, JOINT, setup_of
+from tests.oracle import test_adapter_membership as small
+from tests.oracle.test_adapter_membership import CHANGING, JOINT, ON_APPLY, SINGLE, setup_of
 from tests.support.peers import OF_MEMBERSHIP, diagnoses, options_in, play
 
 
@@ -66,3 +67,27 @@ def test_a_broken_rule_is_followed_to_a_violated_property() -> None:
     result = play(COMMAND, "membership", walks=20, options=options_in("mutant=two-changes-at-once"))
     assert diagnoses(result) == {"MEMBERS-ONE"}
     assert [each.is_broken_rule for each in result.findings] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("mistake", "complaint"),
+    [
+        ("never-changes", "no log got an entry with other members"),
+        ("not-sent", "no entry in an AppendEntries had members"),
+        ("not-applied", "no entry in applied had members"),
+    ],
+)
+def test_the_self_test_names_a_mistake(mistake, complaint):
+    small.test_the_self_test_names_a_mistake(mistake, complaint)
+
+
+@pytest.mark.parametrize(
+    ("features", "bounds"),
+    [
+        (SINGLE, Bounds(servers=2, voters=1, max_log=3, learners=True)),
+        (f"{JOINT} auto_leave", Bounds(servers=2, max_term=2)),
+        (f"{JOINT} {ON_APPLY}", Bounds(servers=2, max_log=2, restarts=True)),
+    ],
+)
+def test_the_counts_are_those_of_the_core(features, bounds, tmp_path):
+    small.test_the_counts_are_those_of_the_core(features, bounds, tmp_path)

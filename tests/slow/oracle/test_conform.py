@@ -12,6 +12,7 @@ import pytest
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
+from tests.oracle import test_conform as small
 from tests.oracle.test_conform import SAFE, TOY, TWO_TERMS, explore, valid
 
 RESTARTS = Bounds(max_log=0, restarts=True, max_restarts=1)
@@ -47,3 +48,8 @@ def test_steps_in_a_table_are_not_learnt_again(tmp_path: Path) -> None:
     assert again.exploration.states == first.exploration.states
     larger = explore(TOY, Bounds(values=1, max_log=1, restarts=True, max_restarts=1), table=table)
     assert 0 < larger.adapter_calls < larger.exploration.core_calls
+
+
+@pytest.mark.parametrize(("bounds", "network"), small.SPACES)
+def test_the_reference_engine_explores_the_core_the_same_way_behind_an_adapter(bounds, network):
+    small.test_the_core_is_explored_the_same_way_behind_an_adapter(bounds, network, "reference")

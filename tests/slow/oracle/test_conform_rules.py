@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import pytest
+
+from tests.oracle import test_conform_rules as small
 from tests.oracle.test_conform_rules import HEARTBEAT, TOY, explore, found
 
 
@@ -14,3 +17,15 @@ def test_a_broken_rule_is_found_where_no_property_is_violated() -> None:
         ("LeaderCompleteness", "ACK-CONFIRMED"),
         ("ACK-CONFIRMED", "ACK-CONFIRMED"),
     ]
+
+
+@pytest.mark.parametrize("command", [TOY, small.REFERENCE], ids=["toy", "core"])
+@pytest.mark.parametrize("bounds", [small.RESTARTS, small.TWO_TERMS])
+def test_correct_implementations_conform(command, bounds):
+    small.test_correct_implementations_conform(command, bounds)
+
+
+def test_the_first_rule_broken_is_the_diagnosis():
+    small.test_the_first_rule_broken_is_the_diagnosis(
+        "commits-alone", HEARTBEAT, "LeaderCompleteness", "COMMIT-QUORUM"
+    )

@@ -6,6 +6,7 @@ import pytest
 
 from model_check.raft.bounds import Bounds
 from model_check.studies.mutant_adapter import COMMAND
+from tests.oracle import test_elections as small
 from tests.oracle.test_elections import ALL, BROKEN, RULE_IDS, switched_on
 from tests.support.peers import explore, play
 
@@ -29,3 +30,17 @@ def test_the_core_conforms_in_played_runs(disk: str) -> None:
     result = play(COMMAND, "partitions", walks=30, options=(*switched_on(ALL), ("disk", disk)))
     assert (result.verdict, result.unjudged) == ("conforms", {})
     assert result.vacuous.keys().isdisjoint(RULE_IDS)
+
+
+@pytest.mark.parametrize("features", [*((each,) for each in ALL), ALL])
+def test_the_counts_are_those_of_the_core(features):
+    small.test_the_counts_are_those_of_the_core(COMMAND, features)
+
+
+@pytest.mark.parametrize(
+    ("servers", "number"),
+    [(servers, number) for servers, count in ((1, 1), (3, 16), (5, 4)) for number in range(count)],
+)
+def test_no_gap_and_no_late_beginning_accuses_a_random_run(servers, number):
+    small.test_a_random_run_conforms_and_no_gap_accuses_it(servers, number)
+    small.test_a_trace_may_begin_at_any_moment(servers, number)

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tests.oracle import test_garbage as small
 from tests.oracle.test_garbage import explored
-from tests.support.garbage import STRANGE
+from tests.support.garbage import HARMFUL, STRANGE
 
 
 @given(st.sampled_from(sorted(STRANGE)), st.integers(0, 999), st.sampled_from((0.02, 0.3, 1.0)))
 @settings(max_examples=40, deadline=None)
 def test_there_is_a_verdict_on_any_replies(kind: str, seed: int, share: float) -> None:
     assert explored(kind, seed, share)
+
+
+@pytest.mark.parametrize("kind", HARMFUL)
+def test_an_adapter_with_impossible_states_never_conforms(kind):
+    small.test_an_adapter_with_impossible_states_never_conforms(kind)

@@ -1,0 +1,9 @@
+"""Adapters that report an asynchronous disk: the core conforms, and each misuse of it violates."""
+
+from __future__ import annotations
+
+from tests.oracle import test_conform_disks as small
+
+
+def test_the_core_has_the_same_states_behind_an_adapter():
+    small.test_the_core_has_the_same_states_behind_an_adapter(writes=1)

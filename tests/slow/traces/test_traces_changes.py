@@ -1,0 +1,14 @@
+"""Traces with membership changes: legal ones are judged to the end, and others are caught."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.oracle import test_traces_changes as small
+from tests.support.snapshot_traces import LOGGERS
+
+
+@pytest.mark.parametrize("logger", LOGGERS)
+@pytest.mark.parametrize("seed", range(1, 14))
+def test_random_runs_of_the_core_are_not_accused(seed, logger):
+    small.test_random_runs_of_the_core_are_not_accused(seed, logger)

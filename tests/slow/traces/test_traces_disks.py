@@ -1,0 +1,13 @@
+"""Traces of the core on asynchronous disks: it is never accused, and its bugs are."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.oracle import test_traces_disks as small
+
+
+@pytest.mark.parametrize("seed", range(24))
+def test_a_correct_use_of_the_disk_is_not_accused(seed):
+    small.test_a_correct_use_of_the_disk_is_not_accused(seed)
+    small.test_snapshots_that_a_crash_may_lose_are_not_accused(seed)

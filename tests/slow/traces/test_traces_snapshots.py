@@ -1,0 +1,19 @@
+"""Traces with snapshots: legal ones are judged to the end, and corrupted ones are caught."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.oracle import test_traces_snapshots as small
+from tests.support.snapshot_traces import LOGGERS
+
+
+@pytest.mark.parametrize("logger", LOGGERS)
+@pytest.mark.parametrize("seed", range(1, 21))
+def test_random_runs_of_the_core_are_not_accused(seed, logger):
+    small.test_random_runs_of_the_core_are_not_accused(seed, logger)
+
+
+@pytest.mark.parametrize(("fields", "expected"), small.CORRUPTIONS)
+def test_a_corrupted_message_of_hashicorp_is_caught(fields, expected):
+    small.test_a_corrupted_message_is_caught(small.HASHICORP, fields, expected)
