@@ -32,6 +32,7 @@ from model_check.kernel.node import Outcome
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from tests.kernel.test_engine_labelling import Pointers, pointers
 from tests.kernel.test_engine_symmetry import (
     NeverFarApart,
     OneIsNeverBehind,
@@ -71,10 +72,14 @@ CASES: dict[str, tuple[AnySystem, EngineOptions]] = {
     "violated": (toy(Twins(count=2, limit=5), NeverFarApart()), TWO),
     "global": (toy(Twins(count=2), NeverAllAtTwo()), TWO),
     "asymmetric": (toy(Twins(count=2), OneIsNeverBehind()), TWO),
+    "once": (replace(RAFT, network="once").system(), TWO),
+    "fifo": (replace(RAFT, network="fifo", max_in_flight=1).system(), TWO),
+    "labelled": (pointers(Pointers(6)), TWO),
 }
+LARGE = ("once", "fifo", "labelled")
 
 
-@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("name", [each for each in CASES if each not in LARGE])
 def test_a_search_that_is_killed_while_it_saves_is_resumed(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
