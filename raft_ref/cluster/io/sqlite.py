@@ -61,6 +61,9 @@ CREATE TABLE entry (
 """
 _FORMAT = 2
 
+_OF_DISK = ("SQLITE_FULL", "SQLITE_IOERR", "SQLITE_READONLY", "SQLITE_CANTOPEN")
+_DISK_REMEDY = "check that the disk has room, and that the file and its directory may be written"
+
 _log = EventLog("storage")
 
 
@@ -282,7 +285,9 @@ class SqliteStorage:
                 raise StorageError(f"{self._path} is in use by another process") from None
             if "no such" in str(error):  # a table or a column
                 raise self._damaged(str(error)) from None
-            raise StorageError(f"cannot {action} {self._path}: {error}") from None
+            is_of_disk = getattr(error, "sqlite_errorname", "").startswith(_OF_DISK)
+            remedy = f"; {_DISK_REMEDY}" if is_of_disk else ""
+            raise StorageError(f"cannot {action} {self._path}: {error}{remedy}") from None
         except (sqlite3.DatabaseError, UnicodeDecodeError, TypeError) as error:
             raise self._damaged(str(error)) from None
         except (OSError, OverflowError) as error:
