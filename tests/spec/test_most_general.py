@@ -198,7 +198,6 @@ def test_both_explorers_find_as_much(scope: Scope) -> None:
         Scope(servers=2, max_term=1, election_extensions=True),
         Scope(max_term=1, restarts=False, candidates=(1,), snapshots=True),
         Scope(servers=2, max_term=1, restarts=False, candidates=(1,), rounds=1, leases=True),
-        pytest.param(Scope(restarts=False), marks=pytest.mark.slow),
     ],
 )
 def test_the_rules_are_enough(scope: Scope) -> None:

@@ -26,45 +26,27 @@ from spec.rules import RULES_BY_ID
 from tests.support.interrupts import interrupting
 from tests.support.paths import ROOT
 
-TAKES_LONG = frozenset(
-    {
-        "acknowledged-once-index-is-durable",
-        "acknowledges-own-last-index",
-        "candidate-keeps-votes-in-new-term",
-        "commit-index-stored-before-entries",
-        "commit-old-term-by-counting",
-        "commit-on-rejected-append",
-        "commit-to-own-last-index",
-        "commits-by-vote",
-        "conflict-leaves-tail",
-        "deposed-leader-sends-in-new-term",
-        "empty-append-not-checked",
-        "entries-acknowledged-before-durable",
-        "entries-stored-before-their-term",
-        "leader-counts-what-it-has-not-written",
-        "leader-ignores-higher-terms",
-        "leader-writes-in-parallel",
-        "match-index-kept-from-earlier-term",
-        "mismatch-acknowledged",
-        "mismatch-deleted-at-once",
-        "prev-log-term-not-checked",
-        "rejection-counts-as-match",
-        "stale-acknowledgement-counted",
-        "stale-append-stored",
-        "up-to-date-by-index-first",
-        "up-to-date-by-index-only",
-        "vote-cleared-before-term-is-stored",
-        "vote-kept-in-higher-term",
-        "vote-moves-to-longer-log",
-        "vote-reply-of-higher-term-ignored",
-        *(
-            name
-            for name, each in MUTANTS.items()
-            if (each.kind != "bug" and each.bounds.max_log == 2) or each.bounds.needed_features
-        ),
-    }
-)
-"""Mutants that take more than two seconds, and those of features."""
+BY_GROUP = {
+    "acknowledgement": "entries-not-stored",
+    "append": "entry-left-out",
+    "apply": "apply-index-off-by-one",
+    "client": "vote-named-as-leader",
+    "commit": "joint-commit-by-new-voters",
+    "disk": "vote-sent-before-it-is-durable",
+    "election": "refusal-counted-as-vote",
+    "log": "request-overwrites-uncommitted",
+    "membership": "joint-left-before-committed",
+    "read": "follower-answers-read",
+    "restart": "vote-not-persisted",
+    "snapshot": "compacted-before-applied",
+    "term": "lower-term-adopted",
+    "vote": "vote-not-recorded",
+}
+"""For each group of rules, a bug that breaks one of them and is found quickly."""
+
+SEARCHED = [*BY_GROUP.values(), "votes-counted-as-follower"]
+"""These and a control. tests/slow/mutants searches for all others, and
+tests/oracle/test_campaign.py replays the kept run of each."""
 
 
 def is_as_expected(run: MutantRun) -> bool:
@@ -77,15 +59,7 @@ def is_as_expected(run: MutantRun) -> bool:
     return run.verdict == run.mutant.kind and run.tripped == run.mutant.expected
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        # The recorded runs of all mutants are always replayed: see tests/oracle/test_campaign.py.
-        pytest.param(name, marks=[pytest.mark.slow] * (name in TAKES_LONG or number % 4 > 0))
-        for number, name in enumerate(MUTANTS)
-    ],
-)
-def test_the_checker_gives_the_expected_verdict(name: str) -> None:
+def assert_expected_verdict(name: str) -> None:
     found = run_mutant(MUTANTS[name])
     said = (found.verdict, found.killed_by, found.tripped, found.first_breach)
     assert is_as_expected(found), said
@@ -99,6 +73,17 @@ def test_the_checker_gives_the_expected_verdict(name: str) -> None:
     if kept.run is not None and kept.is_shortest:
         assert new.is_shortest
         assert len(kept.run.moments) == found.result.exploration.depth
+
+
+@pytest.mark.parametrize("name", SEARCHED)
+def test_the_checker_gives_the_expected_verdict(name: str) -> None:
+    assert_expected_verdict(name)
+
+
+def test_a_bug_is_searched_for_in_each_group_of_rules_that_some_bug_breaks() -> None:
+    groups = {name: RULES_BY_ID[each.breaks].group for name, each in MUTANTS.items() if each.breaks}
+    assert {groups[name]: name for name in BY_GROUP.values()} == BY_GROUP
+    assert BY_GROUP.keys() == {*groups.values()}
 
 
 # --- the catalogue -------------------------------------------------------------------------------

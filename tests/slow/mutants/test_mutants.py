@@ -10,7 +10,13 @@ from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import WORKERS_OF_BEAM, run_mutant
 from model_check.raft.mutants import MUTANTS
 from spec.properties import PROPERTY_NAMES
-from tests.spec.test_mutants import OF_FEATURES
+from tests.spec.test_mutants import OF_FEATURES, SEARCHED, assert_expected_verdict
+
+
+@pytest.mark.parametrize("name", [name for name in MUTANTS if name not in SEARCHED])
+def test_the_checker_gives_the_expected_verdict(name: str) -> None:
+    assert_expected_verdict(name)
+
 
 ALONE = {
     "ElectionSafety": "quorum-is-half",
@@ -30,17 +36,7 @@ ALONE = {
 """For each property, a mutant that only this property detects within the mutant's bounds."""
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        pytest.param(
-            name,
-            marks=[pytest.mark.slow]
-            * (name in ("LeaderCompleteness", "LogMatching", "LogTermOrder")),
-        )
-        for name in PROPERTY_NAMES
-    ],
-)
+@pytest.mark.parametrize("name", PROPERTY_NAMES)
 def test_without_this_property_a_mutant_survives(name: str) -> None:
     """So every property is needed."""
     assert run_mutant(MUTANTS[ALONE[name]]).killed_by == name
