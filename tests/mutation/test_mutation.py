@@ -165,10 +165,15 @@ def test_all_compiled_functions_are_where_the_cache_is_cleared() -> None:
     assert all(file.startswith(COMPILED) for file in compiled)
 
 
-def test_every_package_is_in_one_part_of_the_slow_checks() -> None:
-    script = (ROOT / ".ci/slow").read_text().replace("\\\n", "")
-    named = " ".join(re.findall(r"python -m tests\.mutation (.*)", script))
-    assert sorted(named.split()) == sorted(PACKAGES)
+def test_every_recorded_killer_is_run_by_the_command_of_the_readme(
+    request: pytest.FixtureRequest,
+) -> None:
+    killers = {test for package in PACKAGES for test in records.recorded_killers(package).values()}
+    assert killers
+    assert [each for each in killers if each.startswith(("tests/slow", "tests/integration"))] == []
+    config = request.config
+    if config.args_source is pytest.Config.ArgsSource.TESTPATHS and not config.option.keyword:
+        assert killers - {item.nodeid for item in request.session.items} == set()
 
 
 @pytest.mark.parametrize("package", PACKAGES)

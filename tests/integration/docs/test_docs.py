@@ -2,7 +2,8 @@
 
 Blocks of commands begin with ``$``, blocks of Python are marked ``python``. Seconds, and what
 follows from them, are not compared; nor is what a page leaves out, with ``...`` or by leaving a
-line out. Commands that take over 20 seconds are slow.
+line out. The exit code must be that of the verdict which the page shows, and 0 if it shows none.
+Commands that take over 20 seconds are in ``tests/slow/docs``.
 """
 
 from __future__ import annotations
@@ -28,8 +29,17 @@ from tests.support.paths import ROOT
 
 TAKES_LONG = ("raft-ref conform -- ", "raft-ref cluster ")
 ELSEWHERE = "raft-ref cluster torture "
-"""Takes a quarter of an hour, and comes out otherwise each time: see .ci/slow."""
+"""Comes out otherwise each time; the part `cluster` of ``.ci/slow`` runs it."""
 FIRST, SECOND = re.findall(r"^    (python3 -m venv .*)$", README.read_text("utf-8"), re.MULTILINE)
+
+EXIT_CODES = {
+    verdict: int(code)
+    for code, verdicts in re.findall(
+        r"^\| (\d) \| (`.*?`) \|", (ROOT / "docs/reference/commands.md").read_text("utf-8"), re.M
+    )
+    for verdict in re.findall(r"`(.*?)`", verdicts)
+}
+"""By verdict, as the reference promises."""
 
 
 class Change(NamedTuple):
@@ -53,6 +63,18 @@ class Shown(NamedTuple):
     @property
     def takes_long(self) -> bool:
         return self.command.startswith(TAKES_LONG)
+
+    @property
+    def exit_code(self) -> int:
+        verdicts = (line.partition(":")[0] for line in self.lines)
+        return next((EXIT_CODES[each] for each in verdicts if each in EXIT_CODES), 0)
+
+    def problem(self, done: subprocess.CompletedProcess[str]) -> str:
+        """How the result of the command differs from the page; empty if it does not."""
+        wrong = [f"lacks: {line}" for line in differences(self.lines, done.stdout)]
+        if done.returncode != self.exit_code:
+            wrong.append(f"exit code {done.returncode}, not {self.exit_code}")
+        return "\n".join((f"$ {self.command}", done.stdout, done.stderr, *wrong)) if wrong else ""
 
 
 class Code(NamedTuple):
@@ -149,8 +171,8 @@ def with_path(*directories: Path) -> dict[str, str]:
     return kept | {"PATH": os.pathsep.join([*map(str, directories), os.environ["PATH"]])}
 
 
-def run(command: str, clone: Path, environment: dict[str, str]) -> str:
-    """The output of a command, as a shell runs it there."""
+def run(command: str, clone: Path, environment: dict[str, str]) -> subprocess.CompletedProcess[str]:
+    """Run a command as a shell does there."""
     done = subprocess.run(  # noqa: S602 - as it is written
         command,
         shell=True,
@@ -163,7 +185,7 @@ def run(command: str, clone: Path, environment: dict[str, str]) -> str:
         check=False,
     )
     assert "Traceback" not in done.stderr, done.stderr
-    return done.stdout
+    return done
 
 
 def make(change: Change, clone: Path) -> None:
@@ -209,18 +231,17 @@ def examples_to_run(page: Path, takes_long: bool) -> list[Shown | Code]:
     ]
 
 
-@pytest.mark.parametrize(
-    ("page", "takes_long"),
-    [
-        pytest.param(page, is_slow, marks=[pytest.mark.slow] * is_slow, id=name_of(page))
-        for is_slow in (False, True)
-        for page in DOCS
-        if examples_to_run(page, is_slow)
-    ],
-)
-def test_a_page_shows_what_happens(
-    page: Path,
-    takes_long: bool,
+def pages(takes_long: bool) -> list[Path]:
+    return [page for page in DOCS if examples_to_run(page, takes_long)]
+
+
+@pytest.mark.parametrize("page", pages(takes_long=False), ids=name_of)
+def test_a_page_shows_what_happens(page, clone, tmp_path, monkeypatch) -> None:
+    assert_as_shown(examples_to_run(page, takes_long=False), clone, tmp_path, monkeypatch)
+
+
+def assert_as_shown(
+    to_run: list[Shown | Code],
     clone: tuple[Path, dict[str, str]],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -229,15 +250,12 @@ def test_a_page_shows_what_happens(
     problems = []
     monkeypatch.chdir(clone[0])
     try:
-        for each in examples_to_run(page, takes_long):
+        for each in to_run:
             if isinstance(each, Code):
                 problems.append(run_python(each, names))
                 continue
-            output = run(
-                each.command, *(clone if each.change is None else changed(each.change, tmp_path))
-            )
-            if missing := differences(each.lines, output):
-                problems.append("\n".join((f"$ {each.command}", output, "lacks:", *missing)))
+            where = clone if each.change is None else changed(each.change, tmp_path)
+            problems.append(each.problem(run(each.command, *where)))
     finally:
         if "cluster" in names:
             names["cluster"].stop()
@@ -262,9 +280,7 @@ def test_both_first_commands_install_what_can_be_edited() -> None:
 
 
 def test_what_takes_too_long_for_this_is_run_elsewhere() -> None:
-    shown_there = (each for page in DOCS for each in examples(page) if isinstance(each, Shown))
-    (command,) = (each.command for each in shown_there if each.command.startswith(ELSEWHERE))
-    assert command in (ROOT / ".ci/slow").read_text("utf-8")
+    assert ELSEWHERE in (ROOT / ".ci/parts.toml").read_text("utf-8")
 
 
 # --- the comparison itself -----------------------------------------------------------------------
@@ -286,6 +302,16 @@ def test_what_takes_too_long_for_this_is_run_elsewhere() -> None:
 )
 def test_figures_are_compared_and_seconds_are_not(line: str, output: str, is_alike: bool) -> None:
     assert (differences((line,), output) == []) == is_alike
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [("holds: all", 0), ("not linearizable: x", 1), ("inconclusive: late", 4), ("wrote a", 0)],
+)
+def test_the_exit_code_is_that_of_the_verdict(line: str, code: int) -> None:
+    page = Shown("raft-ref", (line,))
+    assert page.problem(subprocess.CompletedProcess([], code, line, "")) == ""
+    assert f"exit code 2, not {code}" in page.problem(subprocess.CompletedProcess([], 2, line, ""))
 
 
 def test_lines_are_compared_in_their_order() -> None:

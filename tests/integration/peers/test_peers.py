@@ -57,18 +57,15 @@ FOUR_TERMS = Bounds(max_term=4, max_log=0, values=1, heartbeats=False, only_time
         ("vote-without-log-check", TWO_TERMS, "LeaderCompleteness", "VOTE-UP-TO-DATE"),
         ("vote-not-persisted", RESTART, "VoteOncePerTerm", "RESTART-VOTE"),
         ("prev-term-not-checked", THREE_TERMS, "LogMatching", "FOLLOWER-PREV-MATCH"),
-        pytest.param(
-            *("conflict-keeps-old-entry", TWO_TERMS, "StateMachineSafety", "ACK-CONFIRMED"),
-            marks=pytest.mark.slow,
-        ),
-        pytest.param(
-            *("commit-old-term-by-counting", FOUR_TERMS, "LeaderCompleteness"),
-            "COMMIT-CURRENT-TERM",
-            marks=pytest.mark.slow,
-        ),
     ],
 )
 def test_etcd_without_a_rule_is_caught(
+    mutant: str, bounds: Bounds, violated: str, rule: str, build: Build
+) -> None:
+    assert_caught_by_exploring(mutant, bounds, violated, rule, build)
+
+
+def assert_caught_by_exploring(
     mutant: str, bounds: Bounds, violated: str, rule: str, build: Build
 ) -> None:
     result = explore(build("etcd", mutant), bounds, eager=True)
@@ -88,13 +85,15 @@ def test_etcd_conforms_in_a_campaign(build: Build) -> None:
         ("vote-without-log-check", "PREVOTE-UP-TO-DATE"),
         ("vote-not-persisted", "RESTART-VOTE"),
         ("prev-term-not-checked", "FOLLOWER-PREV-MATCH"),
-        pytest.param("conflict-keeps-old-entry", "ACK-CONFIRMED", marks=pytest.mark.slow),
-        pytest.param("commit-old-term-by-counting", "COMMIT-CURRENT-TERM", marks=pytest.mark.slow),
     ],
 )
 def test_etcd_without_a_rule_is_caught_behind_its_pre_votes(
     mutant: str, rule: str, build: Build
 ) -> None:
+    assert_caught_behind_pre_votes(mutant, rule, build)
+
+
+def assert_caught_behind_pre_votes(mutant: str, rule: str, build: Build) -> None:
     result = play(build("etcd", mutant), "mutants", profile="etcd", options=PRE_VOTE)
     assert result.verdict == "violates"
     breach = result.findings[-1].breach

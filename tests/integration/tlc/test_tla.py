@@ -7,9 +7,7 @@ import pytest
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.studies.tlc import TlcMissing, run_tlc
-from tests.spec.test_tla import CHANGES, CONFIGURATIONS, LARGER
-
-SLOW = [pytest.param(Setup(bounds=each, properties=()), marks=pytest.mark.slow) for each in LARGER]
+from tests.spec.test_tla import CHANGES, CONFIGURATIONS
 
 
 def describe(setup: Setup) -> str:
@@ -18,12 +16,12 @@ def describe(setup: Setup) -> str:
     return "-".join([setup.network, *(f"{name}={value}" for name, value in changed)])
 
 
-@pytest.mark.parametrize(
-    "setup",
-    [*CONFIGURATIONS, *SLOW],
-    ids=describe,
-)
+@pytest.mark.parametrize("setup", CONFIGURATIONS, ids=describe)
 def test_tlc_finds_as_many_states_and_transitions(setup: Setup) -> None:
+    assert_same_counts(setup)
+
+
+def assert_same_counts(setup: Setup) -> None:
     try:
         found = run_tlc(setup, workers=1)  # several report a depth that is not quite exact
     except TlcMissing as missing:

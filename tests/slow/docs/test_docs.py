@@ -1,33 +1,35 @@
-"""The documentation is true: its commands and its Python are run, in a clone.
+"""The commands of the documentation that take over 20 seconds."""
 
-Blocks of commands begin with ``$``, blocks of Python are marked ``python``. Seconds, and what
-follows from them, are not compared; nor is what a page leaves out, with ``...`` or by leaving a
-line out. Commands that take over 20 seconds are slow.
-"""
-
-from __future__ import annotations
-
-from pathlib import Path
+import pytest
 
 from tests.integration.docs.test_docs import (
     FIRST,
     Shown,
+    assert_as_shown,
+    clone,
     cloned,
-    differences,
     examples,
+    examples_to_run,
     make,
+    pages,
     run,
     with_path,
 )
-from tests.support.markdown import README
+from tests.support.markdown import README, name_of
+
+__all__ = ["clone"]  # fixtures
 
 
-def test_a_broken_rule_is_seen_after_the_first_command(tmp_path: Path) -> None:
+@pytest.mark.parametrize("page", pages(takes_long=True), ids=name_of)
+def test_a_page_shows_what_happens(page, clone, tmp_path, monkeypatch):
+    assert_as_shown(examples_to_run(page, takes_long=True), clone, tmp_path, monkeypatch)
+
+
+def test_a_broken_rule_is_seen_after_the_first_command(tmp_path):
     """As a reader does it who knows nothing else: with the environment of the first command."""
-    (broken,) = (each for each in examples(README) if isinstance(each, Shown) and each.change)
-    assert broken.change is not None
+    tutorial = examples(README.with_name("docs") / "tutorial/break-a-rule.md")
+    broken = next(each for each in tutorial if isinstance(each, Shown) and each.change)
     environment = with_path(cloned(tmp_path) / ".venv/bin")
-    assert run(FIRST, tmp_path, environment).startswith("holds: ")
+    assert Shown(FIRST, ("holds: ",)).problem(run(FIRST, tmp_path, environment)) == ""
     make(broken.change, tmp_path)
-    output = run(broken.command, tmp_path, environment)
-    assert differences(broken.lines, output) == [], output
+    assert broken.problem(run(broken.command, tmp_path, environment)) == ""

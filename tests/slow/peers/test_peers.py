@@ -9,7 +9,17 @@ import pytest
 
 from model_check.explorer.recordings import finding_files
 from model_check.raft.bounds import Bounds
-from tests.integration.peers.test_peers import FIGURE_3, LARGE_MESSAGES, RESTART, broken, found
+from tests.integration.peers.test_peers import (
+    FIGURE_3,
+    FOUR_TERMS,
+    LARGE_MESSAGES,
+    RESTART,
+    TWO_TERMS,
+    assert_caught_behind_pre_votes,
+    assert_caught_by_exploring,
+    broken,
+    found,
+)
 from tests.support.peers import ASYNC_DISK, PRE_VOTE, Build, assert_reduced_alike, explore, play
 from tests.support.write_findings import peer_of, recording_of
 
@@ -19,6 +29,20 @@ from tests.support.write_findings import peer_of, recording_of
 )
 def test_a_finding_is_as_the_site_shows_it(name: str, build: Build) -> None:
     assert recording_of(name, build(*peer_of(name))) == finding_files()[name].read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("mutant", "bounds", "violated", "rule"),
+    [
+        ("conflict-keeps-old-entry", TWO_TERMS, "StateMachineSafety", "ACK-CONFIRMED"),
+        ("commit-old-term-by-counting", FOUR_TERMS, "LeaderCompleteness", "COMMIT-CURRENT-TERM"),
+    ],
+)
+def test_etcd_without_a_rule_is_caught(
+    mutant: str, bounds: Bounds, violated: str, rule: str, build: Build
+) -> None:
+    assert_caught_by_exploring(mutant, bounds, violated, rule, build)
+    assert_caught_behind_pre_votes(mutant, rule, build)
 
 
 def test_etcd_conforms_in_two_terms(build: Build) -> None:
