@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from importlib import import_module
 
 import click
@@ -47,8 +47,14 @@ class ImportedCommands(MutableMapping[str, click.Command]):
     Importing all of them takes longer than most commands run.
     """
 
-    def __init__(self, places: Mapping[str, str]) -> None:
-        """``places`` maps names to ``module:attribute``."""
+    def __init__(
+        self,
+        places: Mapping[str, str],
+        wrap: Callable[[str, click.Command, Mapping[str, click.Command]], click.Command],
+    ) -> None:
+        """``places`` maps names to ``module:attribute``. ``wrap`` gets the name of an imported
+        command, the command, and all commands, and returns the one to use."""
+        self._wrap = wrap
         self._found: dict[str, click.Command | str] = dict(places)
 
     def __getitem__(self, name: str) -> click.Command:
@@ -56,7 +62,7 @@ class ImportedCommands(MutableMapping[str, click.Command]):
         if isinstance(found, str):
             module, _, attribute = found.partition(":")
             command: click.Command = getattr(import_module(module), attribute)
-            self._found[name] = found = command
+            self._found[name] = found = self._wrap(name, command, self)
         return found
 
     def __setitem__(self, name: str, command: click.Command) -> None:

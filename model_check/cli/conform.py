@@ -10,6 +10,7 @@ from typing import Any, TypeVar, cast
 import click
 
 from model_check.cli.adapter_options import adapter_from, adapter_options
+from model_check.cli.adjustments import adjustments
 from model_check.cli.command import LongCommand
 from model_check.cli.ladder import (
     is_ladder,
@@ -290,7 +291,8 @@ def _save(setup: ForeignSetup, findings: Sequence[Finding], path: Path | None) -
     """Write the run to the first finding, if there is one."""
     if path is not None and findings:
         with usable(path):
-            run, is_json = findings[0].run, path.suffix == ".json"
+            run = findings[0].run
+            is_json = path.suffix == ".json" or adjustments().has_exact_schedules
             text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
             path.write_text(text, "utf-8")
 

@@ -22,7 +22,7 @@ import gc
 import os
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NoReturn
 
 import click
@@ -68,10 +68,19 @@ _PLACES = {
 """Where each command is defined."""
 
 
+def _with_old_forms(
+    name: str, command: click.Command, others: Mapping[str, click.Command]
+) -> click.Command:
+    # Imported here, since it needs the modules that commands share, and --version does not.
+    from model_check.compat.command_lines.commands import with_old_forms
+
+    return with_old_forms(name, command, others)
+
+
 @click.group(
     name="raft-ref",
     cls=Commands,
-    commands=ImportedCommands(_PLACES),
+    commands=ImportedCommands(_PLACES, _with_old_forms),
     context_settings={"help_option_names": ["-h", "--help"], "show_default": True},
     no_args_is_help=False,
     invoke_without_command=True,

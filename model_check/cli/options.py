@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, get_type_hints
 import click
 from click.core import ParameterSource
 
+from model_check.cli.adjustments import adjustments
 from model_check.cli.output import announce
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Beam, Budget
@@ -303,7 +304,8 @@ def deadline_of(max_seconds: float | None) -> Deadline:
     """The deadline of the command. Time runs from the start of the process, where that is known."""
     context = click.get_current_context(silent=True)
     started = None if context is None else context.find_object(float)
-    return Deadline(max_seconds, started=started, on_phase=announce)
+    seconds = None if adjustments().seconds_per_search else max_seconds
+    return Deadline(seconds, started=started, on_phase=announce)
 
 
 def budget_from(context: click.Context) -> Budget:

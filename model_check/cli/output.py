@@ -10,6 +10,7 @@ from typing import TypeVar
 import click
 from rich.console import Console
 
+from model_check.cli.adjustments import adjustments
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import COMPILING, RESUMING, Budget, Figures
 from model_check.present.json.report import Report, as_json
@@ -56,13 +57,14 @@ def write_json(report: Report, path: Path | None) -> bool:
     Raises:
         click.ClickException: if the file cannot be written.
     """
+    adjusted = adjustments()
     if str(path) == "-":
-        click.echo(as_json(report), nl=False)
-        return False
-    if path is not None:
+        click.echo(as_json(report, adjusted.report), nl=False)
+    elif path is not None:
         with usable(path):
-            path.write_text(as_json(report), "utf-8")
-    return True
+            path.write_text(as_json(report, adjusted.report), "utf-8")
+    adjusted.on_report(report)
+    return str(path) != "-"
 
 
 @contextmanager
@@ -122,14 +124,17 @@ def in_turn(
     deadline: Deadline,
 ) -> Iterator[A]:
     """The results of ``find`` for each in turn, until the deadline or an interrupt."""
-    budget = Budget(deadline=deadline)
+    seconds = adjustments().seconds_per_search
     try:
         for number, each in enumerate(questions, start=1):
             if number > 1:
                 deadline.check()
             starting = f"{number} of {len(questions)}: {described.format(each)}"
-            with live_progress(starting) as on_progress, enforced(deadline):
-                found = find(each, budget, on_progress)
+            own = deadline if seconds is None else Deadline(seconds, on_phase=announce)
+            with live_progress(starting) as on_progress, enforced(own):
+                found = find(each, Budget(deadline=own), on_progress)
+            if own.left:  # so only an interrupt can have ended it, which is meant for all
+                deadline.ended = own.ended
             yield found
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)

@@ -23,6 +23,7 @@ import msgspec
 from msgspec import Struct
 
 from model_check.cli.conform import conform_play_command, foreign_setup
+from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.play.campaign import confirmed_finding
@@ -65,6 +66,8 @@ class NamedRuns(Struct, frozen=True, kw_only=True):
     """The names of the runs to play."""
 
     names: list[str]
+    notice: str | None = None
+    """A line on the options, for standard error."""
 
 
 class RefusedOption(Struct, frozen=True, kw_only=True):
@@ -137,7 +140,7 @@ def serve(requests: Iterable[bytes], answers: BinaryIO) -> None:
         except (_NotUsable, ProfileError) as error:
             _write(answers, RefusedOption(complaint=str(error)))
             return
-        _write(answers, NamedRuns(names=[name for name, _ in judged.runs]))
+        _write(answers, NamedRuns(names=[name for name, _ in judged.runs], notice=judged.notice))
         for line in lines:
             _write(answers, judged.play(msgspec.json.decode(line, type=PlayRequest).number))
     except KeyboardInterrupt:
@@ -170,7 +173,7 @@ class _PlayedRuns:
     """
 
     def __init__(self, options: PluginOptions) -> None:
-        context = _parsed(options)
+        context, self.notice = _parsed(options)
         self._setup = foreign_setup(context)
         self._player: Player | None = None
         with suppress(AdapterFailed):  # each run reports it
@@ -249,8 +252,8 @@ def summary_of(asked: SummaryRequest) -> Summary:
     )
 
 
-def _parsed(options: PluginOptions) -> click.Context:
-    """The options, read as those of ``raft-ref conform play``."""
+def _parsed(options: PluginOptions) -> tuple[click.Context, str | None]:
+    """The options, read as those of ``raft-ref conform play``; and a notice on them."""
     try:
         command = shlex.split(options.adapter)
     except ValueError as error:
@@ -258,7 +261,7 @@ def _parsed(options: PluginOptions) -> click.Context:
     if not command:
         raise _NotUsable("--raft-adapter: no command")
     try:
-        return conform_play_command.make_context("conform", [*options.others, "--", *command])
+        return parse_plugin_options(conform_play_command, [*options.others, "--", *command])
     except click.UsageError as error:
         raise _NotUsable(error.format_message().replace("'--", "'--raft-")) from None
 

@@ -16,6 +16,7 @@ from __future__ import annotations
 import json
 import shlex
 import subprocess
+import sys
 import tempfile
 from collections.abc import Generator
 from pathlib import Path
@@ -147,6 +148,8 @@ class RaftRuns(pytest.Collector):
             raise pytest.UsageError(answer["complaint"])
         if "names" not in answer:
             pytest.exit(_internal_error(answer["text"]), EXIT_INTERNAL)
+        if answer.get("notice"):
+            print(answer["notice"], file=sys.stderr)
         return [
             RaftRun.from_parent(self, name=name, number=number, judge=judge)
             for number, name in enumerate(answer["names"])

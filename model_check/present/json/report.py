@@ -7,7 +7,7 @@ struct, docstrings included: see ``tests/support/write_schemas.py``.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias, TypeVar, get_type_hints
 
 import msgspec
@@ -54,9 +54,9 @@ def part_from(kind: type[P], source: object, **others: object) -> P:
     return msgspec.convert(fields, kind, from_attributes=True)
 
 
-def as_json(report: Report) -> str:
-    """``report`` as JSON text."""
-    data = msgspec.to_builtins(report, enc_hook=msgspec.json.decode)  # for `msgspec.Raw`
+def as_json(report: Report, change: Callable[[dict[str, Any]], dict[str, Any]] = dict) -> str:
+    """``report`` as JSON text, after a ``change`` of its data."""
+    data = change(msgspec.to_builtins(report, enc_hook=msgspec.json.decode))  # for `msgspec.Raw`
     return json.dumps(data, indent=2) + "\n"  # escapes lone surrogates, such as those of file names
 
 

@@ -39,8 +39,9 @@ def commands(group: click.Group, path: str = "raft-ref") -> Iterator[tuple[str, 
 
 
 def options(command: click.Command) -> set[str]:
-    names = {name for each in command.params for name in (*each.opts, *each.secondary_opts)}
-    return {"--help", *names}
+    """Those of today: the pages show no old forms."""
+    params = command.get_params(click.Context(command))
+    return {name for each in params for name in (*each.opts, *each.secondary_opts)}
 
 
 def misused(line: str) -> str | None:
@@ -69,6 +70,7 @@ def test_every_command_exists_with_its_options(page: Path) -> None:
 def test_a_command_that_does_not_exist_is_found() -> None:
     assert misused("check --servers 2") is None
     assert misused("check --server 2") == "--server"
+    assert misused("check --max-seconds 2") == "--max-seconds"
     assert misused("chek") == "chek"
     assert misused("cluster walk --dir DIR") == "walk"
     assert misused("conform --servers 2 -- ./adapter --mine") is None
@@ -82,7 +84,8 @@ def test_every_command_is_listed(name: str) -> None:
 def test_every_option_of_check_is_listed() -> None:
     text = text_of("bounds") + text_of("reports") + text_of("ladder")
     (check,) = (command for name, command in commands(cli) if name == "raft-ref check")
-    names = [{*each.opts, *each.secondary_opts} for each in check.params]
+    params = (each for each in check.get_params(click.Context(check)) if "--help" not in each.opts)
+    names = [{*each.opts, *each.secondary_opts} for each in params]
     assert [each for each in names if not any(f"`{name}" in text for name in each)] == []
 
 

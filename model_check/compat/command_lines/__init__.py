@@ -1,0 +1,6 @@
+"""The command lines of release d06e224, which are translated to their present form.
+
+`table` lists the old forms, in the kinds of rows that `forms` defines. The rows rewrite a `line`.
+`commands` puts them in front of today's commands, and `plugin` in front of the pytest plugin.
+`reports` and `plot` write what an old command line wrote and its present form does not.
+"""

@@ -1,0 +1,49 @@
+"""The drawing of ``raft-ref bench --plot``: time and memory of explorations against states."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import matplotlib as mpl
+from matplotlib.figure import Figure
+
+from model_check.cli.output import usable
+from model_check.present.json.bench import BenchReport
+from model_check.present.json.report import Report
+from model_check.studies.bench import Measurement
+
+LEAST_STATES = 1000
+"""Earlier samples show only the cost of starting."""
+
+
+def plot(report: Report, path: Path) -> None:
+    """Draw seconds and bytes against stored states along each exploration, with lines of slope 1.
+
+    Raises:
+        click.ClickException: if ``path`` cannot be written.
+    """
+    assert isinstance(report, BenchReport)
+    figure = Figure(figsize=(11, 4.5), layout="constrained")
+    time, memory = figure.subplots(1, 2)
+    for each in report.measurements:
+        if samples := [sample for sample in each.progress if sample[1] >= LEAST_STATES]:
+            seconds, states, used = zip(*samples, strict=True)
+            (curve,) = time.plot(states, seconds, label=_label(each), linewidth=1)
+            if each.state_bytes is not None:
+                memory.plot(states, used, color=curve.get_color(), linewidth=1)
+    for axes, quantity in ((time, "seconds"), (memory, "bytes for stored states")):
+        axes.set(xscale="log", yscale="log", xlabel="stored states", ylabel=quantity)
+        axes.grid(visible=True, which="major", linewidth=0.3)
+    ends = (LEAST_STATES, max(each.orbits for each in report.measurements))
+    time.plot(ends, [each * 1e-6 for each in ends], "k:", label="1 µs a state")
+    memory.plot(ends, [each * 40 for each in ends], "k:", label="40 bytes a state")
+    memory.legend(fontsize=6)
+    figure.legend(*time.get_legend_handles_labels(), loc="outside right upper", fontsize=6)
+    # The same measurements give the same file.
+    with usable(path), mpl.rc_context({"svg.hashsalt": "raft-ref"}):
+        figure.savefig(path, metadata={"Date": None})
+
+
+def _label(each: Measurement) -> str:
+    ways = "".join(f", {name}" for name in ("symmetry", "eager", "forget") if getattr(each, name))
+    return f"{each.configuration}: {each.engine}{ways}, {each.workers} worker(s)"

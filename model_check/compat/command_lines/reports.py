@@ -1,0 +1,33 @@
+"""Reports in the terms of d06e224, for the command lines that only that release accepted."""
+
+from __future__ import annotations
+
+from typing import Any
+
+_COMMANDS = {
+    "check replay": "check --replay",
+    "conform play": "conform --schedules",
+    "conform explore": "conform --explore",
+    "conform replay": "conform --replay",
+    "rules sufficient": "rules --sufficient",
+    "rules necessary": "rules --necessary",
+    "rules profiles": "rules --profiles",
+    "vectors check": "vectors --check",
+    "bench cluster": "bench --cluster",
+}
+"""The old values of the field ``command``."""
+
+
+def in_old_terms(report: dict[str, Any]) -> dict[str, Any]:
+    """``report`` with the values and fields that a script for the old command line reads."""
+    command = report["command"]
+    old = report | {"command": _COMMANDS.get(command, command)}
+    if command == "rules necessary":
+        old["rules"] = [
+            each | {"need": "hygiene"} if each["need"] == "redundant" else each
+            for each in report["rules"]
+        ]
+    if command == "bench cluster":
+        ours = {"system": "raft-ref", "times_ours": 1.0}
+        old["measurements"] = [each | ours for each in report["measurements"]]
+    return old
