@@ -45,10 +45,7 @@ FIRST_PAUSE: Seconds = 0.05
 
 MAX_PAUSE: Seconds = 1.0
 
-_UNANSWERED = (
-    "the peer closed the connection, and its log may say why; if it runs another release, "
-    + SAME_RELEASE
-)
+_UNANSWERED = f"the peer closed the connection; unless its log gives another cause, {SAME_RELEASE}"
 
 _log = EventLog("transport")
 
