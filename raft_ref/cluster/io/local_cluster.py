@@ -206,14 +206,14 @@ class LocalCluster:
         }
         return self.members[max(terms, key=lambda each: terms[each])] if terms else None
 
-    def wait_for_leader(self) -> Member:
+    def wait_for_leader(self, within: Seconds = 30.0) -> Member:
         """The leader, as soon as there is one.
 
         Raises:
             TimeoutError: if there is none in time.
             ServiceError: if no server runs any more.
         """
-        return wait_for(self._leader_if_any_runs, "a leader")
+        return wait_for(self._leader_if_any_runs, "a leader", within)
 
     def _leader_if_any_runs(self) -> Member | None:
         self.require_any()

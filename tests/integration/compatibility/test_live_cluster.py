@@ -75,6 +75,14 @@ def test_a_stored_cluster_continues_with_its_keys_sessions_and_traces(tmp_path, 
     assert judged.returncode == 0, judged.stdout + judged.stderr
 
 
+def test_cluster_run_starts_a_directory_of_d06e224_and_warns(tmp_path):
+    unpack(FORMAT_1, tmp_path)
+    cluster = with_free_ports(tmp_path / "run")
+    ended = run("-m", "model_check", "cluster", "run", "--dir", cluster.directory, "--budget", "1s")
+    assert ended.returncode == 0, ended.stderr
+    assert ended.stderr.count('add the line secret = "secret"') == 1
+
+
 def run(*arguments):
     command = [sys.executable, *map(str, arguments)]
     root = RELEASES.parents[2]
@@ -106,7 +114,8 @@ def test_all_routes_answer_as_in_each_release(tmp_path):
 
 
 def test_a_peer_that_closes_after_the_hello_as_d06e224_does_is_logged_with_the_remedy(tmp_path):
-    member = LocalCluster(tmp_path, 2).members[1]
+    cluster = LocalCluster(tmp_path, 2)
+    member = cluster.members[1]
     with socket.create_server(member.settings.servers[2]) as peer:
         peer.settimeout(20)
         member.start()
@@ -117,6 +126,8 @@ def test_a_peer_that_closes_after_the_hello_as_d06e224_does_is_logged_with_the_r
                 lambda: [each for each in logged(member) if each["event"] == "handshake failed"],
                 "the warning",
             )
+            with pytest.raises(TimeoutError, match=r"0\.01 s"):
+                cluster.wait_for_leader(within=0.01)
         finally:
             member.stop()
     assert "stop all, upgrade" in failed[0]["problem"]
