@@ -11,6 +11,7 @@ from model_check.kernel.explore import UNLIMITED
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from tests.support import broken_cores
+from tests.support.engines import assert_replays, by_reference, compiled, summary
 
 Break = Callable[[pytest.MonkeyPatch], None]
 
@@ -40,7 +41,9 @@ def violation_found(setup: Setup) -> CheckResult:
         ),
         (
             broken_cores.vote_regardless_of_log,
-            Setup(bounds=Bounds(max_term=2, values=1)),
+            Setup(
+                bounds=Bounds(max_term=2, values=1, script=("timeout 1", "request 1", "timeout 2"))
+            ),
             "LeaderCompleteness",
             9,
         ),
@@ -65,6 +68,32 @@ def test_the_checker_finds_the_violation(
     found = violation_found(setup).exploration
     assert found.violation is not None
     assert (found.violation.property, found.depth) == (violated, actions)
+
+
+@pytest.mark.parametrize(
+    ("break_core", "bounds", "violated"),
+    [
+        (broken_cores.forget_vote_in_restart, Bounds(servers=2, restarts=True), "VoteOncePerTerm"),
+        (
+            broken_cores.truncate_without_conflict,
+            Bounds(servers=2, max_log=2, values=1),
+            "CommitStability",
+        ),
+        (broken_cores.divide_by_zero_on_commit, Bounds(servers=2), "Totality"),
+    ],
+)
+def test_both_engines_find_the_same_violation(
+    monkeypatch: pytest.MonkeyPatch, break_core: Break, bounds: Bounds, violated: str
+) -> None:
+    break_core(monkeypatch)
+    system = Setup(bounds=bounds).system
+    expected = by_reference(system())
+    assert summary(expected).violated == violated
+    assert_replays(system(), expected)
+    for workers, symmetry in ((1, False), (2, None)):
+        found = compiled(system(), workers=workers, symmetry=symmetry)
+        assert summary(found) == summary(expected)
+        assert_replays(system(), found)
 
 
 def test_the_counterexample_violates_nothing_on_the_correct_core() -> None:

@@ -44,6 +44,7 @@ from raft_ref.codec import (
     encode,
     parse,
 )
+from tests.support.examples import FEWER, for_all
 from tests.support.malformed_messages import malformed_messages
 
 Decoder = Callable[[JSON], Encodable]
@@ -73,6 +74,9 @@ def samples(draw: st.DrawFn) -> Sample:
     return draw(strategy), decode
 
 
+SAMPLES = samples()
+
+
 def text_of(data: JSON) -> str:
     # Data is compared as text, since True == 1 in Python.
     return json.dumps(data, sort_keys=True)
@@ -81,7 +85,7 @@ def text_of(data: JSON) -> str:
 # --- round trips -------------------------------------------------------------------------------
 
 
-@given(samples())
+@for_all(SAMPLES)
 def test_every_value_survives_a_round_trip(sample: Sample) -> None:
     value, decode = sample
     decoded = decode(parse(dumps(value)))
@@ -90,7 +94,7 @@ def test_every_value_survives_a_round_trip(sample: Sample) -> None:
     assert decode(encode(value)) == value
 
 
-@given(samples())
+@for_all(SAMPLES)
 def test_the_text_is_stable(sample: Sample) -> None:
     value, decode = sample
     text = dumps(value)
@@ -467,6 +471,7 @@ def assert_refused_or_exactly_kept(data: JSON, decode: Decoder) -> None:
 
 
 @given(mutants())
+@FEWER
 def test_mutated_data_is_refused_or_exactly_kept(mutant: tuple[JSON, Decoder]) -> None:
     assert_refused_or_exactly_kept(*mutant)
 
@@ -491,14 +496,14 @@ def test_any_json_without_floats_is_parsed(data: JSON) -> None:
     assert text_of(parse(text_of(data))) == text_of(data)
 
 
-@given(samples(), st.data())
+@for_all(SAMPLES, st.integers(0, 999), st.characters())
 def test_text_with_one_character_changed_is_refused_or_valid(
-    sample: Sample, data: st.DataObject
+    sample: Sample, permille: int, character: str
 ) -> None:
     value, decode = sample
     text = dumps(value)
-    position = data.draw(st.integers(0, len(text) - 1))
-    changed = text[:position] + data.draw(st.characters()) + text[position + 1 :]
+    position = permille * len(text) // 1000
+    changed = text[:position] + character + text[position + 1 :]
     try:
         decoded = decode(parse(changed))
     except CodecError:

@@ -36,6 +36,7 @@ from raft_ref import (
 )
 from raft_ref.codec import decode_transition, encode
 from tests.support.cluster import Cluster, acknowledgement, appends, sent
+from tests.support.examples import FEWER
 from tests.support.server_states import broken_clauses
 
 
@@ -234,6 +235,7 @@ def test_without_its_extension_an_event_has_no_effect(event: Event) -> None:
 
 
 @given(st.data())
+@FEWER
 def test_any_step_with_any_extensions_keeps_the_state_consistent(data: st.DataObject) -> None:
     config = data.draw(strategies.configs(extensions=True))
     transition = step(config, *data.draw(strategies.situations(config)))

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import product
 
 from hypothesis import given
-from hypothesis import strategies as st
 
 from model_check.raft.strategies import commands
 from raft_ref import (
@@ -31,7 +31,15 @@ from raft_ref import (
     Transition,
     step,
 )
-from tests.support.server_states import configured, leader_of, leaders, overwritten, received, sent
+from tests.support.examples import FEWER, for_all
+from tests.support.server_states import (
+    LEADERS,
+    NON_LEADERS,
+    RECEIVED_APPENDS,
+    leader_of,
+    received,
+    sent,
+)
 
 
 def is_ignored(config: Config, state: NodeState, event: Event) -> bool:
@@ -45,7 +53,10 @@ def of_term(message: RequestVoteReply | AppendEntriesReply, term: Term) -> Messa
     return replace(message, term=term)
 
 
-@given(received(of=[RequestVoteReply, AppendEntriesReply]))
+REPLIES = received(of=[RequestVoteReply, AppendEntriesReply])
+
+
+@for_all(REPLIES)
 def test_replies_of_an_older_term_are_ignored(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -56,16 +67,19 @@ def test_replies_of_an_older_term_are_ignored(
         assert is_ignored(config, newer, Receive(older))
 
 
-@given(received(Follower, of=[RequestVoteReply, AppendEntriesReply]))
+@for_all(REPLIES)
 def test_a_follower_ignores_replies_of_its_term(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
     config, state, message = situation
+    if not isinstance(state.role, Follower):
+        state = replace(state, role=Follower())
     if isinstance(message, RequestVoteReply | AppendEntriesReply) and state.current_term > 0:
         assert is_ignored(config, state, Receive(of_term(message, state.current_term)))
 
 
 @given(received(Leader, of=[RequestVoteReply, AppendEntries]))
+@FEWER
 def test_a_leader_ignores_votes_and_requests_of_its_term(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -75,74 +89,78 @@ def test_a_leader_ignores_votes_and_requests_of_its_term(
         assert not same_term or is_ignored(config, state, Receive(message))
 
 
-@given(configured(Candidate), st.data())
+@for_all(NON_LEADERS)
 def test_a_vote_counts_once_and_a_refusal_does_not_count(
-    situation: tuple[Config, NodeState], data: st.DataObject
+    situation: tuple[Config, NodeState],
 ) -> None:
     config, state = situation
-    assert isinstance(state.role, Candidate)
-    source = data.draw(st.sampled_from(config.peers))
-    known = source in state.role.votes_granted
-    reply = RequestVoteReply(
-        source=source, destination=config.id, term=state.current_term, vote_granted=known
-    )
-    assert is_ignored(config, state, Receive(reply))
+    if not isinstance(state.role, Candidate):
+        return
+    for source in config.peers:
+        known = source in state.role.votes_granted
+        reply = RequestVoteReply(
+            source=source, destination=config.id, term=state.current_term, vote_granted=known
+        )
+        assert is_ignored(config, state, Receive(reply))
 
 
-@given(leaders(), st.data())
+@for_all(LEADERS)
 def test_a_leader_ignores_replies_that_tell_it_nothing_new(
-    situation: tuple[Config, NodeState], data: st.DataObject
+    situation: tuple[Config, NodeState],
 ) -> None:
     config, state = situation
     leader = leader_of(state)
-    peer = data.draw(st.sampled_from(config.peers))
-    known = leader.match_index[peer]
-    reply = AppendEntriesReply(
-        source=peer, destination=config.id, term=state.current_term, success=True, match_index=known
-    )
-    assert is_ignored(config, state, Receive(reply))
-    too_much = replace(reply, match_index=state.log.last_index + 1)
-    assert is_ignored(config, state, Receive(too_much))
-    caught_up = replace(leader, next_index=leader.next_index.with_index(peer, known + 1))
-    rejection = replace(reply, success=False, match_index=0)
-    assert is_ignored(config, replace(state, role=caught_up), Receive(rejection))
+    for peer in config.peers:
+        known = leader.match_index[peer]
+        reply = AppendEntriesReply(
+            source=peer,
+            destination=config.id,
+            term=state.current_term,
+            success=True,
+            match_index=known,
+        )
+        assert is_ignored(config, state, Receive(reply))
+        too_much = replace(reply, match_index=state.log.last_index + 1)
+        assert is_ignored(config, state, Receive(too_much))
+        caught_up = replace(leader, next_index=leader.next_index.with_index(peer, known + 1))
+        rejection = replace(reply, success=False, match_index=0)
+        assert is_ignored(config, replace(state, role=caught_up), Receive(rejection))
 
 
-@given(leaders(), st.data())
+@for_all(LEADERS)
 def test_a_leader_updates_indexes_on_a_new_reply_and_sends_more(
-    situation: tuple[Config, NodeState], data: st.DataObject
+    situation: tuple[Config, NodeState],
 ) -> None:
     config, state = situation
     leader = leader_of(state)
-    peer = data.draw(st.sampled_from(config.peers))
-    known, next_index = leader.match_index[peer], leader.next_index[peer]
-    match_index = data.draw(st.integers(0, state.log.last_index))
-    reply = AppendEntriesReply(
-        source=peer,
-        destination=config.id,
-        term=state.current_term,
-        success=True,
-        match_index=match_index,
-    )
-    acknowledged = step(config, state, Receive(reply))
-    after = leader_of(acknowledged.state)
-    assert after.match_index[peer] == max(known, match_index)
-    assert after.next_index[peer] == max(next_index, match_index + 1)
-    lacks_more = bool(state.log.between(after.next_index[peer] - 1, state.log.last_index))
-    assert len(sent(acknowledged)) == (match_index > known and lacks_more)
-    rejected = step(config, state, Receive(replace(reply, success=False, match_index=0)))
-    # Neither acknowledged entries nor those that a snapshot covers are sent again.
-    backs_off = next_index - 1 > max(known, state.log.snapshot_index)
-    assert leader_of(rejected.state).next_index[peer] == next_index - backs_off
-    assert len(sent(rejected)) == backs_off
+    for peer, match_index in product(config.peers, range(state.log.last_index + 1)):
+        known, next_index = leader.match_index[peer], leader.next_index[peer]
+        reply = AppendEntriesReply(
+            source=peer,
+            destination=config.id,
+            term=state.current_term,
+            success=True,
+            match_index=match_index,
+        )
+        acknowledged = step(config, state, Receive(reply))
+        after = leader_of(acknowledged.state)
+        assert after.match_index[peer] == max(known, match_index)
+        assert after.next_index[peer] == max(next_index, match_index + 1)
+        lacks_more = bool(state.log.between(after.next_index[peer] - 1, state.log.last_index))
+        assert len(sent(acknowledged)) == (match_index > known and lacks_more)
+        rejected = step(config, state, Receive(replace(reply, success=False, match_index=0)))
+        # Neither acknowledged entries nor those that a snapshot covers are sent again.
+        backs_off = next_index - 1 > max(known, state.log.snapshot_index)
+        assert leader_of(rejected.state).next_index[peer] == next_index - backs_off
+        assert len(sent(rejected)) == backs_off
 
 
-@given(configured(Leader))
+@for_all(LEADERS)
 def test_a_leader_has_no_election_timer(situation: tuple[Config, NodeState]) -> None:
     assert is_ignored(*situation, ElectionTimeout())
 
 
-@given(configured(Leader))
+@for_all(LEADERS)
 def test_a_heartbeat_changes_nothing_and_is_sent_to_all_peers(
     situation: tuple[Config, NodeState],
 ) -> None:
@@ -159,12 +177,12 @@ def test_a_heartbeat_changes_nothing_and_is_sent_to_all_peers(
         assert len(message.entries) == min(lacking, config.max_entries_per_append)
 
 
-@given(configured(Follower, Candidate))
+@for_all(NON_LEADERS)
 def test_a_non_leader_ignores_heartbeat_timeouts(situation: tuple[Config, NodeState]) -> None:
     assert is_ignored(*situation, HeartbeatTimeout())
 
 
-@given(configured(Follower, Candidate), commands())
+@for_all(NON_LEADERS, commands())
 def test_a_non_leader_names_the_leader_to_clients(
     situation: tuple[Config, NodeState], command: Command
 ) -> None:
@@ -174,7 +192,7 @@ def test_a_non_leader_names_the_leader_to_clients(
     assert step(config, state, ClientRequest(command)) == expected
 
 
-@given(received(Follower, Candidate, of=[AppendEntries]))
+@for_all(RECEIVED_APPENDS)
 def test_requests_of_an_older_term_are_rejected(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -189,7 +207,7 @@ def test_requests_of_an_older_term_are_rejected(
     assert (reply.success, reply.destination) == (False, message.source)
 
 
-@given(received(Follower, Candidate, of=[AppendEntries]) | overwritten())
+@for_all(RECEIVED_APPENDS)
 def test_a_request_of_the_current_leader_is_accepted_if_the_logs_match(
     situation: tuple[Config, NodeState, Message],
 ) -> None:

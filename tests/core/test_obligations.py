@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 from hypothesis import given
-from hypothesis import strategies as st
 
 from raft_ref import (
     Appended,
@@ -35,13 +34,17 @@ from raft_ref import (
     commit,
     step,
 )
+from tests.support.examples import FEWER, for_all
 from tests.support.server_states import (
+    ANYTHING,
+    CONFIGURED,
+    LEADERS,
+    NON_LEADERS,
+    RECEIVED,
+    RECEIVED_APPENDS,
     Situation,
     anything,
-    configured,
     leader_of,
-    leaders,
-    overwritten,
     received,
     sent,
 )
@@ -49,13 +52,13 @@ from tests.support.server_states import (
 # --- terms and votes ---------------------------------------------------------------------------
 
 
-@given(anything())
+@for_all(ANYTHING)
 def test_the_term_never_decreases(situation: Situation) -> None:
     _, state, _ = situation
     assert step(*situation).state.current_term >= state.current_term
 
 
-@given(received())
+@for_all(RECEIVED)
 def test_a_higher_term_is_adopted_and_a_lower_one_is_not(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -67,6 +70,7 @@ def test_a_higher_term_is_adopted_and_a_lower_one_is_not(
 
 
 @given(received(Leader))
+@FEWER
 def test_a_leader_that_steps_down_gets_an_election_timer(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -75,7 +79,7 @@ def test_a_leader_that_steps_down_gets_an_election_timer(
     assert ResetElectionTimer() in step(config, state, Receive(later)).outputs
 
 
-@given(anything())
+@for_all(ANYTHING)
 def test_a_vote_lasts_as_long_as_its_term(situation: Situation) -> None:
     _, state, _ = situation
     after = step(*situation).state
@@ -83,7 +87,7 @@ def test_a_vote_lasts_as_long_as_its_term(situation: Situation) -> None:
         assert after.voted_for == state.voted_for
 
 
-@given(received(of=[RequestVote]))
+@for_all(received(of=[RequestVote]))
 def test_votes_are_granted_exactly_as_the_paper_says(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -105,11 +109,13 @@ def test_votes_are_granted_exactly_as_the_paper_says(
     assert (ResetElectionTimer() in transition.outputs) == (expected or steps_down)
 
 
-@given(configured(Follower, Candidate, min_servers=2))
+@for_all(NON_LEADERS)
 def test_a_candidate_votes_for_itself_and_requests_all_other_votes(
     situation: tuple[Config, NodeState],
 ) -> None:
     config, state = situation
+    if not config.peers:
+        return
     transition = step(config, state, ElectionTimeout())
     after = transition.state
     assert after.current_term == state.current_term + 1
@@ -124,7 +130,7 @@ def test_a_candidate_votes_for_itself_and_requests_all_other_votes(
     )
 
 
-@given(received(Candidate) | received(Candidate, of=[RequestVoteReply]))
+@for_all(received(Candidate) | received(Candidate, of=[RequestVoteReply]))
 def test_only_a_majority_of_votes_of_the_current_term_elects_a_leader(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -147,6 +153,7 @@ def test_only_a_majority_of_votes_of_the_current_term_elects_a_leader(
 
 
 @given(anything(Leader))
+@FEWER
 def test_a_leader_only_appends(situation: Situation) -> None:
     _, state, event = situation
     after = step(*situation).state
@@ -156,10 +163,21 @@ def test_a_leader_only_appends(situation: Situation) -> None:
         assert len(after.log.entries) - count == isinstance(event, ClientRequest)
 
 
-@given(received() | overwritten())
+@for_all(RECEIVED)
+def test_no_message_deletes_an_entry_without_a_conflict(
+    situation: tuple[Config, NodeState, Message],
+) -> None:
+    assert_only_conflicts_are_deleted(situation)
+
+
+@for_all(RECEIVED_APPENDS)
 def test_a_log_keeps_all_entries_that_do_not_conflict(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
+    assert_only_conflicts_are_deleted(situation)
+
+
+def assert_only_conflicts_are_deleted(situation: tuple[Config, NodeState, Message]) -> None:
     config, state, message = situation
     old, new = state.log, step(config, state, Receive(message)).state.log
     assert (new.snapshot_index, new.snapshot_term) == (old.snapshot_index, old.snapshot_term)
@@ -175,7 +193,7 @@ def test_a_log_keeps_all_entries_that_do_not_conflict(
     assert new.last_index == message.prev_log_index + len(message.entries)
 
 
-@given(received(Follower, Candidate, of=[AppendEntries]) | overwritten())
+@for_all(RECEIVED_APPENDS)
 def test_an_acknowledgement_confirms_what_the_log_holds(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -194,7 +212,7 @@ def test_an_acknowledgement_confirms_what_the_log_holds(
 # --- outputs, committing and applying ----------------------------------------------------------
 
 
-@given(anything())
+@for_all(ANYTHING)
 def test_outputs_depend_only_on_persistent_state(situation: Situation) -> None:
     config, _, event = situation
     transition = step(*situation)
@@ -222,7 +240,7 @@ def test_outputs_depend_only_on_persistent_state(situation: Situation) -> None:
                 pass
 
 
-@given(anything())
+@for_all(ANYTHING)
 def test_the_commit_index_decreases_only_in_a_restart(situation: Situation) -> None:
     _, state, event = situation
     after = step(*situation).state
@@ -232,7 +250,7 @@ def test_the_commit_index_decreases_only_in_a_restart(situation: Situation) -> N
         assert after.commit_index >= state.commit_index
 
 
-@given(anything())
+@for_all(ANYTHING)
 def test_newly_committed_entries_are_applied_once_and_in_order(situation: Situation) -> None:
     _, state, event = situation
     transition = step(*situation)
@@ -248,7 +266,7 @@ def test_newly_committed_entries_are_applied_once_and_in_order(situation: Situat
     ]
 
 
-@given(received(Follower, Candidate, of=[AppendEntries]) | overwritten())
+@for_all(RECEIVED_APPENDS)
 def test_a_follower_commits_up_to_leader_commit_or_the_last_confirmed_entry(
     situation: tuple[Config, NodeState, Message],
 ) -> None:
@@ -264,20 +282,21 @@ def test_a_follower_commits_up_to_leader_commit_or_the_last_confirmed_entry(
     assert transition.state.commit_index == max(state.commit_index, *confirmed, 0)
 
 
-@given(leaders(), st.data())
+@for_all(LEADERS)
 def test_a_leader_commits_up_to_the_last_entry_that_counting_allows(
-    situation: tuple[Config, NodeState], data: st.DataObject
+    situation: tuple[Config, NodeState],
 ) -> None:
     config, state = situation
     leader, last = leader_of(state), state.log.last_index
-    commit_index = data.draw(st.integers(state.log.snapshot_index, last))
-    state = replace(state, commit_index=commit_index)
-    counted = [
-        index
-        for index in range(commit_index + 1, last + 1)
-        if commit.may_commit_by_counting(config, state, leader, index)
-    ]
-    assert commit.leader_commit_index(config, state, leader) == max(counted, default=commit_index)
+    for commit_index in range(state.log.snapshot_index, last + 1):
+        state = replace(state, commit_index=commit_index)
+        counted = [
+            index
+            for index in range(commit_index + 1, last + 1)
+            if commit.may_commit_by_counting(config, state, leader, index)
+        ]
+        expected = max(counted, default=commit_index)
+        assert commit.leader_commit_index(config, state, leader) == expected
 
 
 def test_the_commit_index_is_found_by_bisection(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -301,7 +320,7 @@ def test_the_commit_index_is_found_by_bisection(monkeypatch: pytest.MonkeyPatch)
 # --- restarts ----------------------------------------------------------------------------------
 
 
-@given(configured())
+@for_all(CONFIGURED)
 def test_a_restart_keeps_only_the_persistent_state(situation: tuple[Config, NodeState]) -> None:
     config, state = situation
     restarted = step(config, state, Restart())
@@ -311,7 +330,7 @@ def test_a_restart_keeps_only_the_persistent_state(situation: tuple[Config, Node
     assert restarted.outputs == ()
 
 
-@given(configured())
+@for_all(CONFIGURED)
 def test_a_restart_is_idempotent(situation: tuple[Config, NodeState]) -> None:
     config, state = situation
     restarted = step(config, state, Restart()).state

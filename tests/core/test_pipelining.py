@@ -5,10 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
-from model_check.raft.strategies import events, events_at, messages_to
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -18,14 +16,21 @@ from raft_ref import (
     Leader,
     Log,
     NodeState,
-    Receive,
     Window,
     step,
 )
 from raft_ref.codec import decode_config, encode
 from raft_ref.extensions.pipelining import of_size, within_window
 from tests.support.cluster import Cluster, acknowledgement, established
-from tests.support.server_states import broken_clauses, configured, leader_of, sent
+from tests.support.examples import for_all
+from tests.support.server_states import (
+    ANYTHING,
+    CONFIGURED,
+    PLAUSIBLE,
+    broken_clauses,
+    leader_of,
+    sent,
+)
 
 WIDE = Window(100)
 
@@ -232,34 +237,28 @@ def test_a_window_must_allow_at_least_one_entry(limits: tuple[int, int | None]) 
 # --- arbitrary states and events -------------------------------------------------------------
 
 
-@st.composite
-def extended(draw: st.DrawFn, config: Config) -> Config:
-    """``config`` with some of the extensions on."""
-    windows = st.builds(Window, st.integers(1, 4), st.none() | st.integers(1, 4))
-    return replace(
-        config,
-        conflict_hints=draw(st.booleans()),
-        pipelining=draw(st.none() | windows),
-        max_size_per_append=draw(st.none() | st.integers(1, 4)),
-    )
+EXTENSIONS = st.fixed_dictionaries(
+    {
+        "conflict_hints": st.booleans(),
+        "pipelining": st.none()
+        | st.builds(Window, st.integers(1, 4), st.none() | st.integers(1, 4)),
+        "max_size_per_append": st.none() | st.integers(1, 4),
+    }
+)
+"""The fields of a `Config` with some of the extensions on."""
 
 
-@given(st.data())
-def test_states_stay_consistent_with_extensions(data: st.DataObject) -> None:
-    config, state = data.draw(configured())
-    requests = messages_to(config, state, among=[AppendEntries])
-    event = data.draw(events_at(config, state) | st.builds(Receive, requests))
-    config = data.draw(extended(config))
+@for_all(PLAUSIBLE, EXTENSIONS)
+def test_states_stay_consistent_with_extensions(situation, extensions) -> None:
+    config, state, event = situation
+    config = replace(config, **extensions)
     assert broken_clauses(config, step(config, state, event).state) == set()
 
 
-@given(st.data())
-def test_extensions_change_only_next_index_and_messages(
-    data: st.DataObject,
-) -> None:
-    config, state = data.draw(configured())
-    event = data.draw(events(config) | events_at(config, state))
-    plain, other = (step(each, state, event) for each in (config, data.draw(extended(config))))
+@for_all(ANYTHING, EXTENSIONS)
+def test_extensions_change_only_next_index_and_messages(situation, extensions) -> None:
+    config, state, event = situation
+    plain, other = (step(each, state, event) for each in (config, replace(config, **extensions)))
     assert essence(plain.state) == essence(other.state)
 
 
@@ -271,22 +270,21 @@ def essence(state: NodeState) -> NodeState:
     return replace(state, role=replace(role, next_index=role.match_index))
 
 
-@given(st.data())
-def test_a_leader_never_sends_more_than_the_window_allows(data: st.DataObject) -> None:
-    config, state = data.draw(configured())
-    window = data.draw(st.integers(1, 4))
-    config = replace(config, pipelining=Window(window))
-    after = step(config, state, data.draw(events(config) | events_at(config, state)))
-    for message in sent(after):
-        if isinstance(message, AppendEntries) and message.entries:
-            last = message.prev_log_index + len(message.entries)
-            assert last - leader_of(after.state).match_index[message.destination] <= window
+@for_all(ANYTHING)
+def test_a_leader_never_sends_more_than_the_window_allows(situation) -> None:
+    config, state, event = situation
+    for window in range(1, 5):
+        after = step(replace(config, pipelining=Window(window)), state, event)
+        for message in sent(after):
+            if isinstance(message, AppendEntries) and message.entries:
+                last = message.prev_log_index + len(message.entries)
+                assert last - leader_of(after.state).match_index[message.destination] <= window
 
 
-@given(st.data())
-def test_a_config_with_extensions_survives_a_json_round_trip(data: st.DataObject) -> None:
-    config, _ = data.draw(configured())
-    for each in (config, data.draw(extended(config))):
+@for_all(CONFIGURED, EXTENSIONS)
+def test_a_config_with_extensions_survives_a_json_round_trip(situation, extensions) -> None:
+    config, _ = situation
+    for each in (config, replace(config, **extensions)):
         written = encode(each)
         assert decode_config(written) == each
         assert isinstance(written, dict)

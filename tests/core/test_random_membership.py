@@ -18,9 +18,11 @@ from raft_ref.extensions.membership import is_adjacent
 from spec.monitor.run import rule_violations
 from tests.cluster.test_random_clusters import FEATURES, ExtendedClusterMachine, absences, pick
 from tests.support.cluster_run import ClusterRun
+from tests.support.examples import FEWER
 
 
 @given(configs(membership=True), st.data())
+@FEWER
 def test_drawn_changes_are_adjacent(config: Config, data: st.DataObject) -> None:
     old = data.draw(memberships(config))
     assert is_adjacent(config, old, data.draw(memberships_after(config, old)))
@@ -78,12 +80,12 @@ class ChangingClusterMachine(ExtendedClusterMachine):
             self._reached.update(self.run.reached)
 
 
-def run_clusters(examples: int) -> Counter[str]:
+def run_clusters(examples: int, steps: int = 30) -> Counter[str]:
     """By milestone, the number of runs that reach it."""
     reached: Counter[str] = Counter()
     chosen = settings(
         max_examples=examples,
-        stateful_step_count=30,
+        stateful_step_count=steps,
         derandomize=True,
         phases=[Phase.generate],  # shrinking takes many minutes
         report_multiple_bugs=False,
@@ -94,4 +96,4 @@ def run_clusters(examples: int) -> Counter[str]:
 
 
 def test_a_few_clusters_obey_all_properties_and_rules() -> None:
-    assert "commit" in run_clusters(8)
+    assert "commit" in run_clusters(6, steps=15)

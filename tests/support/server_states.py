@@ -80,8 +80,14 @@ def overwritten(draw: st.DrawFn) -> tuple[Config, NodeState, Message]:
     return config, state, draw(messages_to(config, state, among=[AppendEntries]))
 
 
-def leaders() -> st.SearchStrategy[tuple[Config, NodeState]]:
-    return configured(Leader, min_servers=2)
+# These are named once, so that tests share their examples: see `tests.support.examples`.
+CONFIGURED = configured()
+LEADERS = configured(Leader)
+NON_LEADERS = configured(Follower, Candidate)
+ANYTHING = anything()
+PLAUSIBLE = plausible()
+RECEIVED = received()
+RECEIVED_APPENDS = received(Follower, Candidate, of=[AppendEntries]) | overwritten()
 
 
 def leader_of(state: NodeState) -> Leader:
