@@ -145,7 +145,7 @@ def play(servers: int, history: list[LeaderTerm]) -> None:
 
 TestClusters = ClusterMachine.TestCase
 TestClusters.settings = settings(
-    max_examples=400, stateful_step_count=40, suppress_health_check=[HealthCheck.too_slow]
+    max_examples=25, stateful_step_count=40, suppress_health_check=[HealthCheck.too_slow]
 )
 TestExtendedClusters = ExtendedClusterMachine.TestCase
-TestExtendedClusters.settings = settings(TestClusters.settings, max_examples=100)
+TestExtendedClusters.settings = settings(TestClusters.settings, max_examples=25)

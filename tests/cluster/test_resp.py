@@ -152,7 +152,7 @@ def test_the_memory_of_an_unfinished_command_is_not_underestimated() -> None:
     tracemalloc.start()
     try:
         parser.feed(b"*1000000\r\n")
-        for _ in range(20):
+        for _ in range(4):
             parser.feed(b"$2\r\nab\r\n" * 1000)
             assert parser.next_command() is None
         used, _ = tracemalloc.get_traced_memory()

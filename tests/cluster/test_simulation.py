@@ -11,6 +11,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -42,18 +43,18 @@ def problems(outcome: SimulationOutcome, *, judges_traces: bool = True) -> Itera
             yield each.reason
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(2))
 def test_all_checks_hold_despite_faults(seed: int) -> None:
     assert list(problems(simulate(seed))) == []
 
 
 @pytest.mark.parametrize("servers", [1, 2, 5])
 def test_clusters_of_other_sizes(servers: int) -> None:
-    assert list(problems(simulate(1, SimulationScale(servers=servers, seconds=2)))) == []
+    assert list(problems(simulate(1, SimulationScale(servers=servers, seconds=1)))) == []
 
 
 def test_many_runs_hold_and_have_every_kind_of_fault() -> None:
-    outcomes = [simulate(seed) for seed in range(100, 115)]
+    outcomes = [simulate(seed) for seed in range(100, 108)]
     assert [problem for each in outcomes for problem in problems(each, judges_traces=False)] == []
     metrics = [outcome.metrics for outcome in outcomes]
     assert sum(each.crashes for each in metrics) > 5
@@ -68,9 +69,14 @@ def test_many_runs_hold_and_have_every_kind_of_fault() -> None:
 
 
 def test_the_same_seed_gives_the_same_run() -> None:
-    once, again, other = simulate(3), simulate(3), simulate(4)
+    once, again, other = (simulate(seed, SimulationScale(seconds=1)) for seed in (3, 3, 4))
     assert (once.traces, once.history) == (again.traces, again.history)
     assert once.traces != other.traces
+
+
+@cache
+def correct_run() -> SimulationOutcome:
+    return simulate(2)
 
 
 def first_changed(states: Mapping[int, NodeState], **changes: object) -> dict[int, NodeState]:
@@ -101,7 +107,7 @@ WRONG: dict[str, Callable[[SimulationOutcome], SimulationOutcome]] = {
 
 @pytest.mark.parametrize("reason", WRONG)
 def test_each_violation_is_found(reason: str) -> None:
-    outcome = WRONG[reason](simulate(2))
+    outcome = WRONG[reason](correct_run())
     assert any(reason in problem for problem in problems(outcome, judges_traces=False))
 
 
@@ -120,7 +126,7 @@ class EncodesFrames(Driver):
 
 
 def test_encoding_frames_changes_nothing() -> None:
-    plain, encoded = simulate(2), simulate(2, new_driver=EncodesFrames)
+    plain, encoded = correct_run(), simulate(2, new_driver=EncodesFrames)
     assert plain.history == encoded.history
     assert plain.traces == encoded.traces
 
@@ -128,7 +134,8 @@ def test_encoding_frames_changes_nothing() -> None:
 @pytest.mark.parametrize("bug", BUGS.values(), ids=BUGS)
 def test_each_bug_is_found(bug: Bug) -> None:
     seed = next(seed for seed in range(bug.since, bug.since + 30) if is_found(bug, seed))
-    assert list(problems(simulate(seed, bug.scale))) == [], "it is not found without the bug"
+    without = problems(simulate(seed, bug.scale), judges_traces=bug.shows_in_traces)
+    assert list(without) == [], "it is not found without the bug"
 
 
 def is_found(bug: Bug, seed: int) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -54,8 +55,8 @@ def test_every_line_matches_the_schema(path: Path, steps: tuple[ServerStep, ...]
     opened(path, steps[-1].after.persistent, note).close()
     validator = jsonschema.Draft202012Validator(SCHEMA)
     lines = [json.loads(line) for line in path.read_text().splitlines()]
-    for line in lines:
-        validator.validate(line)
+    for line in {re.sub(r"[1-9]\d*", "1", str(each)): each for each in lines}.values():
+        validator.validate(line)  # one of those that differ only in positive numbers
     events = {line.get("event") for line in lines}
     assert events >= {"start", "restart", "receive", "send", "propose", "apply"}
 

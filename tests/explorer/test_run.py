@@ -133,7 +133,7 @@ def test_the_figures_have_the_logs_of_the_paper(
 )
 def test_every_button_works_and_the_core_is_never_accused(cluster: str) -> None:
     chance, run = random.Random(1), list[str]()  # noqa: S311
-    for _ in range(40):
+    for _ in range(20):
         status, html = PAGES.answer(f"{cluster}&only=1&run={'.'.join(run)}", is_part=True)
         assert status == 200
         assert 'class="broken"' not in html

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import runpy
 from pathlib import Path
 from typing import Any
 
@@ -10,7 +11,7 @@ import pytest
 from click.testing import CliRunner
 
 from tests.mutation import __main__ as command
-from tests.mutation import faults, records, workspace
+from tests.mutation import faults, recorded, records, workspace
 from tests.mutation.faults import SAMPLE_SIZE, Fault, faults_in, one_line
 from tests.mutation.packages import COMPILED, PACKAGES, files_of
 from tests.mutation.score import Score, table
@@ -99,18 +100,49 @@ def score(monkeypatch: pytest.MonkeyPatch, *afters: str) -> tuple[int, str]:
     return result.exit_code, result.output
 
 
+KILLER = "test_judge.py::test_a_majority_elects"
 SKIPPED = "if False and (2 * votes > size and size):"
 HALF = "if 2 * votes >= size and size:"
+
+
+def first_failure_in_process(space: Workspace, _: object) -> str | None:
+    """The result of `TESTS`, without the start of pytest."""
+    judge = runpy.run_path(str(space.root / "judge.py"))["Judge"]
+    return None if judge.check(2, 3) else KILLER
+
+
+@pytest.mark.parametrize(("after", "failure"), [(SKIPPED, KILLER), (HALF, None)])
+def test_a_fault_is_tested_in_a_copy(after: str, failure: str | None, project: Path) -> None:
+    with Workspace(project).copy(fault_to(after)) as faulty:
+        assert faulty.first_failure(["test_judge.py"]) == failure
+    assert (project / "judge.py").read_text() == SOURCE
+
+
+@pytest.mark.parametrize(
+    ("change", "code", "said"),
+    [
+        (fault_to(SKIPPED).change, 0, "1 of 1 recorded faults are killed"),
+        (fault_to(HALF).change, 1, f"SURVIVED {KILLER}"),
+        (faults.Change("judge.py", "gone", "a", "b"), 1, "is no longer a fault of the source"),
+    ],
+)
+def test_a_recorded_fault_must_still_be_killed(change, code, said, project, monkeypatch) -> None:
+    monkeypatch.setattr(Workspace, "first_failure", first_failure_in_process)
+    monkeypatch.setattr(recorded, "ROOT", project)
+    records.record_killers("rules", {change: KILLER})
+    result = CliRunner().invoke(recorded.main, [], catch_exceptions=False)
+    assert result.exit_code == code
+    assert said in result.output
 
 
 @pytest.mark.usefixtures("project")
 def test_a_survivor_fails_the_package_until_it_is_explained(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    monkeypatch.setattr(Workspace, "first_failure", first_failure_in_process)
     code, output = score(monkeypatch, SKIPPED, HALF)
     assert (code, output.splitlines()[-2]) == (1, "| rules | 2 | 1 | 0 | 1 | 50 % |")
-    killer = "test_judge.py::test_a_majority_elects"
-    assert records.recorded_killers("rules") == {fault_to(SKIPPED).change: killer}
+    assert records.recorded_killers("rules") == {fault_to(SKIPPED).change: KILLER}
 
     (entry,) = re.findall(r'^\[\[rules\]\].*?why = ""', output, re.MULTILINE | re.DOTALL)
     records.EQUIVALENT.write_text(entry)
@@ -127,6 +159,7 @@ def test_a_test_that_fails_anyway_kills_nothing(
     project: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (project / "test_judge.py").write_text(TESTS.replace("pass\n", "assert False\n"))
+    records.record_killers("rules", {fault_to(HALF).change: "test_judge.py::test_passes_anyway"})
     code, output = score(monkeypatch, HALF)
     assert code == 2
     assert "test_passes_anyway fails without a fault" in output
@@ -185,10 +218,10 @@ def test_every_explanation_gives_a_reason_and_names_code_that_exists(package: st
 
 
 def test_the_documentation_shows_the_recorded_scores() -> None:
-    def recorded(package: str) -> Score:
+    def score_of(package: str) -> Score:
         killed = len(records.recorded_killers(package))
         equivalent = len(records.explanations(package))
         return Score(killed, equivalent, SAMPLE_SIZE - killed - equivalent)
 
     page = (ROOT / "docs/explanation/checking-the-checker.md").read_text("utf-8")
-    assert table({package: recorded(package) for package in PACKAGES}) in page
+    assert table({package: score_of(package) for package in PACKAGES}) in page

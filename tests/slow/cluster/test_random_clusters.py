@@ -7,9 +7,22 @@ and reordered messages. A failing run is shrunk, and printed as a program that r
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
+from hypothesis.stateful import run_state_machine_as_test
 
-from tests.cluster.test_random_clusters import LeaderTerm, leader_terms, play
+from tests.cluster.test_random_clusters import (
+    ClusterMachine,
+    ExtendedClusterMachine,
+    LeaderTerm,
+    leader_terms,
+    play,
+)
+
+
+@pytest.mark.parametrize("machine", [ClusterMachine, ExtendedClusterMachine])
+def test_many_runs_of_a_state_machine(machine) -> None:
+    run_state_machine_as_test(machine, settings=settings(max_examples=400, stateful_step_count=40))
 
 
 @given(leader_terms(3))
