@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from model_check.kernel.deadline import Deadline
 from model_check.present.json.report import Report
 
 
@@ -19,8 +20,10 @@ class Adjustments:
     """Changes a report before it is written."""
     on_report: Callable[[Report], None] = lambda report: None
     """Gets the report, whether or not it is written."""
+    deadline: Callable[[], Deadline] | None = None
+    """Makes the deadline of the command, in place of that of ``--budget``."""
     seconds_per_search: float | None = None
-    """The time for each search of a series. The command then has no limit of its own."""
+    """The time for each search of a series."""
     has_exact_schedules: bool = False
     """Whether ``--save-schedule`` writes JSON, whatever the name of the file."""
 

@@ -302,10 +302,11 @@ max_seconds_option = click.option(
 
 def deadline_of(max_seconds: float | None) -> Deadline:
     """The deadline of the command. Time runs from the start of the process, where that is known."""
+    if (adjusted := adjustments().deadline) is not None:
+        return adjusted()
     context = click.get_current_context(silent=True)
     started = None if context is None else context.find_object(float)
-    seconds = None if adjustments().seconds_per_search else max_seconds
-    return Deadline(seconds, started=started, on_phase=announce)
+    return Deadline(max_seconds, started=started, on_phase=announce)
 
 
 def budget_from(context: click.Context) -> Budget:

@@ -88,8 +88,9 @@ class TranslatingCommand(click.Command):
         info_name = info_name if name == self._words else name
         context = command.make_context(info_name, [*rest, *line.arguments], parent, **extra)
         adjust(context, line.adjustments)
-        if MaxSeconds.option in line.given:
-            _start_clock_late(context, line)
+        is_compiled = line.value_of("--engine") in (None, "compiled")
+        if MaxSeconds.option in line.given and line.command in EXPLORING and is_compiled:
+            prepare_explorer()
         return context
 
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
@@ -109,12 +110,3 @@ def _entry(words: str, top: Mapping[str, click.Command]) -> tuple[str, list[str]
     """The name in ``top`` under which the command of these words is, and the other words."""
     first, *rest = words.split()
     return (words, []) if words in set(top) else (first, rest)
-
-
-def _start_clock_late(context: click.Context, line: CommandLine) -> None:
-    """Let a time limit count neither the start of the process nor that of the engine."""
-    each: click.Context | None = context
-    while each is not None:
-        each.obj, each = None, each.parent  # see `deadline_of`
-    if line.command in EXPLORING and line.value_of("--engine") in (None, "compiled"):
-        prepare_explorer()

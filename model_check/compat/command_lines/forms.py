@@ -13,9 +13,10 @@ from typing import TypeAlias
 import click
 
 from model_check.cli.options import POSITIVE
-from model_check.cli.output import require_writable
+from model_check.cli.output import announce, require_writable
 from model_check.compat.command_lines.line import CommandLine, Token
 from model_check.compat.command_lines.reports import in_old_terms
+from model_check.compat.command_lines.time_limit import SearchDeadline
 
 CommandLookup: TypeAlias = Callable[[str], click.Command]
 """Finds a command by its words."""
@@ -132,8 +133,10 @@ class MaxSeconds(OldForm):
         line.remove(self.option)
         line.words.append(Token("--budget", seconds))
         line.outdated.append(self.option)
+        whole, each = (None, float(seconds)) if self.is_per_search else (float(seconds), None)
+        deadline = partial(SearchDeadline, whole, on_phase=announce)
+        line.adjustments = replace(line.adjustments, deadline=deadline, seconds_per_search=each)
         if self.is_per_search:
-            line.adjustments = replace(line.adjustments, seconds_per_search=float(seconds))
             line.remarks.append(f"--budget limits the whole command, {self.option} each search")
 
 
