@@ -10,6 +10,7 @@ import click
 from model_check.cli.options import POSITIVE, with_options
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
+from raft_ref.entry.systems import require
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
@@ -51,6 +52,7 @@ def adapter_options(command: _F) -> _F:
 
 def adapter_from(context: click.Context, servers: int) -> Adapter:
     """The adapter that the command line names, with this many ``servers``."""
+    require("adapters")  # before workers are started
     params = context.params
     return Adapter(
         command=params["command"],

@@ -32,6 +32,7 @@ from model_check.studies.bench import (
 from model_check.studies.bench_engine import ProfiledSearch, profile_engine
 from model_check.studies.bench_ray import TimedSearch, compare_with_threads
 from model_check.studies.tlc import TlcMissing, require_tlc
+from raft_ref.entry.systems import require
 
 LEAST_STORED = 10_000
 """With fewer states than this, bytes per state are not shown."""
@@ -142,6 +143,7 @@ def ray_command(*, size: Size, json_path: Path | None) -> int:
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
+    require("ray")
     require_writable(json_path)
     prepare_explorer()
     with live_progress(STARTING) as on_progress:

@@ -18,6 +18,8 @@ import click
 from model_check.cli.options import POSITIVE, CountOption, DurationOption, jobs_option, json_option
 from model_check.cli.output import require_writable
 from raft_ref.cluster.io.limits import LIMIT_HELP
+from raft_ref.entry.installation import how_to_add
+from raft_ref.entry.systems import require
 
 EXIT_CODES = {"holds": 0, "violated": 1, "inconclusive": 4}
 
@@ -254,7 +256,7 @@ def simulate_command(
     Exit codes: 0 all checks hold, 1 one is violated, 2 the cluster could not run, 4 inconclusive.
     """
     require_writable(json_path)
-    with complaining():
+    with complaining(is_live=False):
         from model_check.cli.cluster_simulate import run_simulations
         from model_check.studies.cluster.simulated import Series
         from raft_ref.cluster.simulation import SimulationScale
@@ -265,16 +267,16 @@ def simulate_command(
 
 
 @contextmanager
-def complaining() -> Iterator[None]:
+def complaining(*, is_live: bool = True) -> Iterator[None]:
     """Report the errors that keep a cluster from running as a `click.ClickException`."""
+    if is_live:
+        require("cluster")
     try:
         from raft_ref.cluster.io.client import ClientError
         from raft_ref.cluster.io.server_process import ServiceError
         from raft_ref.cluster.io.settings import SettingsError
     except ModuleNotFoundError as error:
-        raise click.ClickException(
-            f"{error.name} is missing: in your clone, pip install '.[cluster]'"
-        ) from None
+        raise click.ClickException(f"{error.name} is missing: {how_to_add('cluster')}") from None
     try:
         yield
     except (ServiceError, SettingsError, ClientError, TimeoutError) as error:

@@ -58,6 +58,7 @@ from model_check.present.text.ladder import text_of_foreign_ladder
 from model_check.present.text.verdict_text import (
     VerdictText,
     annotate,
+    describe_failure,
     describe_finding,
     show_failure,
     text_of_failure,
@@ -107,7 +108,9 @@ def _finding_options(command: _F) -> _F:
             "text, or with the exact payloads if the name ends in .json.",
         ),
         click.option(
-            "--github", is_flag=True, help="Also print counterexamples as GitHub annotations."
+            "--github",
+            is_flag=True,
+            help="Also print counterexamples, and any other failure, as GitHub annotations.",
         ),
     )
 
@@ -200,18 +203,17 @@ def conform_command(context: click.Context, /, *, workers: int | None, **_: obje
         write_junit(context, error_as_junit("stopped while the adapter was being tested"))
         raise
     except AdapterFailed as failed:
-        write_junit(context, error_as_junit(failed.reason))
+        write_junit(context, error_as_junit(describe_failure(text_of_failure(setup, failed))))
         return adapter_failed(failed, setup, context, sinks)
     failure = subject.failure
-    write_junit(
-        context, as_junit(result, describe_finding, None if failure is None else failure.reason)
-    )
+    error = None if failure is None else describe_failure(text_of_failure(setup, failure))
+    write_junit(context, as_junit(result, describe_finding, error))
     if failure is not None and not result.faults:
         return adapter_failed(failure, setup, context, sinks)
     text = text_of_foreign_ladder(result, subject)
     sinks.show(partial(foreign_ladder_report, result, text), text)
     if context.params["github"]:
-        annotate(text.findings, err=sinks.reserves_stdout)
+        annotate(text, err=sinks.reserves_stdout)
     _save(setup, text.findings, context.params["schedule_path"])
     return EXIT_CODES[cast(ConformanceVerdict, text.verdict)]
 
@@ -279,9 +281,10 @@ def _judge(
         result = judge(setup)
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, context, sinks)
-    sinks.show(partial(report_of, result), text_of(result))
+    text = text_of(result)
+    sinks.show(partial(report_of, result), text)
     if context.params["github"]:
-        annotate(result.findings, err=sinks.reserves_stdout)
+        annotate(text, err=sinks.reserves_stdout)
     unconfirmed = () if result.unconfirmed is None else (result.unconfirmed,)
     _save(setup, result.findings or unconfirmed, schedule_path)
     return EXIT_CODES[result.verdict]
@@ -304,4 +307,6 @@ def adapter_failed(
     text = text_of_failure(setup, failed)
     sinks.write(partial(failure_report, context.command.name or "", failed), text)
     show_failure(text, err=sinks.reserves_stdout)
+    if context.params.get("github"):
+        annotate(text, err=sinks.reserves_stdout)
     return EXIT_CODES["adapter-failed"]

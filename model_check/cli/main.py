@@ -23,6 +23,7 @@ import os
 import signal
 import sys
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import NoReturn
 
 import click
@@ -31,7 +32,10 @@ from model_check.cli.command import Commands, ImportedCommands
 from model_check.kernel.checkpoints import CheckpointError
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.deadline import OutOfTime
-from model_check.kernel.worker_processes import ClusterUnavailable
+from model_check.kernel.worker_processes import ClusterUnavailable, RayMissing
+from raft_ref.entry.github import annotate_failure
+from raft_ref.entry.installation import how_to_add
+from raft_ref.entry.systems import UnsupportedSystem
 from spec.monitor.profiles import ProfileError
 
 EXIT_USAGE = 2
@@ -106,6 +110,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     A usage error is one line on standard error, never a traceback. Time limits count from
     ``started``, in seconds of `time.monotonic`; by default, from the beginning of the command.
     """
+    complain = partial(_complain, sys.argv[1:] if arguments is None else arguments)
     try:
         code: int = (
             cli.main(arguments, prog_name="raft-ref", standalone_mode=False, obj=started) or 0
@@ -114,24 +119,27 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         return code
     except click.UsageError as error:
         name = error.ctx.command_path if error.ctx else "raft-ref"
-        _complain(f"{name}: {error.format_message()} (see {name} --help)")
+        complain(f"{name}: {error.format_message()} (see {name} --help)")
     except click.ClickException as error:
-        _complain(f"raft-ref: {error.format_message()}")
+        complain(f"raft-ref: {error.format_message()}")
     except (click.Abort, KeyboardInterrupt) as interrupt:  # before there were any results
         reason = interrupt.__cause__ if isinstance(interrupt, click.Abort) else interrupt
         is_late = isinstance(reason, OutOfTime)
-        _complain(f"raft-ref: {f'inconclusive: stopped by {reason}' if is_late else 'interrupted'}")
+        words = f"inconclusive: stopped by {reason}" if is_late else "interrupted"
+        complain(f"raft-ref: {words}", "inconclusive")
         return EXIT_INCONCLUSIVE
     except BrokenPipeError:  # as in `raft-ref check | head`
         _silence_stdout()
         return EXIT_INCONCLUSIVE
     except ContractError as error:  # such as a modified core that reads the clock
-        _complain(f"raft-ref: cannot be explored: {error}")
-    except (CheckpointError, ClusterUnavailable, ProfileError) as error:
-        _complain(f"raft-ref: {error}")
+        complain(f"raft-ref: cannot be explored: {error}")
+    except RayMissing as error:
+        complain(f"raft-ref: {error}: {how_to_add('ray')}")
+    except (CheckpointError, ClusterUnavailable, ProfileError, UnsupportedSystem) as error:
+        complain(f"raft-ref: {error}")
     except OSError as error:  # such as a full disk under standard output
         _silence_stdout()
-        _complain(f"raft-ref: cannot go on: {error}")
+        complain(f"raft-ref: cannot go on: {error}")
     return EXIT_USAGE
 
 
@@ -140,8 +148,10 @@ def _silence_stdout() -> None:
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
-def _complain(line: str) -> None:
-    click.echo(" ".join(line.split()), err=True)
+def _complain(arguments: Sequence[str], problem: str, verdict: str = "error") -> None:
+    line = " ".join(problem.split())
+    click.echo(line, err=True)
+    annotate_failure(arguments, verdict, line)
 
 
 def main(started: float | None = None) -> NoReturn:

@@ -27,6 +27,7 @@ from model_check.present.text.runs import Rendering
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import COMPILED_ENGINES, Means, Setup
 from model_check.raft.option import Option, options_of
+from raft_ref.entry.systems import require
 from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS
 
 if TYPE_CHECKING:
@@ -319,6 +320,8 @@ def budget_from(context: click.Context) -> Budget:
     if memory is not None:
         _has_effect(context, "max_memory", ["engine compiled"])
     _has_effect(context, "spill", ["engine compiled"])
+    if params["spill"] is not None:
+        require("spill")
     return Budget(
         spill=params["spill"],
         max_states=params["max_states"],

@@ -26,6 +26,7 @@ from model_check.studies.proof.finite_models import find_counterexample, is_poss
 from model_check.studies.proof.prove import ProofResult, ProofVerdict, prove
 from model_check.studies.proof.replay import StepResult, replay
 from model_check.studies.proof.solvers import SOLVER_NAMES, SolverName, missing
+from raft_ref.entry.installation import how_to_add
 from spec.proof.actions import ACTIONS
 from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
@@ -166,9 +167,7 @@ def _require_solvers(solvers: tuple[SolverName, ...]) -> None:
     """
     absent = missing(solvers)
     if absent:
-        raise click.ClickException(
-            f"{' and '.join(absent)} not installed: in your clone, pip install '.[proof]'"
-        )
+        raise click.ClickException(f"{' and '.join(absent)} not installed: {how_to_add('proof')}")
 
 
 def usual_properties(rules: tuple[str, ...]) -> tuple[str, ...]:
@@ -193,10 +192,7 @@ def _show_counterexample(proof: ProofResult, theory: Theory, deadline: Deadline)
         return
     click.echo()
     if missing(("z3",)):
-        click.echo(
-            "z3 would search for a counterexample to induction: "
-            "in your clone, pip install '.[proof]'"
-        )
+        click.echo(f"z3 would search for a counterexample to induction: {how_to_add('proof')}")
         return
     try:
         with enforced(deadline), deadline.phase("looking for a counterexample to induction"):

@@ -15,6 +15,7 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import ActorExecutor, actor_pool
 from model_check.kernel.explore import Budget, Figures, ignore
 from model_check.raft.check import ADDRESS_HELP
+from raft_ref.entry.systems import require
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 Q = TypeVar("Q")
@@ -56,6 +57,7 @@ def is_spread() -> bool:
 
 def chosen_pool(deadline: Deadline | None = None) -> AbstractContextManager[ActorExecutor]:
     """The workers on Ray that the options of the current command choose."""
+    require("ray")
     chosen = click.get_current_context().meta[__name__]
     return actor_pool(chosen["address"], chosen["workers"], deadline=deadline)
 

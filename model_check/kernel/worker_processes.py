@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
@@ -21,6 +22,10 @@ class ClusterUnavailable(Exception):
     """Workers cannot be started on a cluster. The message says why, and what to do."""
 
 
+class RayMissing(ClusterUnavailable):
+    """Ray is not installed."""
+
+
 @contextmanager
 def workers(
     count: int, initializer: Callable[[], None] | None = None
@@ -29,6 +34,8 @@ def workers(
 
     On leaving the context, calls that are still running are killed.
     """
+    if sys.platform == "win32":
+        count = min(count, 61)  # `ProcessPoolExecutor` refuses more there
     others = set(active_children())
     # Spawned, not forked: forking a process that has threads is unsafe.
     pool = ProcessPoolExecutor(count, get_context("spawn"), initializer)

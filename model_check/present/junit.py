@@ -27,15 +27,15 @@ def as_junit(result: Climb[F], describe: Callable[[F], str], error: str | None =
         element = case(each.rung.name, each.seconds)
         if each.faults:
             texts = [describe(fault.finding) for fault in each.faults]
-            SubElement(element, "failure", message=texts[0]).text = "\n".join(texts)
+            _add_outcome(element, "failure", "\n".join(texts))
         elif each.incomplete is not None:
-            SubElement(element, "skipped", message=each.incomplete)
+            _add_outcome(element, "skipped", each.incomplete)
     for rung in result.planned[len(result.results) :]:
-        SubElement(case(rung.name), "skipped", message="not begun")
+        _add_outcome(case(rung.name), "skipped", "not begun")
     if not result.faults:
         verdict = case("verdict")
         if (reason := error or result.doubt) is not None:
-            SubElement(verdict, "error", message=reason)
+            _add_outcome(verdict, "error", reason)
         SubElement(verdict, "system-out").text = "\n".join(
             [str(result.detection), *notes_on_profile(result)]
         )
@@ -46,8 +46,13 @@ def error_as_junit(error: str) -> str:
     """The XML text for a ladder that could not begin."""
     suite = Element("testsuite", name="raft-ref")
     verdict = SubElement(suite, "testcase", classname="raft-ref", name="verdict")
-    SubElement(verdict, "error", message=error)
+    _add_outcome(verdict, "error", error)
     return _text(suite)
+
+
+def _add_outcome(case: Element, tag: str, text: str) -> None:
+    """GitLab shows only the content of the element; other tools show the message as its title."""
+    SubElement(case, tag, message=text.partition("\n")[0]).text = text
 
 
 def _text(suite: Element) -> str:

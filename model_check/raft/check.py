@@ -37,6 +37,7 @@ from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
 from raft_ref import Message, NodeState, Output
 from raft_ref.disk import ServerEvent
+from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, profile_named
 from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
 from spec.property_forms import E, O, Property, S
@@ -287,6 +288,7 @@ def check(
     """
     budget, deadline = budget.begun()
     if means.checkpoints is not None:
+        require("checkpoints")
         if means.engine not in COMPILED_ENGINES:
             raise ValueError("checkpoints need the compiled engine")
         means = replace(means, checkpoints=replace(means.checkpoints, subject=setup.identity()))
@@ -345,6 +347,7 @@ def _explore_system(
         checkpoints=means.checkpoints,
     )
     if means.engine == "ray":
+        require("ray")
         from model_check.kernel.distributed.explorer import explore as on_ray
 
         return on_ray(system, budget, options, address=means.address, on_progress=on_progress)

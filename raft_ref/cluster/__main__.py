@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from raft_ref.cluster.io.logs import report_fatal_problem
+from raft_ref.entry.systems import UnsupportedSystem, require
 
 
 class _Parser(ArgumentParser):
@@ -24,10 +25,15 @@ class _Parser(ArgumentParser):
 def main() -> NoReturn:
     """Run a server."""
     try:
+        require("cluster")
         from raft_ref.cluster.io.server_process import ServiceError, serve
         from raft_ref.cluster.io.settings import SettingsError, read_settings
+    except UnsupportedSystem as error:
+        _exit(str(error))
     except ModuleNotFoundError as error:
-        _exit(f"{error.name} is missing: in your clone, pip install '.[cluster]'")
+        from raft_ref.entry.installation import how_to_add
+
+        _exit(f"{error.name} is missing: {how_to_add('cluster')}")
     path, options = _arguments()
     try:
         serve(read_settings(path, options))

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-import platform
+import io
 import shlex
 import sys
 import traceback
-from importlib.metadata import PackageNotFoundError, version
 from typing import NoReturn
 
 from raft_ref.entry import STARTED, find_ours_first
+from raft_ref.entry.github import annotate_failure
+from raft_ref.entry.systems import ELSEWHERE, is_posix
 
+EXIT_USAGE = 2
 EXIT_INTERNAL = 70
 """The exit code of an internal error, ``EX_SOFTWARE`` of ``sysexits.h``. It is not a verdict."""
 
@@ -23,14 +25,43 @@ def main() -> NoReturn:
 
             toy.main()
             sys.exit(0)
+        _accept_any_character()
         find_ours_first()
         # Imported only after the path is set; a failed import is an internal error, too.
         from model_check.cli.main import main as command_line
 
         command_line(STARTED)
-    except Exception:
+    except Exception as error:
+        if (cause := _outside_cause(error)) is not None:
+            print(f"raft-ref: {cause}", file=sys.stderr)
+            annotate_failure(sys.argv[1:], "error", cause)
+            sys.exit(EXIT_USAGE)
         report_internal_error(shlex.join(["raft-ref", *sys.argv[1:]]))
+        annotate_failure(
+            sys.argv[1:], "internal error", f"a bug in raft-ref, no verdict: {error!r}"
+        )
         sys.exit(EXIT_INTERNAL)
+
+
+def _accept_any_character() -> None:
+    """Reports have characters such as § and →, which a legacy encoding may lack. Windows uses one
+    whenever the output is redirected."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper) and stream.encoding.lower() != "utf-8":
+            stream.reconfigure(encoding=None if is_posix() else "utf-8", errors="backslashreplace")
+
+
+def _outside_cause(error: Exception) -> str | None:
+    """In one line, the fault of the installation or the system that explains ``error``, if any."""
+    from raft_ref.entry.installation import damage
+
+    if (damaged := damage()) is not None:
+        return damaged
+    if not is_posix():  # no test runs there, so `systems.NEEDS_POSIX` may lack something
+        place = traceback.extract_tb(error.__traceback__)[-1]
+        what = " ".join(f"{error!r} at {place.filename}:{place.lineno}".split())
+        return f"this command failed on Windows, without a verdict ({what}): {ELSEWHERE}"
+    return None
 
 
 def report_internal_error(command: str) -> None:
@@ -46,6 +77,9 @@ def report_internal_error(command: str) -> None:
 
 def this_version() -> str:
     """The versions of raft-ref and Python, and the platform."""
+    import platform  # these take longer to import than the toy takes to start
+    from importlib.metadata import PackageNotFoundError, version
+
     try:
         ours = version("raft-ref")
     except PackageNotFoundError:

@@ -25,7 +25,9 @@ from typing import Any
 import pytest
 
 from raft_ref.entry.cli import EXIT_INTERNAL, this_version
+from raft_ref.entry.installation import damage
 from raft_ref.entry.judge import command
+from raft_ref.entry.systems import UnsupportedSystem, require
 
 KINDS = ("mutants", "cover", "random", "partitions", "elections")
 PASSED_ON = ("servers", "network", "profile", "walks", "seed")
@@ -33,6 +35,7 @@ PASSED_ON = ("servers", "network", "profile", "walks", "seed")
 VERDICT = "raft_ref_verdict"
 """The property of a test, also in the JUnit file, that holds the verdict on its run."""
 INTERNAL_ERROR = "internal-error"
+_SESSION = "raft-ref session"
 COVERED = "raft_ref_covered"
 """The attribute of a test's report that says what its run reached, as JSON. Test reports also
 travel between the processes of pytest-xdist."""
@@ -96,14 +99,25 @@ def pytest_collection_modifyitems(session: pytest.Session, items: list[pytest.It
 def pytest_configure(config: pytest.Config) -> None:
     """If there is an adapter, register the hooks that set the exit code and print the summary."""
     if config.getoption("raft_adapter"):
-        config.pluginmanager.register(_PluginSession(config), "raft-ref session")
+        try:
+            require("adapters")
+        except UnsupportedSystem as error:
+            raise pytest.UsageError(f"--raft-adapter: {error}") from None
+        config.pluginmanager.register(_PluginSession(config), _SESSION)
+
+
+def _session(config: pytest.Config) -> _PluginSession:
+    """Not in ``config.stash``, which would break every run of a pytest before version 7."""
+    session = config.pluginmanager.get_plugin(_SESSION)
+    assert isinstance(session, _PluginSession)
+    return session
 
 
 def pytest_deselected(items: list[pytest.Item]) -> None:
     """Record that only a selection of the runs is played."""
     for item in items:
         if isinstance(item, RaftRun):
-            item.config.stash[_IS_SELECTION] = True
+            _session(item.config).has_deselected = True
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -115,13 +129,6 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
         setattr(report, COVERED, json.dumps(item.covered))
 
 
-def pytest_unconfigure(config: pytest.Config) -> None:
-    """End the judge's process, which ends the adapter."""
-    judge = config.stash.get(_JUDGE, None)
-    if judge is not None:
-        judge.close()
-
-
 class RaftRuns(pytest.Collector):
     """Collects the runs to play."""
 
@@ -131,7 +138,7 @@ class RaftRuns(pytest.Collector):
         Raises:
             pytest.UsageError: if an option is invalid.
         """
-        judge = self.config.stash[_JUDGE] = JudgeProcess()
+        judge = _session(self.config).judge = JudgeProcess()
         option = self.config.getoption
         others = [
             *(
@@ -147,6 +154,8 @@ class RaftRuns(pytest.Collector):
         if "complaint" in answer:
             raise pytest.UsageError(answer["complaint"])
         if "names" not in answer:
+            if (damaged := damage()) is not None:
+                raise pytest.UsageError(damaged)
             pytest.exit(_internal_error(answer["text"]), EXIT_INTERNAL)
         if answer.get("notice"):
             print(answer["notice"], file=sys.stderr)
@@ -180,7 +189,7 @@ class RaftRun(pytest.Item):
         if verdict == INTERNAL_ERROR:
             self._judge.ended_by = f"raft-ref had an internal error in {self.name}"
         if answer.get("covered") is not None:
-            is_selection = self.config.stash.get(_IS_SELECTION, False)
+            is_selection = _session(self.config).has_deselected
             covered = {name: answer[name] for name in ("covered", "hidden", "features")}
             self.covered = {**covered, "is_selection": is_selection}
         if verdict != "conforms":
@@ -286,13 +295,6 @@ class JudgeProcess:
         self._stderr.close()
 
 
-_JUDGE: pytest.StashKey[JudgeProcess] = pytest.StashKey()
-
-
-_IS_SELECTION: pytest.StashKey[bool] = pytest.StashKey()
-"""Whether some runs of this session were deselected."""
-
-
 class _PluginSession:
     """The result of all runs of a session, even if several processes played them."""
 
@@ -301,6 +303,14 @@ class _PluginSession:
         self._is_internal_error = False
         self._covered: list[dict[str, Any]] = []
         self._summed: dict[str, Any] = {}
+        self.judge: JudgeProcess | None = None
+        self.has_deselected = False
+        """Whether some runs were deselected in this process."""
+
+    def pytest_unconfigure(self) -> None:
+        """End the judge's process, which ends the adapter."""
+        if self.judge is not None:
+            self.judge.close()
 
     @property
     def _is_selection(self) -> bool:

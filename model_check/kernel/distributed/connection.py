@@ -26,7 +26,7 @@ import psutil
 from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.distributed import launcher, watchdog
 from model_check.kernel.machine import cores
-from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
+from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, RayMissing, WorkerLost
 
 POLL_INTERVAL = 0.1
 """Seconds between two checks of the deadline."""
@@ -61,7 +61,7 @@ def connected(address: str | None, deadline: Deadline | None = None) -> Iterator
         OutOfTime: if ``deadline`` passes before that is known.
     """
     if find_spec("ray") is None:
-        raise ClusterUnavailable("Ray is not installed: pip install 'raft-ref[ray]'")
+        raise RayMissing("Ray is not installed")
     if address is not None and "://" in address:
         raise ClusterUnavailable(
             f"{address} is not auto or HOST:PORT; run on a node of the cluster"

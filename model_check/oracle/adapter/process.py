@@ -20,6 +20,7 @@ from model_check.oracle.adapter.protocol import (
     looks_like_reply,
 )
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
+from raft_ref.entry.systems import require
 
 STEP_TIMEOUT = 10.0
 """Seconds within which an adapter must answer each request, by default."""
@@ -82,9 +83,11 @@ class AdapterProcess:
 
     Raises:
         AdapterFailed: if the command cannot be started.
+        UnsupportedSystem: on Windows.
     """
 
     def __init__(self, command: Sequence[str], step_timeout: float = STEP_TIMEOUT) -> None:
+        require("adapters")
         self._timeout = step_timeout
         try:
             self._process = subprocess.Popen(  # noqa: S603 - the user's command

@@ -26,6 +26,7 @@ from model_check.present.text.summary import (
     describe_violation,
 )
 from model_check.present.text.tables import show_table
+from raft_ref.entry.github import annotation
 from spec.describe import describe_undecidable
 
 
@@ -136,12 +137,17 @@ def describe_finding(finding: Finding) -> str:
     )
 
 
-def annotate(findings: Sequence[Finding], *, err: bool) -> None:
-    """Print the findings as workflow commands, which GitHub shows as annotations."""
-    for finding in findings:
-        title, _, text = describe_finding(finding).partition(": ")
-        escaped = text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
-        click.echo(f"::error title=raft-ref {title}::{escaped}", err=err)
+def annotate(text: VerdictText, *, err: bool) -> None:
+    """Print each finding as an annotation for GitHub; without any, a verdict that fails the job."""
+    if text.findings:
+        failures = [describe_finding(finding) for finding in text.findings]
+    elif text.verdict == "adapter-failed":
+        failures = [describe_failure(text)]
+    else:
+        failures = [] if text.verdict == "conforms" else [text.headline]
+    for failure in failures:
+        verdict, _, details = failure.partition(": ")
+        click.echo(annotation(verdict, details), err=err)
 
 
 def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:

@@ -39,8 +39,10 @@ these contradict entries that the server has committed, which cannot happen in a
 try:
     import hypothesis  # noqa: F401 - to say what is missing
 except ImportError as error:
+    from raft_ref.entry.installation import how_to_add
+
     raise ImportError(
-        "model_check.raft.strategies needs hypothesis: in your clone, pip install '.[strategies]'"
+        f"model_check.raft.strategies needs hypothesis: {how_to_add('strategies')}"
     ) from error
 
 from model_check.raft.strategies.members import memberships, memberships_after

@@ -26,6 +26,7 @@ from raft_ref.cluster.io.settings import (
     read_settings,
 )
 from raft_ref.cluster.server.timers import Seconds
+from raft_ref.entry.systems import require
 from raft_ref.types import NodeId
 
 T = TypeVar("T")
@@ -155,6 +156,7 @@ class LocalCluster:
         trace: bool = True,
         options: Options = MappingProxyType({}),
     ) -> None:
+        require("cluster")
         self.directory = directory
         paths = [directory / f"server-{number}" / SETTINGS for number in range(1, servers + 1)]
         existing = sorted(directory.glob(f"server-*/{SETTINGS}"))

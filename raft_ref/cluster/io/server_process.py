@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import resource
 import signal
 import sys
 from contextlib import suppress
@@ -75,6 +74,8 @@ def _affordable_clients(maxclients: int) -> int:
     Raises:
         ServiceError: if there are not enough for any.
     """
+    import resource  # not on Windows, where a simulation imports this module
+
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY or soft >= maxclients + RESERVED:
         return maxclients

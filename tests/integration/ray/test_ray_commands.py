@@ -76,8 +76,8 @@ def test_a_small_search() -> None:
         ("check --address auto", "--address needs --engine ray"),
         ("mutants --workers 2", "--workers needs --engine ray"),
         ("mutants --engine ray list", "must come after the subcommand"),
-        ("check --engine ray", "pip install 'raft-ref[ray]'"),
-        ("mutants --engine ray", "pip install 'raft-ref[ray]'"),
+        ("check --engine ray", "in your clone, pip install '.[ray]'"),
+        ("mutants --engine ray", "in your clone, pip install '.[ray]'"),
     ],
 )
 def test_usage_errors(

@@ -1,0 +1,23 @@
+"""Workflow commands, which GitHub Actions shows as annotations of a run."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from itertools import takewhile
+
+_ESCAPES = str.maketrans({"%": "%25", "\r": "%0D", "\n": "%0A"})
+
+
+def annotation(verdict: str, text: str) -> str:
+    """The line that shows ``text`` as an error."""
+    return f"::error title=raft-ref {verdict}::{text.translate(_ESCAPES)}"
+
+
+def annotate_failure(arguments: Sequence[str], verdict: str, text: str) -> None:
+    """Print an annotation if the command line has ``--github``, even if it cannot be parsed.
+
+    It goes to standard error, which GitHub reads too: standard output may hold a report.
+    """
+    if "--github" in takewhile(lambda word: word != "--", arguments):
+        print(annotation(verdict, text), file=sys.stderr)
