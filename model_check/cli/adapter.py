@@ -50,8 +50,8 @@ def new_command(*, lang: str, directory: Path) -> None:
         for path in texts:
             if path.exists():
                 raise click.ClickException(f"{path} exists: delete it, or choose another directory")
-        directory.mkdir(parents=True, exist_ok=True)
         for path, text in texts.items():
+            path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, "utf-8")
     rows = (
         ("needs", skeleton.needs),

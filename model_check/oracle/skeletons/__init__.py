@@ -38,7 +38,7 @@ SKELETONS = {
         run=f"java -cp {_GSON}:. Adapter",
     ),
     "javascript": Skeleton(needs="Node.js (Debian: nodejs)", run="node adapter.mjs"),
-    "python": Skeleton(needs="raft-ref, installed for this Python", run="python3 adapter.py"),
+    "python": Skeleton(needs="Python 3.11", run="python3 adapter.py"),
     "rust": Skeleton(
         needs="Cargo, which fetches serde_json (Debian: cargo)",
         build="cargo build",
@@ -51,4 +51,9 @@ SKELETONS = {
 def skeleton_files(language: str) -> dict[str, str]:
     """The text of each file of a skeleton, by name."""
     found = sorted(files(__name__).joinpath(language).iterdir(), key=lambda each: each.name)
-    return {each.name: each.read_text("utf-8") for each in found if each.is_file()}
+    texts = {each.name: each.read_text("utf-8") for each in found if each.is_file()}
+    if language == "python":
+        # For a Python without raft-ref. An installed package is preferred to this directory, since
+        # the directory has no __init__.py.
+        texts["raft_ref/adapter.py"] = (files("raft_ref") / "adapter.py").read_text("utf-8")
+    return texts
