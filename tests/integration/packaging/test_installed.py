@@ -1,0 +1,186 @@
+"""raft-ref works as the documentation says to install it, where the clone is not."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import shutil
+import sys
+from pathlib import Path
+from zipfile import ZipFile
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.engine import prepared
+from raft_ref.entry import OURS
+from tests.integration.docs.test_docs import examples
+from tests.integration.packaging.shell import UV, attempt, succeed
+from tests.support.markdown import FENCED, README
+from tests.support.paths import ROOT
+
+URL = "git+https://github.com/OWNER/raft-ref"
+PYTHON = os.path.realpath(sys.executable)
+"""Outside this environment, so without raft-ref."""
+
+
+def site_packages(environment):
+    (found,) = environment.glob("lib/python*/site-packages")
+    return found
+
+
+def on_path(directory):
+    """A path with this directory, and without any other ``raft-ref``."""
+    others = (each for each in os.get_exec_path() if not Path(each, "raft-ref").exists())
+    return os.pathsep.join([str(directory), *others])
+
+
+# --- in an environment of its own ----------------------------------------------------------------
+
+
+@pytest.fixture(scope="module")
+def tool(repository, tmp_path_factory):
+    """The variables of a user who has run ``uv tool install`` with a git URL."""
+    home = tmp_path_factory.mktemp("tool")
+    places = {"UV_TOOL_DIR": home / "tools", "UV_TOOL_BIN_DIR": home / "bin"}
+    url = f"git+{repository.as_uri()}"
+    succeed([*UV, "tool", "install", "--python", PYTHON, url], home, **places)
+    prepared.prepare(Deadline())  # compiling again would take most of the time
+    engine = site_packages(home / "tools/raft-ref") / "model_check/kernel/engine"
+    shutil.copytree(prepared.directory(), engine / "__pycache__", dirs_exist_ok=True)
+    return {"PATH": on_path(home / "bin")}
+
+
+def test_the_examples_of_the_readme_run_in_an_empty_directory(tool, tmp_path):
+    shown = list(examples(README))
+    assert len(shown) >= 3
+    problems = (each.problem(attempt(each.command, tmp_path, **tool)) for each in shown)
+    assert list(filter(None, problems)) == []
+
+
+def test_the_toy_prints_its_source(tool, tmp_path):
+    succeed("raft-ref toy --source > toy.py", tmp_path, **tool)
+    assert (tmp_path / "toy.py").read_bytes() == (ROOT / "tests/peers/toy/adapter.py").read_bytes()
+
+
+def test_the_python_skeleton_runs_in_a_python_without_raft_ref(tool, tmp_path):
+    assert attempt([PYTHON, "-S", "-c", "import raft_ref"], tmp_path).returncode == 1
+    succeed("raft-ref adapter new --lang python mine", tmp_path, **tool)
+    test = f"raft-ref adapter test -- {shlex.quote(PYTHON)} -S mine/adapter.py"
+    assert succeed(test, tmp_path, **tool).startswith("passed")
+
+
+def test_the_error_for_a_missing_extra_gives_the_command_that_adds_it(tool, tmp_path):
+    simulate = "raft-ref cluster simulate --runs 1 --jobs 1 --seconds 0.1"
+    refused = attempt(simulate, tmp_path, **tool)
+    (line,) = refused.stderr.splitlines()
+    uv, *words = shlex.split(line.partition(" is missing: ")[2])
+    assert (refused.returncode, uv) == (2, "uv")
+    succeed([*UV, *words], tmp_path)
+    succeed(simulate, tmp_path, **tool)
+
+
+def test_pipx_installs_it_from_a_clone_and_adds_an_extra(repository, tmp_path):
+    variables = {
+        "PIPX_HOME": tmp_path / "pipx",
+        "PIPX_BIN_DIR": tmp_path / "bin",
+        "PIPX_MAN_DIR": tmp_path / "man",
+        "PIPX_DEFAULT_BACKEND": "uv",  # pip would take half a minute
+        "PATH": on_path(tmp_path / "bin"),
+    }
+    pipx = (sys.executable, "-m", "pipx")
+    succeed([*pipx, "install", "."], repository, **variables)
+    refused = attempt("raft-ref cluster node --config none.toml", tmp_path, **variables)
+    words = shlex.split(refused.stderr.partition(" is missing: ")[2])
+    assert words[:3] == ["pipx", "inject", "raft-ref"]
+    succeed([*pipx, *words[1:]], tmp_path, **variables)
+    succeed([tmp_path / "pipx/venvs/raft-ref/bin/python", "-c", "import hiredis"], tmp_path)
+
+
+# --- beside a project ----------------------------------------------------------------------------
+
+OWN_TEST = """
+import model_check, spec
+
+def test_own():
+    assert model_check.OWNER == spec.OWNER == "project"
+"""
+
+
+@pytest.fixture
+def project(tmp_path):
+    """A project with packages of the same names as ours."""
+    for name in ("spec", "model_check", "tests"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "__init__.py").write_text('OWNER = "project"\n')
+    (tmp_path / "tests/test_own.py").write_text(OWN_TEST)
+    return tmp_path
+
+
+@pytest.fixture(scope="module")
+def environment(wheel, tmp_path_factory):
+    """A fresh environment with the wheel and pytest."""
+    home = tmp_path_factory.mktemp("environment")
+    succeed([*UV, "venv", "--python", PYTHON, home], home)
+    succeed([*UV, "pip", "install", "--python", home, wheel, "pytest"], home)
+    return home
+
+
+def test_the_wheel_has_every_file_of_the_packages(wheel, repository):
+    """Commands read templates, schemas, skeletons and stored runs."""
+    paths = (path for package in OURS for path in (repository / package).rglob("*"))
+    files = {path.relative_to(repository).as_posix() for path in paths if path.is_file()}
+    with ZipFile(wheel) as built:
+        assert {name for name in built.namelist() if ".dist-info/" not in name} == files
+
+
+def test_the_wheel_works_in_the_directory_of_such_a_project(environment, project):
+    path = {"PATH": on_path(environment / "bin")}
+    check = "raft-ref check --servers 2 --max-log 0 --engine reference --json -"
+    assert json.loads(succeed(check, project, **path, PYTHONPATH="."))["verdict"] == "holds"
+    both = "python -m pytest -v --raft-schedules mutants --raft-adapter 'raft-ref toy'"
+    printed = succeed(both, project, **path)
+    assert "test_own PASSED" in printed
+    assert re.search(r"[1-9]\d+ runs without a violation", printed)
+
+
+def test_the_recipe_for_a_pytest_of_its_own_stays_away_from_the_project(environment, project):
+    page = (ROOT / "docs/how-to/check-in-ci.md").read_text("utf-8")
+    (recipe,) = (text for _, _, text in FENCED.findall(page) if "pytest raft-tests" in text)
+    _, installed, rest = recipe.partition(f"pip install pytest {URL}\n")
+    assert installed
+    (project / ".raft-ref").symlink_to(environment)
+    (project / "adapter").symlink_to(ROOT / "raft_ref/examples/toy.py")
+    (project / "conftest.py").write_text("import a_dependency_of_the_project")
+    (project / "pytest.ini").write_text("[pytest]\naddopts = --an-option-of-its-plugins")
+    command = rest.replace('"./adapter"', f'"{PYTHON} adapter"')
+    assert re.search(r"[1-9]\d+ runs without a violation", succeed(command, project))
+
+
+def test_our_spec_hides_that_of_a_project_in_the_same_environment(environment, project):
+    """As the documentation warns."""
+    owner = [environment / "bin/python", "-c", "import spec; print(hasattr(spec, 'OWNER'))"]
+    editable = site_packages(environment) / "project.pth"
+    editable.write_text(str(project))
+    try:
+        assert succeed(owner, project / "tests") == "False\n"
+    finally:
+        editable.unlink()
+    assert succeed(owner, project) == "True\n"
+    (project / "spec/__init__.py").rename(project / "spec/mine.py")
+    assert attempt([*owner[:2], "import spec.mine"], project).returncode == 1
+
+
+def test_an_overwritten_module_is_no_internal_error(environment, tmp_path):
+    ours = site_packages(environment) / "spec/describe.py"
+    kept = ours.rename(tmp_path / "kept")  # not written to: it is a link into uv's cache
+    ours.write_text('OWNER = "project"\n')
+    try:
+        done = attempt([environment / "bin/raft-ref", "rules"], tmp_path)
+    finally:
+        kept.replace(ours)
+    (line,) = done.stderr.splitlines()
+    assert done.returncode == 2
+    assert line.startswith(f"raft-ref: {ours} was overwritten or removed")
