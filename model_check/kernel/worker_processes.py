@@ -52,13 +52,20 @@ def workers(
 def leaving_interrupts_to_the_parent() -> Iterator[None]:
     """Processes that are started in this context ignore Ctrl-C, so that they print no traceback.
 
-    Has no effect outside the main thread, where signal handlers cannot be set.
+    This process handles a Ctrl-C that arrives meanwhile when the context ends.
+    Has no effect outside the main thread, where signal handlers cannot be set, or on Windows.
     """
-    if current_thread() is not main_thread():
+    if current_thread() is not main_thread() or not hasattr(signal, "pthread_sigmask"):
         yield
         return
-    handler = signal.signal(signal.SIGINT, signal.SIG_IGN)
+    # Children inherit that the signal is blocked. Other threads of this process may still get it.
+    received: list[int] = []
+    handler = signal.signal(signal.SIGINT, lambda number, _: received.append(number))
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
     try:
         yield
     finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         signal.signal(signal.SIGINT, handler)
+        if received:
+            signal.raise_signal(signal.SIGINT)

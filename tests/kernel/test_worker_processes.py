@@ -21,7 +21,8 @@ from model_check.kernel.worker_processes import (
 
 
 def child_ignores_ctrl_c() -> bool:
-    return subprocess.run(["/bin/sh", "-c", "kill -INT $$"], check=False).returncode == 0
+    command = [sys.executable, "-S", "-c", "import os; os.kill(os.getpid(), 2); sum(range(9))"]
+    return subprocess.run(command, capture_output=True, check=False).returncode == 0  # noqa: S603
 
 
 def test_ctrl_c_interrupts_the_parent_and_not_its_workers() -> None:
@@ -30,6 +31,19 @@ def test_ctrl_c_interrupts_the_parent_and_not_its_workers() -> None:
     assert not child_ignores_ctrl_c()
     with pytest.raises(KeyboardInterrupt):
         signal.raise_signal(signal.SIGINT)
+
+
+def test_ctrl_c_while_workers_start_is_handled_afterwards() -> None:
+    started = []
+
+    def start() -> None:
+        with leaving_interrupts_to_the_parent():
+            signal.raise_signal(signal.SIGINT)
+            started.append("all")
+
+    with pytest.raises(KeyboardInterrupt):
+        start()
+    assert started == ["all"]
 
 
 def test_workers_may_be_started_from_another_thread() -> None:
