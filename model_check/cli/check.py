@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import click
@@ -95,8 +95,7 @@ def _mutant(context: click.Context, _option: object, name: str | None) -> str | 
             "eager": means.eager,
             "workers": means.workers,
             "search": "bfs" if means.beam is None else "beam",
-            "width": None if means.beam is None else means.beam.width,
-            "seed": None if means.beam is None else means.beam.seed,
+            **({} if means.beam is None else asdict(means.beam)),
             **(context.default_map or {}),  # those of --resume
         }
     return name

@@ -309,6 +309,13 @@ def test_a_usage_error_is_one_line(
 # --- raft-ref check --mutant ---------------------------------------------------------------------
 
 
+def test_a_beam_on_a_mutant_without_one_has_the_usual_width(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    assert run(["check", "--mutant", "vote-not-persisted", "--search", "beam", "--json", "-"]) == 1
+    assert json.loads(capsys.readouterr().out)["beam"] == {"width": 100, "seed": 0}
+
+
 def test_check_uses_the_bounds_of_a_mutant_by_default(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
