@@ -17,6 +17,7 @@ from model_check.raft.strategies import (
     events,
     index_maps,
     logs,
+    malformed_messages,
     messages,
     node_states,
     outputs,
@@ -45,7 +46,6 @@ from raft_ref.codec import (
     parse,
 )
 from tests.support.examples import FEWER, for_all
-from tests.support.malformed_messages import malformed_messages
 
 Decoder = Callable[[JSON], Encodable]
 Sample = tuple[Encodable, Decoder]

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from model_check.raft.strategies import (
     configs,
     events,
+    malformed_messages,
     persistent_states,
     roles,
     transitions,
@@ -26,7 +27,6 @@ from raft_ref import (
 from raft_ref.codec import dumps
 from raft_ref.wellformed import check_message
 from tests.support.examples import FEWER, for_all
-from tests.support.malformed_messages import malformed_messages
 from tests.support.server_states import (
     ANYTHING,
     CONFIGURED,

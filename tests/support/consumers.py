@@ -27,6 +27,7 @@ from model_check.oracle.traces.steps import Place
 from model_check.oracle.vectors import values
 from model_check.present.html.diagram import brief
 from model_check.raft import strategies
+from model_check.raft.strategies import malformed_messages
 from raft_ref import (
     Candidate,
     Config,
@@ -62,7 +63,6 @@ from spec.properties import RaftStep
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename
 from tests.support.every_kind import COMMANDS, PERSISTENT, SERVERS, named, unread, untold
-from tests.support.malformed_messages import malformed_messages
 from tests.support.paths import ROOT
 from tests.support.trace_writer import recorded
 

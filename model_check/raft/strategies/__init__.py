@@ -9,8 +9,9 @@ They need the extra ``strategies``. Most strategies take the `Config` of a serve
         assert my_step(config, state, event) == step(config, state, event)
 
 Terms, indexes and lengths are small, so that values are often equal, in conflict, or one apart: the
-cases that Raft's rules are about. Server numbers include 0, which is falsy in
-Python. No strategy uses filters. All shrink to followers, short logs and early terms.
+cases that Raft's rules are about. ``max_term`` and ``max_length`` set other limits. Server numbers
+include 0, which is falsy in Python. No strategy uses filters. All shrink to followers, short logs
+and early terms.
 
 Roles, messages, events and fields of an extension are drawn only for a `Config` that turns it on.
 
@@ -45,6 +46,7 @@ except ImportError as error:
         f"model_check.raft.strategies needs hypothesis: {how_to_add('strategies')}"
     ) from error
 
+from model_check.raft.strategies.malformed import malformed_messages
 from model_check.raft.strategies.members import memberships, memberships_after
 from model_check.raft.strategies.states import (
     MAX_LENGTH,
@@ -86,6 +88,7 @@ __all__ = [
     "events_at",
     "index_maps",
     "logs",
+    "malformed_messages",
     "memberships",
     "memberships_after",
     "messages",

@@ -47,9 +47,10 @@ from raft_ref import (
 from raft_ref.types import Reads, WaitingRead
 
 MAX_TERM: Term = 5
-"""The highest term."""
+"""The default of ``max_term``: the highest term."""
 MAX_LENGTH = 5
-"""The most entries in a log or message, and the highest index of a log's base."""
+"""The default of ``max_length``: the most entries in a log or message, and the highest index of a
+log's base."""
 MAX_ROUND = 3
 """The highest round of heartbeats, and the highest number of a read."""
 
@@ -108,25 +109,33 @@ def entries(*, min_term: Term = 1, max_term: Term = MAX_TERM) -> st.SearchStrate
 
 @lru_cache
 @st.composite
-def logs(draw: st.DrawFn, *, max_term: Term = MAX_TERM, snapshots: bool = True) -> Log:
+def logs(
+    draw: st.DrawFn,
+    *,
+    max_length: int = MAX_LENGTH,
+    max_term: Term = MAX_TERM,
+    snapshots: bool = True,
+) -> Log:
     """Logs whose terms never decrease. Without ``snapshots``, they start at index 1.
 
     With ``max_term`` 0, only the empty log.
     """
     base_index, base_term = 0, 0
-    if snapshots and max_term > 0 and draw(st.booleans()):
-        base_index = draw(st.integers(1, MAX_LENGTH))
+    if snapshots and max_term > 0 and max_length > 0 and draw(st.booleans()):
+        base_index = draw(st.integers(1, max_length))
         base_term = draw(st.integers(1, max_term))
-    return Log(draw(runs_of_entries(base_term, max_term)), base_index, base_term)
+    return Log(draw(runs_of_entries(base_term, max_term, max_length)), base_index, base_term)
 
 
 @lru_cache
-def runs_of_entries(after: Term, max_term: Term) -> st.SearchStrategy[tuple[Entry, ...]]:
+def runs_of_entries(
+    after: Term, max_term: Term, max_length: int = MAX_LENGTH
+) -> st.SearchStrategy[tuple[Entry, ...]]:
     """Entries that can follow an entry of term ``after``: their terms never decrease."""
     first = max(after, 1)
     if first > max_term:
         return st.just(())
-    return st.lists(entries(min_term=first, max_term=max_term), max_size=MAX_LENGTH).map(in_order)
+    return st.lists(entries(min_term=first, max_term=max_term), max_size=max_length).map(in_order)
 
 
 def with_noops(config: Config, some: tuple[Entry, ...]) -> st.SearchStrategy[tuple[Entry, ...]]:
@@ -170,12 +179,17 @@ def index_maps(
 
 @st.composite
 def persistent_states(
-    draw: st.DrawFn, config: Config, role: RoleType = Follower
+    draw: st.DrawFn,
+    config: Config,
+    role: RoleType = Follower,
+    *,
+    max_term: Term = MAX_TERM,
+    max_length: int = MAX_LENGTH,
 ) -> PersistentState:
     """The persistent states that a server in this role can have; a follower can have any."""
     has_stood = role in (Candidate, Leader)
-    term = draw(st.integers(1 if has_stood else 0, MAX_TERM))
-    log = draw(logs(max_term=term - 1 if role is Candidate else term))
+    term = draw(st.integers(1 if has_stood else 0, max_term))
+    log = draw(logs(max_length=max_length, max_term=term - 1 if role is Candidate else term))
     log = replace(log, entries=draw(with_noops(config, log.entries)))
     if has_stood:
         return PersistentState(term, config.id, log)
@@ -243,7 +257,12 @@ def _reads(draw: st.DrawFn, config: Config, persistent: PersistentState, leader:
 
 @st.composite
 def node_states(
-    draw: st.DrawFn, config: Config, *, among: Collection[RoleType] = ROLE_TYPES
+    draw: st.DrawFn,
+    config: Config,
+    *,
+    among: Collection[RoleType] = ROLE_TYPES,
+    max_term: Term = MAX_TERM,
+    max_length: int = MAX_LENGTH,
 ) -> NodeState:
     """Consistent states of servers in one of the roles ``among``.
 
@@ -256,7 +275,7 @@ def node_states(
     if not possible:
         raise ValueError(f"a cluster of {len(config.servers)} has no server in a role among these")
     kind = draw(st.sampled_from(possible))
-    persistent = draw(persistent_states(config, kind))
+    persistent = draw(persistent_states(config, kind, max_term=max_term, max_length=max_length))
     role = draw(_roles(config, persistent, kind))
     committed = draw(st.integers(*_committable(persistent, role)))
     state = NodeState(persistent, role, commit_index=committed, last_applied=committed)

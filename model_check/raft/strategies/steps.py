@@ -81,14 +81,15 @@ MESSAGE_TYPES: tuple[type[Message], ...] = (
     InstallSnapshot,
 )
 
-_TERMS = st.integers(1, MAX_TERM)
-_INDEXES = st.integers(0, 2 * MAX_LENGTH)
-
 # --- messages ----------------------------------------------------------------------------------
 
 
 def messages(
-    config: Config, *, among: Collection[type[Message]] = MESSAGE_TYPES
+    config: Config,
+    *,
+    among: Collection[type[Message]] = MESSAGE_TYPES,
+    max_term: Term = MAX_TERM,
+    max_length: int = MAX_LENGTH,
 ) -> st.SearchStrategy[Message]:
     """Messages that are well formed for this receiver: `raft_ref.step` accepts them in every state.
 
@@ -97,7 +98,8 @@ def messages(
     """
     if not config.peers:
         return st.nothing()
-    return _messages(config, st.sampled_from(config.peers), st.just(config.id), _TERMS, among)
+    sources, terms = st.sampled_from(config.peers), st.integers(1, max_term)
+    return _messages(config, sources, st.just(config.id), terms, among, max_length)
 
 
 @st.composite
@@ -108,11 +110,12 @@ def _messages(
     destinations: st.SearchStrategy[NodeId],
     terms: st.SearchStrategy[Term],
     among: Collection[type[Message]] = MESSAGE_TYPES,
+    max_length: int = MAX_LENGTH,
 ) -> Message:
     """Messages that are well formed if their source and destination are."""
     kinds = [kind for kind in MESSAGE_TYPES if kind in among and is_used(config, kind)]
     kind = draw(st.sampled_from(kinds))
-    term = draw(terms)
+    term, indexes = draw(terms), _indexes(max_length)
     common = {"source": draw(sources), "destination": draw(destinations), "term": term}
     if kind is RequestVoteReply:
         return RequestVoteReply(**common, vote_granted=draw(st.booleans()), committed=None)
@@ -124,7 +127,7 @@ def _messages(
         fixed = st.sampled_from([None, Members.all_voting(config.servers)])
         return InstallSnapshot(
             **common,
-            last_included_index=draw(st.integers(1, 2 * MAX_LENGTH)),
+            last_included_index=draw(_indexes(max_length, 1)),
             last_included_term=draw(st.integers(1, term)),
             members=draw(memberships(config) if config.changes_members else fixed),
         )
@@ -132,10 +135,10 @@ def _messages(
         common["round"] = draw(st.integers(0, MAX_ROUND))
     if kind is AppendEntriesReply:
         if draw(st.booleans()):
-            return AppendEntriesReply(**common, success=True, match_index=draw(_INDEXES), hint=None)
-        hint = draw(st.none() | _hints(term))
+            return AppendEntriesReply(**common, success=True, match_index=draw(indexes), hint=None)
+        hint = draw(st.none() | _hints(term, max_length))
         return AppendEntriesReply(**common, success=False, match_index=0, hint=hint)
-    index, index_term = draw(_positions(term))
+    index, index_term = draw(_positions(term, 2 * max_length))
     if kind is RequestVote:
         marked = config.transfer and draw(st.booleans())
         return RequestVote(
@@ -147,27 +150,29 @@ def _messages(
         )
     if kind is PreVote:
         return PreVote(**common, last_log_index=index, last_log_term=index_term)
-    some = draw(with_noops(config, draw(runs_of_entries(index_term, term))))
+    some = draw(with_noops(config, draw(runs_of_entries(index_term, term, max_length))))
     return AppendEntries(
         **common,
         prev_log_index=index,
         prev_log_term=index_term,
         entries=draw(with_configurations(config, some)),
-        leader_commit=draw(_INDEXES),
+        leader_commit=draw(indexes),
     )
 
 
 @lru_cache
-def _hints(max_term: Term) -> st.SearchStrategy[ConflictHint]:
-    return st.builds(
-        ConflictHint, st.integers(1, 2 * MAX_LENGTH), st.none() | st.integers(1, max_term)
-    )
+def _indexes(max_length: int, least: Index = 0) -> st.SearchStrategy[Index]:
+    """Indexes up to the end of the longest log after the highest base."""
+    return st.integers(least, max(least, 2 * max_length))
 
 
 @lru_cache
-def _positions(
-    max_term: Term, max_index: Index = 2 * MAX_LENGTH
-) -> st.SearchStrategy[tuple[Index, Term]]:
+def _hints(max_term: Term, max_length: int) -> st.SearchStrategy[ConflictHint]:
+    return st.builds(ConflictHint, _indexes(max_length, 1), st.none() | st.integers(1, max_term))
+
+
+@lru_cache
+def _positions(max_term: Term, max_index: Index) -> st.SearchStrategy[tuple[Index, Term]]:
     """Indexes, each with the term that an entry there can have; 0 for index 0."""
     drawn = st.tuples(st.integers(0, max_index), st.integers(1, max_term))
     return drawn.map(lambda position: position if position[0] > 0 else (0, 0))
@@ -266,9 +271,12 @@ def _appends_from_a_log_like(
 # --- events, outputs and transitions -----------------------------------------------------------
 
 
-def events(config: Config) -> st.SearchStrategy[Event]:
+def events(
+    config: Config, *, max_term: Term = MAX_TERM, max_length: int = MAX_LENGTH
+) -> st.SearchStrategy[Event]:
     """Events with the messages of `messages`."""
-    return _events(config, messages(config), memberships(config))
+    received = messages(config, max_term=max_term, max_length=max_length)
+    return _events(config, received, memberships(config), max_length)
 
 
 def events_at(config: Config, state: NodeState) -> st.SearchStrategy[Event]:
@@ -285,13 +293,14 @@ def _events(
     config: Config,
     received: st.SearchStrategy[Message],
     changes: st.SearchStrategy[Members],
+    max_length: int = MAX_LENGTH,
 ) -> Event:
     added: dict[type, tuple[st.SearchStrategy[object], ...]] = {
         ContactLost: (),
         QuorumCheck: (),
         TransferTimeout: (),
         TransferRequest: (st.sampled_from(sorted(config.servers)),),
-        Compact: (_INDEXES,),
+        Compact: (_indexes(max_length),),
         ReadRequest: (st.integers(1, MAX_ROUND),),
         LeaseExpired: (st.integers(1, MAX_ROUND),),
         ChangeRequest: (changes,),
@@ -319,30 +328,38 @@ def situations(
     return state, draw(events_at(config, state))
 
 
-def outputs(config: Config) -> st.SearchStrategy[Output]:
+def outputs(
+    config: Config, *, max_term: Term = MAX_TERM, max_length: int = MAX_LENGTH
+) -> st.SearchStrategy[Output]:
     """Outputs of this server. Messages are well formed for their receivers."""
-    indexes = st.integers(1, 2 * MAX_LENGTH)
+    indexes, terms = _indexes(max_length, 1), st.integers(1, max_term)
     choices: list[st.SearchStrategy[Output]] = [
         st.just(ResetElectionTimer()),
         st.builds(NotLeader, st.sampled_from([None, *config.peers])),
-        st.builds(Appended, indexes, _TERMS),
-        st.builds(Apply, indexes, entries()),
+        st.builds(Appended, indexes, terms),
+        st.builds(Apply, indexes, entries(max_term=max_term)),
     ]
     if is_used(config, Restore):
-        choices.append(st.builds(Restore, indexes, _TERMS))
+        choices.append(st.builds(Restore, indexes, terms))
     if is_used(config, ReadReady):
         reads = st.integers(1, MAX_ROUND)
-        choices += [st.builds(ReadReady, reads, _INDEXES), st.builds(ReadLost, reads)]
+        choices += [st.builds(ReadReady, reads, _indexes(max_length)), st.builds(ReadLost, reads)]
     if is_used(config, ChangeRefused):
         reasons = st.sampled_from(["change_pending", "not_adjacent", "no_commit_in_term"])
         choices.append(st.builds(ChangeRefused, reasons))
     if config.peers:
         peers = st.sampled_from(config.peers)
-        choices.append(st.builds(Send, _messages(config, st.just(config.id), peers, _TERMS)))
+        sent = _messages(config, st.just(config.id), peers, terms, max_length=max_length)
+        choices.append(st.builds(Send, sent))
     return st.one_of(choices)
 
 
-def transitions(config: Config) -> st.SearchStrategy[Transition]:
+def transitions(
+    config: Config, *, max_term: Term = MAX_TERM, max_length: int = MAX_LENGTH
+) -> st.SearchStrategy[Transition]:
     """Transitions to a consistent state, with arbitrary outputs."""
-    some_outputs = st.lists(outputs(config), max_size=3).map(tuple)
-    return st.builds(Transition, node_states(config), some_outputs)
+    some_outputs = st.lists(
+        outputs(config, max_term=max_term, max_length=max_length), max_size=3
+    ).map(tuple)
+    states = node_states(config, max_term=max_term, max_length=max_length)
+    return st.builds(Transition, states, some_outputs)

@@ -1,4 +1,4 @@
-"""Malformed messages, which `raft_ref.step` refuses."""
+"""Strategies for malformed messages, which `raft_ref.step` refuses."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from typing import Any, TypeAlias, assert_never
 
 from hypothesis import strategies as st
 
-from model_check.raft.strategies import MAX_LENGTH, commands, messages
+from model_check.raft.strategies.states import MAX_LENGTH, MAX_TERM, commands
+from model_check.raft.strategies.steps import messages
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -33,18 +34,19 @@ _NEGATIVE = st.integers(max_value=-1)
 
 
 @st.composite
-def malformed_messages(draw: st.DrawFn, config: Config) -> Message:
+def malformed_messages(
+    draw: st.DrawFn, config: Config, *, max_term: Term = MAX_TERM, max_length: int = MAX_LENGTH
+) -> Message:
     """Messages that `raft_ref.step` refuses with `MalformedEvent` in every state.
 
     Each has exactly one fault, unless the server has no peers.
     """
     if not config.peers:
         # A server without peers accepts no message, however well formed.
-        message = draw(
-            messages(Config(id=config.id, servers=frozenset({config.id, config.id + 1})))
-        )
+        with_peer = Config(id=config.id, servers=frozenset({config.id, config.id + 1}))
+        message = draw(messages(with_peer, max_term=max_term, max_length=max_length))
         return replace(message, source=config.id + draw(st.sampled_from([-1, 0, 1])))
-    message = draw(messages(config))
+    message = draw(messages(config, max_term=max_term, max_length=max_length))
     fault = draw(st.sampled_from(_faults(config, message)))
     return replace(message, **{field: draw(values) for field, values in fault.items()})
 
