@@ -75,6 +75,8 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from model_check import compat  # noqa: F401 - for programs of earlier releases
+
 if TYPE_CHECKING:
     from model_check.kernel.explore import explore as explore
     from model_check.kernel.monitor import PropertyMonitor as PropertyMonitor

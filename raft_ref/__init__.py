@@ -10,6 +10,7 @@ Start reading at `raft_ref.node`. References such as §5.2 and Figure 2 are to D
 J. Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", 2014.
 """
 
+from raft_ref import compat  # noqa: F401 - for programs of earlier releases
 from raft_ref.config import Config, Window
 from raft_ref.events import (
     Appended,

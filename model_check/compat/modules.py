@@ -1,0 +1,310 @@
+"""The modules and names of `model_check` that have moved; see `raft_ref.compat.moves`."""
+
+from raft_ref.compat.moves import Homes
+
+MOVED: dict[str, Homes] = {
+    # --- after d06e224: the kernel ---
+    "model_check.counterexample": "model_check.kernel.counterexample",
+    "model_check.explore": (
+        "model_check.kernel.explore: * Verdict AsymmetryError MistakenClaim=UnsoundReductionError "
+        "Budget UNLIMITED Beam Figures Exploration Parents Recorder TICK=PROGRESS_INTERVAL ignore "
+        "explore verdict",
+        "model_check.kernel.deadline: INTERRUPT",
+    ),
+    "model_check.interned": (
+        "model_check.kernel.interning: * LATEST=NETWORK_CACHE InternedWatch=InternedMonitor"
+    ),
+    "model_check.network": "model_check.kernel.network",
+    "model_check.relaxed": "model_check.kernel.relaxation: * Move=RelaxedStep Possible=EnabledStep",
+    "model_check.system": (
+        "model_check.kernel.system",
+        "model_check.kernel.node: Node Outcome NotTheNode=ExternalFailure",
+        "model_check.kernel.actions: Action Occur Deliver Lose",
+        "model_check.kernel.network: Network Addressed",
+        "model_check.kernel.monitor: Watch=Monitor Observation Violation TOTALITY",
+        "model_check.kernel.contracts: attempt",
+    ),
+    "model_check.watch": "model_check.kernel.monitor: * PropertyWatch=PropertyMonitor",
+    "model_check.workers": "model_check.kernel.worker_processes",
+    "model_check.engine": "model_check.kernel.engine",
+    "model_check.engine.arrays": "model_check.kernel.engine.arrays: * Column=GrowingArray",
+    "model_check.engine.derived": (
+        "model_check.kernel.engine.derived: * derive_left=derive_remaining "
+        "derive_cut=derive_disconnected derive_forgotten=derive_pruned",
+        "model_check.kernel.engine.component_steps",
+        "model_check.kernel.engine.derived_images",
+    ),
+    "model_check.engine.explorer": (
+        "model_check.kernel.engine.explorer",
+        "model_check.kernel.engine.search: BATCH ROOM Options=EngineOptions Search=CompiledSearch",
+        "model_check.kernel.engine.layout: NO_PARENT",
+        "model_check.kernel.engine.storage: HIGHEST_NUMBER",
+        "model_check.kernel.machine: SHARE_OF_MEMORY",
+    ),
+    "model_check.engine.judgements": (
+        "model_check.kernel.engine.property_tables: * Judgements=PropertyTables"
+    ),
+    "model_check.engine.kernels": (
+        "model_check.kernel.engine.kernels: * forget=prune follow_eager=eager_successor",
+        "model_check.kernel.engine.rows",
+    ),
+    "model_check.engine.storage": (
+        "model_check.kernel.engine.storage: * Partition=StatePartition",
+        "model_check.kernel.machine",
+    ),
+    "model_check.engine.storing": "model_check.kernel.engine.insertion",
+    "model_check.engine.symmetry": "model_check.kernel.engine.symmetry: * Group=RenamingGroup",
+    "model_check.engine.uses": "model_check.kernel.engine.first_uses: * Use=FirstUse",
+    # --- after d06e224: linearizability ---
+    "model_check.linearizability.check": (
+        "model_check.linearizability.check: Budget=SearchBudget Undecided=UndecidedHistory "
+        "Verdict=LinearizabilityVerdict"
+    ),
+    "model_check.linearizability.format": (
+        "model_check.linearizability.format: Line=OperationLine AnyLine=AnyOperationLine"
+    ),
+    "model_check.linearizability.history": (
+        "model_check.linearizability.history: Operation=ClientOperation"
+    ),
+    "model_check.linearizability.models": (
+        "model_check.compat.sequential_models: Read Write RegisterAction Register Append ReadAll "
+        "ListAction Items AppendOnlyLists"
+    ),
+    "model_check.linearizability.report": "model_check.present.json.linearizable",
+    "model_check.linearizability.search": (
+        "model_check.linearizability.search: Configuration=SearchState Refusal=RejectedOperation "
+        "Search=LinearizationSearch"
+    ),
+    "model_check.linearizability.witness": (
+        "model_check.linearizability.witness: unexplained=refutation"
+    ),
+    "model_check.linearizability.words": "model_check.linearizability.explanation",
+    # --- after d06e224: Raft as a system ---
+    "model_check.check": (
+        "model_check.raft.check: * EngineName NetworkName RaftReplay ENGINE_NAMES NETWORK_NAMES "
+        "Setup CheckResult vacuous Means FASTEST check explore_system replayed"
+    ),
+    "model_check.cover": "model_check.raft.cover",
+    "model_check.freest": (
+        "model_check.raft.most_general: * Sent=SentMessage FreestRun=MostGeneralRun "
+        "FreestSystem=MostGeneralSystem FreestNode=MostGeneralNode "
+        "freest_system=most_general_system"
+    ),
+    "model_check.judged": (
+        "model_check.raft.monitored: * Judged=MonitoredState judged=monitored "
+        "JudgedNode=MonitoredNode Obeyed=RuleProperty Bench=StepChecker "
+        "obeyed_rules=rule_properties judged_system=monitored_system",
+        "spec.monitor.checker: STRICT",
+        "spec.monitor.run: Breach=RuleViolation Docket=RunMonitor breaches=rule_violations",
+    ),
+    "model_check.mutants": "model_check.raft.mutants",
+    "model_check.mutants.commit": (
+        "model_check.raft.mutants.commit",
+        "model_check.raft.mutants.apply: applied_before_committed",
+    ),
+    "model_check.mutants.controls": (
+        "model_check.raft.mutants.controls: * "
+        "candidate_takes_its_votes_along=candidate_keeps_votes_in_new_term"
+    ),
+    "model_check.mutants.election": (
+        "model_check.raft.mutants.election: * "
+        "leader_takes_its_office_along=leader_keeps_role_in_new_term"
+    ),
+    "model_check.mutants.mutant": "model_check.raft.mutants.mutant: * Kind=MutantKind",
+    "model_check.mutants.replication": (
+        "model_check.raft.mutants.replication: * "
+        "leader_gives_in_to_rejection=leader_truncates_on_rejection"
+    ),
+    "model_check.mutants.run": "model_check.raft.mutant_run",
+    "model_check.mutants.runs": "model_check.raft.known_runs",
+    "model_check.raft": (
+        "model_check.raft.bounds: Bounds",
+        "model_check.raft.scripts: scripted",
+        "model_check.raft.system: RaftAction RaftNetwork RaftSystem RaftNode environment_events "
+        "raft_system",
+    ),
+    "model_check.renaming": (
+        "spec.renaming: rename_state=rename rename_persistent=rename rename_role=rename "
+        "rename_evidence=rename rename_message=rename rename_event=rename"
+    ),
+    "model_check.strategies": "model_check.raft.strategies",
+    # --- after d06e224: the oracle ---
+    "model_check.conformance": "model_check.oracle",
+    "model_check.conformance.confirm": "model_check.oracle.learn.confirm",
+    "model_check.conformance.consequence": (
+        "model_check.oracle.learn.escalation: * consequence=escalation"
+    ),
+    "model_check.conformance.explore": (
+        "model_check.oracle.learn.exploration",
+        "model_check.oracle.setup",
+    ),
+    "model_check.conformance.finding": (
+        "model_check.oracle.learn.finding: * first_breach=first_rule_violation until=cut_after"
+    ),
+    "model_check.conformance.learner": (
+        "model_check.oracle.learn.learner",
+        "model_check.oracle.adapter.cluster",
+    ),
+    "model_check.conformance.likeness": (
+        "model_check.oracle.play.similarity: * Likeness=Similarity closest=most_similar"
+    ),
+    "model_check.conformance.node": (
+        "model_check.oracle.learn.foreign_node: * ForeignWatch=ForeignMonitor",
+        "model_check.oracle.adapter.observed: ForeignReplay",
+        "model_check.oracle.setup: judgeable",
+    ),
+    "model_check.conformance.observed": (
+        "model_check.oracle.adapter.observed: * Sent=ForeignSend observe=observed_state "
+        "witnessed=observed_event"
+    ),
+    "model_check.conformance.plan": "model_check.oracle.play.plan",
+    "model_check.conformance.play": "model_check.oracle.play.player",
+    "model_check.conformance.process": "model_check.oracle.adapter.process",
+    "model_check.conformance.protocol": (
+        "model_check.oracle.adapter.protocol: * ProtocolError=AdapterProtocolError "
+        "Part=ProtocolPart Reply=AdapterReply",
+        "model_check.oracle.adapter.requests",
+    ),
+    "model_check.conformance.redo": (
+        "model_check.oracle.learn.replay: * Redone=ReplayResult redo=replay_schedule"
+    ),
+    "model_check.conformance.report": (
+        "model_check.present.json.conform: * trial_report=campaign_report"
+    ),
+    "model_check.conformance.schedule": (
+        "model_check.oracle.adapter.schedule: * Part=ScheduleValue DeliverPart=ScheduledDelivery "
+        "LosePart=ScheduledLoss ActionPart=ScheduledAction"
+    ),
+    "model_check.conformance.suspicion": (
+        "model_check.oracle.learn.potential_violations: * Suspicion=PotentialViolation "
+        "Hearing=RuleCheck JudgedForeignNode=MonitoredForeignNode judged_node=monitored_node "
+        "hear=check_rules"
+    ),
+    "model_check.conformance.table": "model_check.oracle.learn.table",
+    "model_check.conformance.trial": (
+        "model_check.oracle.play.campaign: * Progress=CampaignProgress Trial=Campaign "
+        "try_out=run_campaign accusation=confirmed_finding"
+    ),
+    "model_check.conformance.walks": "model_check.oracle.play.walks",
+    "model_check.conformance.witness": (
+        "model_check.oracle.learn.witness: * Testimony=WitnessResult follow_up=find_witness"
+    ),
+    "model_check.traces": "model_check.oracle.traces",
+    "model_check.traces.court": (
+        "model_check.oracle.traces.estimator: * MOST_WAYS=MAX_BELIEFS Judged=CheckedStep "
+        "WatchedServer=EstimatedServer allowed=allowed_changes",
+        "model_check.oracle.traces.describe: describe_belief",
+    ),
+    "model_check.traces.doubts": "model_check.oracle.traces.inconclusive",
+    "model_check.traces.etcd": "model_check.oracle.traces.etcd.reader: read Line=LoggedLine",
+    "model_check.traces.etcd_lines": (
+        "model_check.oracle.traces.etcd.lines: * MOST_DIGITS=MAX_DIGITS MOST_ENTRIES=MAX_ENTRIES "
+        "told_by=message_of"
+    ),
+    "model_check.traces.etcd_steps": "model_check.oracle.traces.etcd.steps",
+    "model_check.traces.foresight": (
+        "model_check.oracle.traces.lookahead: * MOST_ENDS=MAX_ENDS Foresight=Lookahead "
+        "ends_of=log_ends hints_of=log_hints"
+    ),
+    "model_check.traces.happening": (
+        "model_check.oracle.traces.steps: * Counted=ElidedEntries Unreadable=OpaqueMessage "
+        "counted=elided Told=ObservedMessage from_whom=source_of Arrived=MessageArrival "
+        "Beyond=UnmodelledEvent Spliced=LogChange Base=LogBase Seen=ObservedFields "
+        "NOTHING_SEEN=NOTHING_OBSERVED Sending=MessageSent Applying=EntryApplied "
+        "Happening=TraceStep"
+    ),
+    "model_check.traces.ledger": (
+        "model_check.oracle.traces.cluster_properties: * Violated=PropertyViolation "
+        "Standing=LogPosition Committed=FirstCommit Elected=LeaderOfTerm Ledger=ClusterProperties"
+    ),
+    "model_check.traces.lines": (
+        "model_check.oracle.traces.native.lines: * SeenPart=ObservedFieldsPart "
+        "ToldPart=ObservedMessagePart Line=TraceLine BeyondLine=UnmodelledLine "
+        "AnyLine=AnyTraceLine CountedFields=ElidedEntriesFields"
+    ),
+    "model_check.traces.outcomes": (
+        "model_check.oracle.traces.candidates: * MOST_PARTS=MAX_PREFIXES MOST_GROWTH=MAX_GROWTH "
+        "Situation=StepContext outcomes=candidates"
+    ),
+    "model_check.traces.own": "model_check.oracle.traces.native.reader",
+    "model_check.traces.own_parts": "model_check.oracle.traces.native.parts",
+    "model_check.traces.post": "model_check.oracle.traces.delivery: * Key=MessageKey Post=Delivery",
+    "model_check.traces.report": "model_check.present.json.trace",
+    "model_check.traces.verdict": (
+        "model_check.oracle.traces.verdict: * Offence=TraceViolation Doubt=InconclusiveStep"
+    ),
+    "model_check.traces.words": (
+        "model_check.oracle.traces.describe: * describe_told=describe_observed_message "
+        "describe_happening=describe_step describe_seen=describe_observed_fields"
+    ),
+    "model_check.vectors": "model_check.oracle.vectors",
+    "model_check.vectors.bugs": "model_check.oracle.vectors.bugs: * Suspects=BugAnswers",
+    "model_check.vectors.format": (
+        "model_check.oracle.vectors.format: * RulePart=VectorRulePart ActionPart=TraceActionPart "
+        "StepFile=StepCaseFile TraceFile=TraceCaseFile"
+    ),
+    "model_check.vectors.taken": (
+        "model_check.oracle.vectors.taken_steps: * Taken=TakenStep happening=event_of"
+    ),
+    # --- after d06e224: studies ---
+    "model_check.bench": "model_check.studies.bench: * Configuration=BenchConfiguration",
+    "model_check.cluster": "model_check.studies.cluster",
+    "model_check.cluster.questions": (
+        "model_check.studies.cluster.checks: * Answer=ClusterAnswer Judgement=ClusterJudgement "
+        "alive=no_errors counted=exactly_once"
+    ),
+    "model_check.cluster.report": "model_check.present.json.cluster",
+    "model_check.necessity": (
+        "model_check.studies.necessity: * Search=SearchScope explore_freest=explore_most_general"
+    ),
+    "model_check.proof": "model_check.studies.proof",
+    "model_check.proof.examples": (
+        "model_check.studies.proof.finite_models: * WORLDS=DOMAINS "
+        "Counterexample=CounterexampleToInduction why=find_counterexample possible=is_possible"
+    ),
+    "model_check.proof.prove": (
+        "model_check.studies.proof.prove: * Verdict=ProofVerdict Try=Strategy TRIES=STRATEGIES "
+        "Question=ProofQuestion Finding=ObligationResult Proof=ProofResult settle=discharge"
+    ),
+    "model_check.proof.run": (
+        "model_check.studies.proof.execution: * Happening=ProofStep RUN=EXECUTION"
+    ),
+    "model_check.proof.walk": "model_check.studies.proof.replay: * Passage=StepResult walk=replay",
+    "model_check.tlc": "model_check.studies.tlc",
+    # --- after d06e224: presentation and the command line ---
+    "model_check.graph": ("model_check.present.graph", "model_check.compat.graph: state_graph"),
+    "model_check.render": (
+        "model_check.oracle.describe",
+        "model_check.present.text.runs",
+        "model_check.present.pytest_file",
+    ),
+    "model_check.report": (
+        "model_check.present.json.check",
+        "model_check.present.json.report",
+        "model_check.raft.json_actions: ReportError encode_action decode_action",
+    ),
+    "model_check.study": "model_check.present.html",
+    "model_check.study.environment": (
+        "model_check.present.html.environment",
+        "model_check.oracle.describe: describe_log",
+    ),
+    "model_check.study.judgement": (
+        "model_check.present.html.verdict: * write_judgement=write_verdict"
+    ),
+    "model_check.study.proof": "model_check.present.html.proof: * Row=ProofRow Column=ProofColumn",
+    "model_check.cli": "model_check.cli.main: cli run main EXIT_USAGE EXIT_INCONCLUSIVE",
+    "model_check.commands": "model_check.cli",
+    "model_check.commands.account": (
+        "model_check.present.text.verdict_text: * Account=VerdictText show_account=show_verdict "
+        "account_of_replay=text_of_replay account_of_failure=text_of_failure"
+    ),
+    "model_check.commands.conformance": (
+        "model_check.present.text.conformance: * account_of_conformance=text_of_conformance"
+    ),
+    "model_check.commands.outlets": "model_check.cli.sinks: * Outlets=Sinks",
+    "model_check.commands.summary": "model_check.present.text.summary",
+    "model_check.commands.trial": (
+        "model_check.present.text.campaign: * account_of_trial=text_of_campaign"
+    ),
+    "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
+}

@@ -1,0 +1,202 @@
+"""Old import paths: the one mechanism for `raft_ref`, `spec` and `model_check`.
+
+Each package calls `keep` with two tables, and no other module knows of them:
+
+- Moved modules and names (see `moves`). A finder imports the modules that no longer exist. It is
+  the last one that Python asks, so it costs present imports nothing.
+- Changed classes and functions (see `changes`). These are adapted when their module is imported.
+  Python binds each imported module in its package, whichever finder has found it. `_Package`
+  notices that.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Mapping
+from functools import partial
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from types import CodeType, ModuleType
+from typing import Any
+
+from raft_ref.compat import moves
+from raft_ref.compat.changes import Adaptation
+from raft_ref.compat.deprecation import warn
+
+_CHANGED: dict[str, dict[str, Adaptation]] = {}
+"""By module and name."""
+
+
+def keep(package: str, moved: Mapping[str, moves.Homes], changed: Mapping[str, Adaptation]) -> None:
+    """Keep the earlier forms of ``package``. The keys of ``changed`` are ``module:name``."""
+    moves.MOVED.update(moved)
+    for place, change in changed.items():
+        module, _, name = place.partition(":")
+        for each in moves.successors(module):
+            _CHANGED.setdefault(each, {})[name] = change
+    if _Finder not in sys.meta_path:
+        sys.meta_path.append(_Finder)
+    _adapt(sys.modules[package])
+
+
+def also_a_module(old: str) -> Adaptation:
+    """The change of a function that is exported under the name of the module ``old``.
+
+    ``from package import name`` gives the function to old and new programs alike. So the function
+    gets the names that the row of the module lists, as attributes.
+    """
+
+    def change(function: Any) -> Any:
+        for home in moves.homes_of(old):
+            vars(function).update({name: _resolve(old, name)[1] for name in home.names})
+        return function
+
+    return change
+
+
+# --- modules that exist --------------------------------------------------------------------------
+
+
+class _Importable(ModuleType):
+    """A module that is pickled by its name, as cloudpickle does with a plain one."""
+
+    def __reduce__(self) -> tuple[Callable[[str], ModuleType], tuple[str]]:
+        return import_module, (self.__name__,)
+
+
+class _Package(_Importable):
+    """A package that adapts each submodule as soon as it is imported."""
+
+    def __setattr__(self, name: str, value: object) -> None:
+        if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
+            if not isinstance(value, _StandIn):
+                _adapt(value)
+            elif name in vars(self).get("__all__", ()):
+                return  # an old module must not replace what is now exported under its name
+        super().__setattr__(name, value)
+
+
+class _AlsoAFunction(_Importable):
+    """A module that has the name of a function which its package had, and contains it."""
+
+    def __call__(self, *args: object, **kwargs: object) -> Any:
+        package, _, name = self.__name__.rpartition(".")
+        present, function = _resolve(package, name)
+        warn(f"{self.__name__}()", f"{present}()")
+        return function(*args, **kwargs)
+
+
+def _adapt(module: ModuleType) -> None:
+    """Give a module its old names, and its classes and functions their old forms. Only once."""
+    name, names = module.__name__, vars(module)
+    if names.get("__adapted__"):
+        return
+    names["__adapted__"] = True
+    package, _, own = name.rpartition(".")
+    if "__path__" in names:
+        module.__class__ = _Package
+        for each in [*names.values()]:  # the submodules that it has imported itself
+            if type(each) is ModuleType and each.__name__.rpartition(".")[0] == name:
+                _adapt(each)
+    elif package in moves.MOVED and any(own in home.names for home in moves.homes_of(package)):
+        module.__class__ = _AlsoAFunction
+    for defined, change in _CHANGED.get(name, {}).items():
+        if defined in names and getattr(names[defined], "__module__", name) == name:
+            present, names[defined] = names[defined], change(names[defined])
+            exported = vars(sys.modules[package])  # which may have imported it before now
+            if exported.get(defined) is present:
+                exported[defined] = names[defined]
+    if name in moves.MOVED:
+        names["__getattr__"] = partial(_old_name, name, otherwise=names.get("__getattr__"))
+
+
+def _old_name(module: str, name: str, otherwise: Callable[[str], object] | None = None) -> object:
+    """The object that ``module`` had under ``name``, with a warning."""
+    # `from package import submodule` imports the submodule only if there is no such attribute.
+    submodule = f"{module}.{name}"
+    is_candidate = not name.startswith("_") and any(
+        name in home.names or home.has_the_rest for home in moves.homes_of(module)
+    )
+    if is_candidate and not (moves.exists(submodule) or _is_old_module(submodule)):
+        try:
+            present, value = _resolve(module, name)
+        except LookupError:
+            pass
+        else:
+            warn(submodule, None if ".compat." in present else present)
+            return value
+    if otherwise is not None:
+        return otherwise(name)
+    raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+
+def _resolve(old: str, name: str) -> tuple[str, Any]:
+    """The present path of a name of the module ``old``, and the object.
+
+    Raises:
+        LookupError: if it has none.
+    """
+    found = moves.find(old, name)
+    if found is None:
+        raise LookupError(f"{old}.{name}")
+    return ".".join(found), vars(sys.modules[found[0]])[found[1]]
+
+
+# --- modules that do not -------------------------------------------------------------------------
+
+
+def _is_old_module(name: str) -> bool:
+    return name in moves.MOVED or bool(moves.present_modules(name))
+
+
+class _StandIn(_Importable):
+    """An old package, or an old module whose names were spread or renamed."""
+
+    def __getattr__(self, name: str) -> object:
+        return dir(self) if name == "__all__" else _old_name(self.__name__, name)
+
+    def __dir__(self) -> list[str]:
+        return list(moves.names_of(self.__name__))
+
+
+class _Finder:
+    """The finder and loader of old modules."""
+
+    @staticmethod
+    def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        if not _is_old_module(name):
+            return None
+        is_package = any(each.startswith(f"{name}.") for each in moves.MOVED) or (
+            _only_moved(name) and hasattr(import_module(moves.present_modules(name)[0]), "__path__")
+        )
+        return ModuleSpec(name, _Finder, is_package=is_package)  # type: ignore[arg-type]
+
+    @staticmethod
+    def create_module(spec: ModuleSpec) -> ModuleType:
+        return _StandIn(spec.name)
+
+    @staticmethod
+    def exec_module(module: ModuleType) -> None:
+        name = module.__name__
+        present = [each for each in moves.present_modules(name) if ".compat." not in each]
+        warn(f"the module {name}", " and ".join(present))
+        # A package always has a stand-in, or its submodules would be executed again as new ones.
+        if _only_moved(name) and "__path__" not in vars(module):
+            sys.modules[name] = import_module(present[0])
+
+    @staticmethod
+    def get_code(name: str) -> CodeType:
+        """The code that ``python -m`` runs."""
+        present = moves.present_modules(name)[0]
+        source = (
+            f"import runpy, {warn.__module__} as deprecation\n"
+            f"deprecation.warn('python -m {name}', 'python -m {present}')\n"
+            f"runpy.run_module({present!r}, run_name='__main__', alter_sys=True)"
+        )
+        return compile(source, name, "exec")
+
+
+def _only_moved(name: str) -> bool:
+    """Whether an old module is now another one, with the same names."""
+    gone = (each for each in moves.successors(name) if each == name or not moves.exists(each))
+    return all(len(homes) == 1 and not homes[0].names for homes in map(moves.homes_of, gone))
