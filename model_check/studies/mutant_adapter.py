@@ -60,7 +60,7 @@ from raft_ref.tracing import message_part
 from raft_ref.types import Reads
 from spec.observation.disk import DiskState, disk_of
 
-COMMAND = (sys.executable, "-m", "model_check.studies.mutant_adapter")
+COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 
 _Part = dict[str, Any]
 

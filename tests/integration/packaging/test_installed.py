@@ -140,6 +140,8 @@ def test_the_wheel_works_in_the_directory_of_such_a_project(environment, project
     path = {"PATH": on_path(environment / "bin")}
     check = "raft-ref check --servers 2 --max-log 0 --engine reference --json -"
     assert json.loads(succeed(check, project, **path, PYTHONPATH="."))["verdict"] == "holds"
+    (project / "run.txt").write_text("timeout 1\n")
+    assert succeed("raft-ref schedule run.txt", project, **path).startswith("played")
     both = "python -m pytest -v --raft-schedules mutants --raft-adapter 'raft-ref toy'"
     printed = succeed(both, project, **path)
     assert "test_own PASSED" in printed
