@@ -10,12 +10,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+import raft_ref
+from model_check.oracle.traces.candidates import MAX_PREFIXES
 from model_check.oracle.traces.etcd import reader
 from model_check.oracle.traces.judge import NEVER_SENT, THE_LOG, WITHIN, judge_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
 from spec.monitor.profiles import ETCD
-from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
+from spec.property_forms import Step
+from tests.support.etcd_traces import etcd_trace, random_etcd_trace, written_by_etcd
 from tests.support.paths import ROOT, TRACES
 from tests.support.recorded_runs import placed
 
@@ -223,6 +226,41 @@ def test_a_garbled_trace_gets_a_verdict_or_is_refused(seed: int, data: st.DataOb
     lines[number] = json.dumps(line).encode() + b"\n"
     found = verdict_or_refusal(lines)
     assert not isinstance(found, str) or found.startswith("line ")
+
+
+def catching_up(entries):
+    """S1 leads S2, and sends it all its entries in one request."""
+    states = {1: raft_ref.NodeState(), 2: raft_ref.NodeState()}
+    run = []
+
+    def happen(server, event):
+        before = states[server]
+        config = raft_ref.Config(id=server, servers=frozenset(states), max_entries_per_append=99)
+        done = raft_ref.step(config, before, event)
+        states[server] = done.state
+        run.append(Step(server, before, event, done.state, done.outputs))
+        return [each.message for each in done.outputs if isinstance(each, raft_ref.Send)]
+
+    def exchange(event):
+        (request,) = happen(1, event)
+        (reply,) = happen(2, raft_ref.Receive(request))
+        happen(1, raft_ref.Receive(reply))
+        return request
+
+    exchange(raft_ref.ElectionTimeout())
+    for number in range(entries):
+        happen(1, raft_ref.ClientRequest(str(number)))
+    assert len(exchange(raft_ref.HeartbeatTimeout()).entries) == entries
+    return run
+
+
+def test_a_long_request_conforms_in_lines_of_etcds_logger() -> None:
+    """Not every prefix of such a request is tried, and the logger adds fields of its own."""
+    added = {"level": "debug", "ts": 1.5, "caller": "logger.go:42", "msg": "trace"}
+    lines = etcd_trace(2, catching_up(MAX_PREFIXES + 6))
+    found = verdict_on([json.dumps(added | json.loads(line)).encode() for line in lines])
+    assert (found.violation, found.reason) == (None, None)
+    assert found.matched == len(found.trace.steps) > MAX_PREFIXES
 
 
 # --- traces by etcd ------------------------------------------------------------------------------

@@ -44,7 +44,12 @@ ROLES: dict[type[Role], str] = {Follower: "Follower", Candidate: "Candidate", Le
 
 def random_etcd_trace(servers: int, steps: int, seed: int) -> list[bytes]:
     """The lines of the trace of a random run."""
-    lines = [*_starts(servers), *_lines(random_run(servers, steps, seed))]
+    return etcd_trace(servers, random_run(servers, steps, seed))
+
+
+def etcd_trace(servers: int, run: Iterable[CoreStep]) -> list[bytes]:
+    """The lines of the trace of a run."""
+    lines = [*_starts(servers), *_lines(run)]
     return [json.dumps({"event": line, "tag": "trace"}).encode() + b"\n" for line in lines]
 
 
