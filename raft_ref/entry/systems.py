@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias
 Part: TypeAlias = Literal["adapters", "cluster", "checkpoints", "spill", "ray"]
 
 NEEDS_POSIX: dict[Part, tuple[str, str]] = {
-    "adapters": ("an adapter", "process groups, and select on pipes"),
+    "adapters": ("an adapter (which also plays schedules)", "process groups, and select on pipes"),
     "cluster": ("a live cluster", "signals, resource limits, and fsync on directories"),
     "checkpoints": ("a checkpoint", "flock, and fsync on directories"),
     "spill": ("--spill", "sparse files"),
