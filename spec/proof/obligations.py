@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
+from functools import cache
 from typing import Literal, TypeAlias
 
 from spec.proof.actions import ACTIONS
@@ -183,7 +184,7 @@ class Theory:
         """All that a proof in a layer may assume of a reachable state."""
         invariants = (*self.invariants, *consequences)
         usable = (each for each in invariants if each.layer in USABLE_LAYERS[layer])
-        return {**ASSUMPTIONS, **{each.name: each.formula(PRE) for each in usable}}
+        return {**ASSUMPTIONS, **{each.name: _assumed(each) for each in usable}}
 
     def _known_of(self, action: ProofAction, layer: Layer) -> dict[str, Expr]:
         """All that a proof in a layer may assume when an action is taken: its lemmas, too, where
@@ -195,6 +196,12 @@ class Theory:
     def _assumed_of(self, action: ProofAction, layer: Layer) -> dict[str, Expr]:
         """The hypotheses of an action. Only the read layer assumes the rules on reads."""
         return action.hypotheses(self.without.union(() if layer == "read" else READ_GUARDS))
+
+
+@cache
+def _assumed(invariant: Invariant) -> Expr:
+    """An invariant as a hypothesis, which hundreds of obligations share."""
+    return invariant.formula(PRE)
 
 
 def _needed_layers(layer: Layer) -> tuple[Layer, ...]:

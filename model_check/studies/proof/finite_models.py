@@ -132,7 +132,7 @@ def _candidates(theory: Theory, unknown: Collection[str]) -> Iterator[Obligation
     lost = [each for each in theory.obligations() if each.name in unknown]
     yield from (each for each in lost if each.kind in ("initiation", "consecution"))
     actions = frozenset(each.action for each in lost if each.kind == "lemma" and each.action)
-    for each in replace(theory, without_lemmas=actions).obligations():
+    for each in replace(theory, without_lemmas=actions).obligations() if actions else ():
         if each.kind == "consecution" and each.action in actions:
             yield each
     yield from (each for each in lost if each.kind in ("lemma", "property", "decomposition"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import cached_property
 
 from spec.proof.guards import guards_of
 from spec.proof.invariants.invariant import Layer
@@ -86,7 +87,7 @@ class SkolemConstants:
         return Implies(Exists(self.sorts, self.condition), self.condition(*self.constants))
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ProofAction:
     """An atomic change of a server, and its effect on the state of the cluster."""
 
@@ -111,7 +112,7 @@ class ProofAction:
     """Formulas, by name, that define new values of ghost variables or of evidence. Such values
     always exist, and the guards of the action ignore them, so this restricts no behaviour."""
 
-    @property
+    @cached_property
     def guards(self) -> dict[str, Expr]:
         """By rule, what the action must satisfy; rules that do not concern it are left out."""
         return guards_of(self.step)
