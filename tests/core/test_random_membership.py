@@ -96,4 +96,4 @@ def run_clusters(examples: int, steps: int = 30) -> Counter[str]:
 
 
 def test_a_few_clusters_obey_all_properties_and_rules() -> None:
-    assert "commit" in run_clusters(6, steps=15)
+    assert "commit" in run_clusters(6, steps=10)

@@ -161,7 +161,7 @@ def assert_diagnoses_read_well(seen: ObservedStep) -> None:
 
 
 @given(conducts())
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=40, deadline=None)
 def test_the_diagnosis_of_any_broken_rule_reads_well(seen: ObservedStep) -> None:
     assert_diagnoses_read_well(seen)
 

@@ -4,12 +4,13 @@ but legal. The monitor collects the evidence itself, from short histories of ser
 from __future__ import annotations
 
 from dataclasses import replace
+from random import Random
 from typing import TypeAlias
 
 import pytest
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, Setup, check
+from model_check.raft.check import Means, Setup, check, unexercised
 from raft_ref import (
     ClientRequest,
     ContactLost,
@@ -48,6 +49,7 @@ from tests.support.observed_steps import (
     success,
     vote,
 )
+from tests.support.walks import walk
 
 ALL = Bounds(noop=True, pre_vote=True, sticky=True, check_quorum=True, transfer=True, values=1)
 History: TypeAlias = tuple[NodeState | Event | Message | list[Message | Output], ...]
@@ -220,11 +222,12 @@ def test_a_feature_brings_its_rules() -> None:
     assert [rule.id for rule in added] == ["CONTACT-VOTE", "REJOIN"]
 
 
-def test_the_core_obeys_them_in_bounds_where_each_could_be_broken() -> None:
-    bounds = replace(ALL, servers=2, max_term=2, leader_timeouts=True)
-    result = check(Setup(bounds=bounds, rules=True), means=Means(eager=True, forget=True))
-    assert result.exploration.verdict == "holds"
-    assert result.vacuous.keys().isdisjoint(rule.id for rule in FEATURE_RULES)
+def test_the_core_obeys_them_in_runs_where_each_could_be_broken() -> None:
+    bounds = replace(ALL, max_term=9, max_log=9, leader_timeouts=True)
+    runs = [walk(bounds, Random(seed), attempts=300) for seed in range(4)]  # noqa: S311 - no secret
+    assert [run.violation for run in runs if run.violation] == []
+    needs = {rule.id: (rule.exercised_by,) for rule in bounds.checker.rules if rule.features}
+    assert unexercised(needs, set().union(*(run.reached for run in runs))) == {}
 
 
 def test_bounds_in_which_a_rule_could_not_be_broken_say_so() -> None:

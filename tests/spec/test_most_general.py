@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from dataclasses import asdict, replace
+from functools import cache
 from itertools import product
 from random import Random
 from typing import Any
@@ -43,11 +44,12 @@ from raft_ref import (
 )
 from raft_ref.types import Members
 from spec import formats
+from spec.milestones import milestones_of
 from spec.most_general.scope import Scope
 from spec.most_general.server import FIELDS, GUARDS, ROLES, MostGeneralServer
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
-from spec.observation.observed_step import observe
+from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import PROPERTIES, PROPERTY_NAMES
 from spec.rules import RULES, RULES_BY_ID, SAFETY_RULES
 from spec.rules.rule import Rule
@@ -55,6 +57,7 @@ from tests.support.interrupts import interrupting
 from tests.support.observed_steps import snapshot
 
 SERVERS = frozenset({1, 2})
+MEMBERS = Members.all_voting(SERVERS)
 WORLD = Scope(servers=2, max_term=2, max_log=1)
 BASIC_GUARDS = [rule for rule in GUARDS if rule.group not in ("snapshot", "read", "membership")]
 
@@ -106,7 +109,7 @@ def test_with_snapshots_it_tries_all_logs_that_the_rules_allow() -> None:
     snapshots = [snapshot(*position, term=2) for position in scope.positions[1:]]
     for log in scope.logs[1::2]:
         state = NodeState(PersistentState(2, 2, log), commit_index=1)
-        before = MonitorState(1, Members.all_voting(SERVERS), state)
+        before = MonitorState(1, MEMBERS, state)
         for event in (*quick.events(before), *map(Receive, [*messages(), *snapshots])):
             assert {*quick.choices(before, event)} == {*plain.choices(before, event)}
 
@@ -116,19 +119,21 @@ def test_more_evidence_forbids_nothing(rule: Rule) -> None:
     """On this rests that evidence may arrive at once. COMMIT-CURRENT-TERM is held against what is
     counted, and so needs COMMIT-QUORUM beside it."""
     guards = [rule, RULES_BY_ID["COMMIT-QUORUM"]]
-    for before, after in product(BEFORE[::3], BEFORE[::3]):
-        for event in events():
-            little, much = (
-                observe(
-                    MonitorState(1, Members.all_voting(SERVERS), before, evidence),
-                    event,
-                    after,
-                    sent(),
-                )
-                for evidence in KNOWING
-            )
-            if all(each.predicate(little) is None for each in guards):
-                assert all(each.predicate(much) is None for each in guards)
+    for little, much in with_little_and_much_evidence():
+        if all(each.predicate(little) is None for each in guards):
+            assert all(each.predicate(much) is None for each in guards)
+
+
+def observed(before: NodeState, evidence: Evidence, *rest: Any) -> ObservedStep:
+    return observe(MonitorState(1, MEMBERS, before, evidence), *rest)
+
+
+@cache
+def with_little_and_much_evidence() -> list[list[ObservedStep]]:
+    return [
+        [observed(before, evidence, event, after, sent()) for evidence in KNOWING]
+        for before, after, event in product(BEFORE[::3], BEFORE[::3], events())
+    ]
 
 
 def sent() -> tuple[Send, ...]:
@@ -139,27 +144,54 @@ def sent() -> tuple[Send, ...]:
 @pytest.mark.parametrize("rule", [*RULES], ids=lambda rule: rule.id)
 def test_a_rule_looks_at_nothing_but_what_it_says(rule: Rule) -> None:
     """Two steps that differ in nothing that it observes are the same to it."""
-    hidden = set(FIELDS) - rule.observes
-    chosen = Random(rule.id)  # noqa: S311 - a sample, always the same
-    for _ in range(1000):
-        before, after, other = chosen.choices(EVERY, k=3)
-        for event in events():
-            seen = observe(
-                MonitorState(1, Members.all_voting(SERVERS), before, KNOWING[1]), event, after, ()
-            )
-            unlike = observe(
-                MonitorState(
-                    1, Members.all_voting(SERVERS), mixed(before, other, hidden), KNOWING[1]
-                ),
-                event,
-                mixed(after, other, hidden),
-                (),
-            )
-            if seen.after.evidence == unlike.after.evidence:
-                assert (rule.predicate(seen) is None) == (rule.predicate(unlike) is None)
+    assert not tells_apart(rule, frozenset(FIELDS) - rule.observes)
 
 
-def mixed(state: NodeState, other: NodeState, hidden: set[str]) -> NodeState:
+@pytest.mark.parametrize(
+    ("rule_id", "field"),
+    [
+        ("LEADER-ENTRY-TERM", "current_term"),
+        ("VOTE-ONCE", "voted_for"),
+        ("ELECT-QUORUM", "role"),
+        ("VOTE-UP-TO-DATE", "log"),
+        ("COMMIT-QUORUM", "commit_index"),
+    ],
+)
+def test_a_rule_that_looks_at_more_than_it_says_is_found(rule_id: str, field: str) -> None:
+    assert tells_apart(RULES_BY_ID[rule_id], frozenset({field}))
+
+
+def tells_apart(rule: Rule, hidden: frozenset[str]) -> bool:
+    """Whether a rule allows only one of two steps that differ only in the ``hidden`` fields."""
+    return any(
+        (rule.predicate(seen) is None) != (rule.predicate(unlike) is None)
+        for seen, unlike in differing_in(hidden)
+    )
+
+
+@cache
+def sample() -> list[tuple[ObservedStep, NodeState]]:
+    """Steps, each with a state from which to take other values of fields."""
+    chosen = Random(0)  # noqa: S311 - a sample, always the same
+    drawn = ((event, *chosen.choices(EVERY, k=3)) for event in [*events()] * 150)
+    return [
+        (observed(before, KNOWING[1], event, after, ()), other)
+        for event, before, after, other in drawn
+    ]
+
+
+@cache
+def differing_in(hidden: frozenset[str]) -> list[tuple[ObservedStep, ObservedStep]]:
+    pairs = []
+    for seen, other in sample():
+        before, after = (mixed(each.state, other, hidden) for each in (seen.before, seen.after))
+        unlike = observed(before, KNOWING[1], seen.event, after, ())
+        if seen.after.evidence == unlike.after.evidence:
+            pairs.append((seen, unlike))
+    return pairs
+
+
+def mixed(state: NodeState, other: NodeState, hidden: frozenset[str]) -> NodeState:
     """``state``, with the ``hidden`` fields of ``other``."""
     term, vote, log = (
         getattr(other if name in hidden else state, name)
@@ -175,7 +207,13 @@ def mixed(state: NodeState, other: NodeState, hidden: set[str]) -> NodeState:
 # --- claims --------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("scope", [WORLD, Scope(servers=2, max_term=1, values=2)])
+@pytest.mark.parametrize(
+    "scope",
+    [
+        Scope(servers=2, max_term=2, max_log=0, restarts=False, candidates=(1, 2)),
+        Scope(servers=2, max_term=1, values=2, candidates=(1,)),
+    ],
+)
 def test_both_explorers_find_as_much(scope: Scope) -> None:
     system = most_general_system(scope, PROPERTIES)
     plain = explore_system(system, Budget(), Means(engine="reference"))
@@ -190,33 +228,43 @@ def test_both_explorers_find_as_much(scope: Scope) -> None:
     assert plain.verdict == "holds"
 
 
+ONE_LEADER = SearchScope(servers=2, max_term=1, restarts=False, candidates=(1,))
+
+
 @pytest.mark.parametrize(
-    "scope",
+    ("bounds", "milestone"),
     [
-        WORLD,
-        Scope(max_term=1),
-        Scope(servers=2, max_term=1, election_extensions=True),
-        Scope(max_term=1, restarts=False, candidates=(1,), snapshots=True),
-        Scope(servers=2, max_term=1, restarts=False, candidates=(1,), rounds=1, leases=True),
+        ({"restarts": True}, "restart_after_commit"),
+        ({"max_term": 2, "candidates": (1, 2)}, "election_with_entries"),
+        ({"servers": 3, "max_log": 0}, "election"),
+        ({"election_extensions": True}, "noop_committed"),
+        ({"snapshots": True}, "snapshot_sent"),
+        ({"max_log": 0, "rounds": 1, "leases": True}, "read"),
     ],
 )
-def test_the_rules_are_enough(scope: Scope) -> None:
-    found = find_sufficiency(SearchScope(**asdict(scope), reduced=True)).exploration
-    assert (found.verdict, found.notes) == ("holds", [])
+def test_the_rules_are_enough(bounds: dict[str, Any], milestone: str) -> None:
+    scope = replace(ONE_LEADER, **bounds, reduced=True)
+    wanted = [each for each in milestones_of({"noop", *scope.features}) if each.name == milestone]
+    found = explore_most_general(scope, GUARDS, PROPERTY_NAMES, milestones=wanted).exploration
+    assert (found.verdict, found.notes, [*found.reached]) == ("holds", [], [milestone])
 
 
-QUICK = [
-    "VOTE-ONCE",
-    "ELECT-QUORUM",
-    "LOG-SOURCE",
-    "APPLY-COMMITTED",
-    "SNAPSHOT-SOURCE",
-]
+def test_the_rules_are_found_to_be_enough() -> None:
+    assert find_sufficiency(replace(ONE_LEADER, max_log=0)).exploration.verdict == "holds"
 
 
-@pytest.mark.parametrize("rule_id", QUICK)
+SMALLEST = {
+    "ELECT-QUORUM": {"max_log": 0, "candidates": ()},
+    "LOG-SOURCE": {"values": 2},
+    "APPLY-COMMITTED": {"max_term": 2, "candidates": ()},
+    "SNAPSHOT-SOURCE": {"snapshots": True},
+}
+"""By rule: how a scope that shows the need for it differs from `ONE_LEADER`."""
+
+
+@pytest.mark.parametrize("rule_id", SMALLEST)
 def test_a_rule_is_needed(rule_id: str) -> None:
-    found = find_need(RULES_BY_ID[rule_id])
+    found = find_need(RULES_BY_ID[rule_id], searches=(replace(ONE_LEADER, **SMALLEST[rule_id]),))
     assert found.need == "needed"
     assert found.is_as_known
 
@@ -268,6 +316,16 @@ def validated(text: str) -> dict[str, Any]:
     return report
 
 
+@pytest.fixture
+def small_searches(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The commands search one election of two servers."""
+    searches = (replace(ONE_LEADER, **SMALLEST["ELECT-QUORUM"]),) * 2
+    small = {name: replace(known, searches=searches) for name, known in NECESSITY.items()}
+    monkeypatch.setattr(necessity, "NECESSITY", small)
+    monkeypatch.setattr("model_check.cli.rules.SUFFICIENT", searches)
+
+
+@pytest.mark.usefixtures("small_searches")
 def test_an_interrupt_ends_it_all(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -279,10 +337,11 @@ def test_an_interrupt_ends_it_all(
     assert len(validated(capsys.readouterr().out)["searches"]) == 1
 
 
+@pytest.mark.usefixtures("small_searches")
 def test_necessary_fails_where_something_else_is_known(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    wrong = replace(NECESSITY["ELECT-QUORUM"], steps=3)
+    wrong = replace(necessity.NECESSITY["ELECT-QUORUM"], steps=3)
     monkeypatch.setattr(necessity, "NECESSITY", {**NECESSITY, "ELECT-QUORUM": wrong})
     assert run(["rules", "necessary", "--id", "ELECT-QUORUM", "--json", "-"]) == 1
     assert validated(capsys.readouterr().out)["rules"][0]["as_known"] is False

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -114,11 +115,10 @@ def test_each_mutant_is_described_and_has_the_signature_it_replaces(each: Mutant
         replacement = inspect.signature(substitution.replacement)
         assert list(original.parameters) == list(replacement.parameters)
         assert substitution.where.startswith("raft_ref.")
-    assert all(diff.startswith(("+", "-", "def crash_leaves")) for diff in each.diffs())
-    assert not any(re.search("^[-+ ]def ", diff, re.MULTILINE) for diff in each.diffs())
-    assert not any(
-        '"""' in line for diff in each.diffs() for line in diff.splitlines() if line[0] == "+"
-    )
+    diffs = [*each.diffs()]
+    assert all(diff.startswith(("+", "-", "def crash_leaves")) for diff in diffs)
+    assert not any(re.search("^[-+ ]def ", diff, re.MULTILINE) for diff in diffs)
+    assert not any('"""' in line for diff in diffs for line in diff.splitlines() if line[0] == "+")
 
 
 def test_each_rule_of_snapshots_reads_and_membership_is_the_first_that_some_bug_breaks() -> None:
@@ -149,7 +149,7 @@ def test_the_core_is_restored_after_a_step() -> None:
 def test_the_extra_state_of_a_mutant_is_renamed_under_symmetry() -> None:
     each = MUTANTS["acknowledged-before-sync"]
     means = Means(symmetry=True), Means(symmetry=False)
-    bounds = Bounds(max_log=1, values=1, restarts=True)
+    bounds = Bounds(servers=2, max_log=1, values=1, restarts=True)
     found = [
         check(Setup(bounds=bounds, properties=(), mutant=each.id), means=way).exploration
         for way in means
@@ -217,6 +217,18 @@ def valid(text: str) -> list[dict[str, object]]:
     return rows
 
 
+@pytest.fixture
+def small_catalogue(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Mutants that violate only auxiliary properties, in bounds that are soon searched whole."""
+    bounds = {
+        "candidate-clears-its-vote": Bounds(max_log=0, only_timeout=(1, 2)),
+        "follower-commit-falls": Bounds(servers=2, max_log=2, values=1, only_timeout=(1,)),
+    }
+    small = {**MUTANTS, **{name: replace(MUTANTS[name], bounds=bounds[name]) for name in bounds}}
+    monkeypatch.setattr("model_check.cli.mutants.MUTANTS", small)
+
+
+@pytest.mark.usefixtures("small_catalogue")
 def test_the_report(capsys: pytest.CaptureFixture[str]) -> None:
     ids = ["vote-not-recorded", "follower-commit-falls", "candidate-clears-its-vote"]
     assert run(["mutants", *(f"--id={name}" for name in ids), "--json", "-"]) == 0
@@ -241,6 +253,7 @@ def test_an_interrupt_reports_what_was_done_so_far(
     assert [row["verdict"] for row in valid(capsys.readouterr().out)] == ["inconclusive"]
 
 
+@pytest.mark.usefixtures("small_catalogue")
 def test_the_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["mutants", "--id", "vote-not-recorded", "--id", "follower-commit-falls"]) == 0
     out = capsys.readouterr().out
@@ -277,13 +290,19 @@ def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[st
     assert str(row["stopped_by"]).startswith("the budget of 0.01 seconds")
 
 
+@pytest.mark.parametrize(
+    ("name", "without", "code", "violated"),
+    [
+        ("vote-not-recorded", "ElectionSafety", 1, None),
+        ("vote-not-persisted", "VoteOncePerTerm", 0, "ElectionSafety"),
+    ],
+)
 def test_a_mutant_can_be_run_without_a_property(
-    capsys: pytest.CaptureFixture[str],
+    name: str, without: str, code: int, violated: str | None, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    arguments = ["mutants", "--id", "vote-not-recorded", "--without", "ElectionSafety"]
-    assert run([*arguments, "--json", "-"]) in {0, 1}
+    assert run(["mutants", "--id", name, "--without", without, "--json", "-"]) == code
     (row,) = valid(capsys.readouterr().out)
-    assert row["property"] != "ElectionSafety"
+    assert (row["verdict"], row["property"]) == ("killed" if violated else "survived", violated)
 
 
 @pytest.mark.parametrize(
@@ -332,9 +351,11 @@ def test_check_uses_the_bounds_of_a_mutant_by_default(
 def test_eager_sends_are_off_where_they_are_not_supported(
     elsewhere: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    arguments = ["check", "--mutant", "applied-before-committed", *elsewhere]
-    assert run([*arguments, "--budget", "1", "--json", "-"]) in {1, 4}
-    assert json.loads(capsys.readouterr().out)["reduced"] is False
+    arguments = ["check", "--mutant", "applied-before-committed", "--json", "-"]
+    arguments += ["--servers", "2", "--max-term", "1"]
+    for options, is_reduced in (([], True), (elsewhere, False)):
+        assert run([*arguments, *options]) == 0
+        assert json.loads(capsys.readouterr().out)["reduced"] is is_reduced
 
 
 def test_a_run_of_a_mutant_is_replayed_on_the_mutant(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import cache
 from importlib.resources import files
 from typing import Any
 
@@ -20,10 +21,12 @@ from model_check.studies.proof.prove import (
     Strategy,
     prove,
 )
+from model_check.studies.proof.solvers import Attempt, is_proved
 from spec import formats
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.logic.formulas import FALSE, Equal, Expr, ForAll, Implies, constant, subgoals
+from spec.proof.logic.smtlib import script
 from spec.proof.obligations import PROPERTY_LAYERS, Obligation, Theory
 from spec.properties import PROPERTY_NAMES
 from spec.rules import SAFETY_RULES
@@ -36,6 +39,20 @@ SHORT = (
     Strategy(from_core=False, milliseconds=2_500, mbqi=False),
 )
 WRONG = Obligation("lemma", "wrong", "", 0, {}, Equal(constant("a", "Int"), 1))
+
+
+@cache
+def all_obligations() -> dict[str, Obligation]:
+    return {each.name: each for each in Theory().obligations()}
+
+
+@pytest.fixture
+def few_obligations(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Of the obligations that a command needs, only the last of each kind."""
+    every = Theory.obligations
+    monkeypatch.setattr(
+        Theory, "obligations", lambda *given: {each.kind: each for each in every(*given)}.values()
+    )
 
 
 # --- what is proved ------------------------------------------------------------------------------
@@ -53,8 +70,8 @@ def test_the_readme_has_the_numbers_of_obligations_and_invariants() -> None:
 
 
 def test_every_obligation_has_an_unsat_core() -> None:
-    assert {each.name for each in Theory().obligations()} == set(UNSAT_CORES)
-    for obligation in Theory().obligations():
+    assert all_obligations().keys() == set(UNSAT_CORES)
+    for obligation in all_obligations().values():
         assert set(UNSAT_CORES[obligation.name]) <= set(obligation.hypotheses)
 
 
@@ -64,7 +81,7 @@ def test_the_file_of_unsat_cores_is_formatted_as_the_command_writes_it() -> None
 
 def test_a_missing_or_insufficient_unsat_core_is_found_anew() -> None:
     name = "lemma/one-leader-per-term/0"
-    lemma = [each for each in Theory().obligations() if each.name == name]
+    lemma = [all_obligations()[name]]
     found: list[str] = []
     cores = find_cores(lemma, {}, lambda name, core: found.append(name))
     assert cores == {name: UNSAT_CORES[name]}
@@ -77,8 +94,20 @@ def test_what_is_not_proved_has_no_unsat_core() -> None:
         find_cores([WRONG], {})
 
 
-def test_election_safety_is_proved(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["prove", "--property", "ElectionSafety", "--json", "-"]) == 0
+@pytest.mark.parametrize("of_decomposition", [False, True])
+def test_election_safety_is_proved(of_decomposition: bool) -> None:
+    """Of the decomposition, which is most of the obligations, a sample."""
+    needed = Theory().obligations(["ElectionSafety"])
+    chosen = [each for each in needed if (each.kind == "decomposition") is of_decomposition]
+    assert len(chosen) > 20
+    for each in chosen[:: 20 if of_decomposition else 1]:
+        text = script(each.only(UNSAT_CORES[each.name]), each.goal)
+        assert is_proved("z3", text, Attempt(0, 60_000)), each.name
+
+
+@pytest.mark.usefixtures("few_obligations")
+def test_the_command_reports_a_proof(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["prove", "--property", "ElectionSafety", "--jobs", "1", "--json", "-"]) == 0
     report = validated(capsys.readouterr().out)
     assert report["verdict"] == "proved"
     assert all(each["verdict"] == "proved" for each in report["obligations"])
@@ -129,7 +158,7 @@ def validated(text: str) -> dict[str, Any]:
 
 
 @pytest.fixture
-def no_time_to_prove(monkeypatch: pytest.MonkeyPatch) -> None:
+def no_time_to_prove(monkeypatch: pytest.MonkeyPatch, few_obligations: None) -> None:
     monkeypatch.setattr(command, "deadline_of", lambda _: out_of_time_when("proving"))
 
 
@@ -199,7 +228,9 @@ def test_without_z3_no_counterexample_is_looked_for(
 
 def test_what_follows_from_other_rules_is_proved_without_the_one_that_says_it() -> None:
     without = Theory(without=frozenset({"COMMIT-STABLE"}))
-    found = [each for each in without.obligations() if each.about == "CommitStability"]
+    found = [
+        each for each in without.obligations(["CommitStability"]) if each.about == "CommitStability"
+    ]
     assert found
     assert not any("COMMIT-STABLE" in each.hypotheses for each in found)
     assert "CommitStability" in usual_properties(("COMMIT-STABLE",))

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, fields, replace
 from itertools import product
+from math import prod
+from random import Random
+from typing import Any
 
 import pytest
 
@@ -58,6 +61,16 @@ class Bounds:
     terms: tuple[int, ...] = (0, 1, 2)
     entries: tuple[Entry, ...] = (Entry(1, "a"), Entry(2, "a"))
     max_log: int = 2
+    most_steps: int | None = None
+    """If there are more steps than this, only a sample of this size is taken."""
+
+    def combinations(self, *choices: Iterable[Any]) -> Iterator[tuple[Any, ...]]:
+        """All ways to take one of each of ``choices``, or a sample that is always the same."""
+        lists = [list(each) for each in choices]
+        if self.most_steps is None or prod(map(len, lists)) <= self.most_steps:
+            return product(*lists)
+        chance = Random(0)  # noqa: S311 - no secret
+        return zip(*(chance.choices(each, k=self.most_steps) for each in lists), strict=True)
 
     @property
     def indexes(self) -> range:
@@ -178,7 +191,7 @@ def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
     knowledge = KNOWLEDGE if rule.allowed_by - {"arrival"} else KNOWLEDGE[:1]
     if rule.observes & {"outputs", "applied"}:
         # Such rules look at the state after the step; of that before it, two values suffice.
-        for first, own, evidence, out in product(
+        for first, own, evidence, out in bounds.combinations(
             (all_states[0], all_states[-1]), all_states, knowledge, outputs(bounds)
         ):
             before = MonitorState(1, Members.all_voting(bounds.servers), first, evidence)
@@ -187,10 +200,10 @@ def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
     all_events = list(events(rule, bounds))
     if rule.allowed_by - {"arrival"}:
         all_events = all_events[:9]
-    for first, evidence in product(all_states, knowledge):
-        before = MonitorState(1, Members.all_voting(bounds.servers), first, evidence)
-        for event, after in product(all_events, all_states):
-            yield observe(before, event, after, ())
+    members = Members.all_voting(bounds.servers)
+    earlier = [MonitorState(1, members, *each) for each in product(all_states, knowledge)]
+    for before, event, after in bounds.combinations(earlier, all_events, all_states):
+        yield observe(before, event, after, ())
 
 
 def disagreement(
@@ -237,7 +250,9 @@ def test_the_state_of_the_proof_lacks_what_rules_without_a_guard_are_about() -> 
 
 @pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
-    assert disagreement(rule, GUARDS[rule.id], ALONE, UNDEFINED[:1]) is None
+    """On a sample of the steps. tests/slow/guards takes all."""
+    bounds = replace(ALONE, most_steps=1000)
+    assert disagreement(rule, GUARDS[rule.id], bounds, UNDEFINED[:1]) is None
 
 
 @pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
@@ -278,7 +293,7 @@ def test_a_guard_that_is_slightly_too_strong_or_too_weak_is_found() -> None:
         ),
     }
     for rule_id, guard in slightly_wrong.items():
-        assert disagreement(RULES_BY_ID[rule_id], guard, PAIR) is not None
+        assert disagreement(RULES_BY_ID[rule_id], guard, replace(PAIR, most_steps=1000)) is not None
 
 
 SYMBOLS = {

@@ -123,7 +123,7 @@ def evidence(rule: Rule, bounds: Bounds) -> Iterator[Evidence]:
 
 def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
     members = Members.all_voting(bounds.servers)
-    for (before, after), known, event, out in product(
+    for (before, after), known, event, out in bounds.combinations(
         state_pairs(rule, bounds),
         evidence(rule, bounds),
         events(rule, bounds),
@@ -134,7 +134,9 @@ def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
 
 @pytest.mark.parametrize("rule", OF_FEATURES, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
-    assert disagreement(rule, GUARDS[rule.id], PAIR, UNDEFINED[:1], steps) is None
+    """On a sample of the steps. tests/slow/guards takes all."""
+    bounds = replace(PAIR, most_steps=1000)
+    assert disagreement(rule, GUARDS[rule.id], bounds, UNDEFINED[:1], steps) is None
 
 
 @pytest.mark.parametrize(("index", "is_allowed"), [(1, True), (2, True), (3, False)])

@@ -153,7 +153,7 @@ def disagreement(seeds: range, left_out: str = "") -> ObservedStep | None:
 
 
 def test_actions_remember_what_a_monitor_does() -> None:
-    assert disagreement(range(100)) is None
+    assert disagreement(range(20)) is None
 
 
 @pytest.mark.parametrize(

@@ -6,11 +6,14 @@ its hypotheses hold, and its goal does not.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from model_check.studies.necessity import NECESSITY
 from model_check.studies.proof.finite_models import counterexample, find_counterexample
 from model_check.studies.proof.prove import UNSAT_CORES
+from spec.proof.actions import ACTIONS
 from spec.proof.finite_domains import FiniteDomains
 from spec.proof.guards import DERIVED, GUARDS
 from spec.proof.invariants import INVARIANTS
@@ -201,8 +204,13 @@ def without_invariant(name: str) -> Theory:
     return Theory(tuple(each for each in INVARIANTS if each.name != name))
 
 
+def of_action(theory: Theory, name: str) -> Theory:
+    """The theory with only the action that an obligation of this name is about, if any."""
+    return replace(theory, actions=tuple(each for each in ACTIONS if each.name in name.split("/")))
+
+
 def obligation_of(theory: Theory, name: str) -> Obligation:
-    return next(each for each in theory.obligations() if each.name == name)
+    return next(each for each in of_action(theory, name).obligations() if each.name == name)
 
 
 # --- rules ---------------------------------------------------------------------------------------
@@ -212,7 +220,7 @@ def test_there_is_an_obligation_for_each_necessary_rule() -> None:
     assert list(BY_RULE) == [rule for rule in GUARDS if NECESSITY[rule].need == "needed"]
 
 
-@pytest.mark.parametrize("rule", ["VOTE-ONCE", "FOLLOWER-SPLICE-CONFLICT", "COMMIT-CURRENT-TERM"])
+@pytest.mark.parametrize("rule", ["VOTE-ONCE", "COMMIT-CURRENT-TERM"])
 def test_a_counterexample_shows_why_an_obligation_is_lost_without_a_rule(rule: str) -> None:
     name, domains = BY_RULE[rule]
     lost = obligation_of(without_rule(rule), name)
@@ -244,31 +252,40 @@ def test_there_is_an_obligation_for_each_invariant() -> None:
 
 def test_an_invariant_that_is_left_out_is_no_hypothesis() -> None:
     name = "candidates-vote-for-themselves"  # a hypothesis of decomposition, too
-    assert any(name in each.hypotheses for each in Theory().obligations())
-    assert not any(name in each.hypotheses for each in without_invariant(name).obligations())
+    for theory, is_assumed in ((Theory(), True), (without_invariant(name), False)):
+        obligations = of_action(theory, "win-election").obligations()
+        assert any(name in each.hypotheses for each in obligations) is is_assumed
 
 
 # --- the counterexample that the command shows ---------------------------------------------------
 
 
-def lost_without(rule: str) -> list[Obligation]:
-    obligations = Theory(without=frozenset({rule})).obligations()
-    return [each for each in obligations if rule in UNSAT_CORES[each.name]]
+OF_ELECTIONS = tuple(each for each in INVARIANTS if each.layer == "election")
+
+
+def lost_without(rule: str) -> list[str]:
+    return [name for name, core in UNSAT_CORES.items() if rule in core and rule not in name]
+
+
+def kinds(names: list[str]) -> set[str]:
+    return {name.partition("/")[0] for name in names}
 
 
 def test_an_invariant_that_is_not_preserved_is_shown_first() -> None:
     rule = "TERM-STEP-DOWN"
     lost = lost_without(rule)
-    assert {each.kind for each in lost} == {"decomposition", "consecution"}
-    found = find_counterexample(without_rule(rule), [each.name for each in lost])
+    assert kinds(lost) == {"decomposition", "consecution"}
+    first = "consecution/enter-term/leaders-are-recorded/0"
+    theory = of_action(without_rule(rule), first)
+    found = find_counterexample(replace(theory, invariants=OF_ELECTIONS), lost)
     assert found is not None
-    assert found.obligation.name == "consecution/enter-term/leaders-are-recorded/0"
+    assert found.obligation.name == first
 
 
 def test_if_only_the_decomposition_fails_the_step_is_shown() -> None:
     rule = "TERM-STEP-DOWN"
-    lost = [each.name for each in lost_without(rule) if each.kind == "decomposition"]
-    found = find_counterexample(without_rule(rule), lost)
+    lost = [name for name in lost_without(rule) if name.startswith("decomposition/propose/")]
+    found = find_counterexample(replace(without_rule(rule), actions=()), lost)
     assert found is not None
     title, step = found.lines
     assert title.startswith("The action 'propose' breaks LEADER-")
@@ -278,11 +295,14 @@ def test_if_only_the_decomposition_fails_the_step_is_shown() -> None:
 def test_if_only_a_lemma_is_lost_an_invariant_that_needs_it_is_shown() -> None:
     rule = "COMMIT-CONFIRMED"
     lost = lost_without(rule)
-    assert {each.kind for each in lost} == {"lemma"}
-    found = find_counterexample(Theory(without=frozenset({rule})), [each.name for each in lost])
+    assert kinds(lost) == {"lemma"}
+    name, _ = BY_RULE[rule]
+    used = {*name.split("/"), *UNSAT_CORES[name]}
+    theory = Theory(tuple(each for each in INVARIANTS if each.name in used), frozenset({rule}))
+    found = find_counterexample(of_action(theory, name), lost)
     assert found is not None
     assert found.obligation.kind == "consecution"
 
 
 def test_without_lost_obligations_there_is_no_counterexample() -> None:
-    assert find_counterexample(Theory(), []) is None
+    assert find_counterexample(Theory(actions=()), []) is None

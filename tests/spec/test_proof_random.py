@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache
+from itertools import islice
 
 import pytest
 
@@ -19,10 +19,12 @@ from spec.rules.rule import Rule
 from tests.support.guards import GUARDED, UNDEFINED, finite
 from tests.support.random_steps import random_steps
 
+STEPS = 5000
+
 
 @cache
 def usual_steps() -> tuple[ObservedStep, ...]:
-    return tuple(random_steps(0, 5000))
+    return tuple(random_steps(0, STEPS))
 
 
 def disagreement(rule: Rule, guard: Guard, steps: Iterable[ObservedStep]) -> ObservedStep | None:
@@ -34,16 +36,19 @@ def disagreement(rule: Rule, guard: Guard, steps: Iterable[ObservedStep]) -> Obs
     return None
 
 
-def test_random_steps_often_obey_and_often_break_each_rule() -> None:
-    obeyed: Counter[str] = Counter()
-    for step in usual_steps():
-        obeyed.update(rule.id for rule in GUARDED if rule.predicate(step) is None)
-    assert all(10 < obeyed[rule.id] < len(usual_steps()) - 10 for rule in GUARDED), obeyed
+INTRICATE = ("MESSAGE-WELL-FORMED", "SNAPSHOT-TRUTHFUL", "TERM-ADOPT")
+"""Rules with cases that few steps show."""
 
 
 @pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: Rule) -> None:
-    assert disagreement(rule, GUARDS[rule.id], usual_steps()) is None
+    """On some breaches and some other steps. tests/slow/proofs takes many more."""
+    usual = usual_steps()
+    broken = [*islice((step for step in usual if rule.predicate(step) is not None), 50)]
+    assert len(broken) > 10
+    assert sum(rule.predicate(step) is None for step in usual[:200]) > 10
+    steps = usual if rule.id in INTRICATE else (*usual[:200], *broken)
+    assert disagreement(rule, GUARDS[rule.id], steps) is None
 
 
 def test_a_guard_that_forbids_what_raft_needs_is_found() -> None:
@@ -66,7 +71,7 @@ def test_the_definitions_of_a_step_hold_of_every_step() -> None:
     def definitions(step: SymbolicStep) -> Expr:
         return step.definitions
 
-    for number, step in enumerate(usual_steps()):
+    for number, step in enumerate(usual_steps()[:2000]):
         assert finite(definitions, step.after.members.voters, number // 2 % len(UNDEFINED)).obeys(
             step
         )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from functools import cache
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
@@ -19,9 +20,14 @@ from spec import formats
 from spec.proof.actions import ACTIONS
 
 
+@cache
+def replayed():
+    return list(replay(EXECUTION))
+
+
 def test_all_hypotheses_hold_in_an_execution_with_commits_a_snapshot_and_a_read() -> None:
     assert broken_invariants(initial_state()) == ()
-    results = list(replay(EXECUTION))
+    results = replayed()
     assert [each.step for each in results] == EXECUTION
     for each in results:
         assert (each.step, each.refused, each.broken) == (each.step, (), ())
@@ -32,7 +38,7 @@ def test_all_hypotheses_hold_in_an_execution_with_commits_a_snapshot_and_a_read(
 
 
 def test_the_execution_has_a_duplicate_a_late_message_a_lost_commit_index_and_a_conflict() -> None:
-    results = list(replay(EXECUTION))
+    results = replayed()
     received = [
         (each.step.server, each.step.constants["message"], each.state)
         for each in results
@@ -97,8 +103,11 @@ def test_invariants_on_choosable_entries_are_evaluated_for_every_index(index: in
 
 
 def test_the_command_shows_each_action_and_the_execution(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """The solver is asked about one action. That each is possible, the execution shows too."""
+    ask = command.is_possible
+    monkeypatch.setattr(command, "is_possible", lambda each: each.name != "vote" or ask(each))
     path = tmp_path / "report.json"
     assert run(["prove", "satisfiable", "--json", str(path)]) == 0
     report = json.loads(path.read_text())

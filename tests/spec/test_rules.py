@@ -336,21 +336,30 @@ def test_evidence_never_shrinks_within_a_term() -> None:
 
 # --- the core obeys them -------------------------------------------------------------------------
 
-BOUNDS = [
-    Bounds(servers=1, max_term=2, max_log=2, restarts=True),
-    Bounds(servers=2, max_term=2, max_log=1, values=1, restarts=True),
-    Bounds(servers=2, max_log=2, values=1, max_entries=2),
-    Bounds(servers=3, restarts=True),
-    Bounds(values=1, only_timeout=(1,), snapshots=True, reads="index"),
-    Bounds(servers=2, values=1, reads="lease", restarts=True),
-]
+ONE_LEADER = Bounds(servers=2, values=1, only_timeout=(1,))
+BOUNDS = {
+    "restart_after_commit": Bounds(servers=1, max_term=2, max_log=2, restarts=True),
+    "election_with_entries": Bounds(
+        servers=2, max_term=2, values=1, script=("timeout 1", "request 1", "timeout 2")
+    ),
+    "restart_with_entries": replace(ONE_LEADER, restarts=True),
+    "follower_commit": replace(ONE_LEADER, max_log=2, max_entries=2),
+    "contested_election": Bounds(max_log=0, script=("timeout 1", "timeout 2")),
+    "snapshot_installed": Bounds(
+        values=1, snapshots=True, script=("timeout 1", "request 1", "compact 1", "heartbeat 1")
+    ),
+    "read": replace(ONE_LEADER, reads="index"),
+    "lease_read": replace(ONE_LEADER, reads="lease"),
+}
+"""By a milestone that they must reach."""
 
 
-@pytest.mark.parametrize("bounds", BOUNDS)
-def test_every_step_of_the_core_obeys_every_rule(bounds: Bounds) -> None:
-    found = check(Setup(bounds=bounds, rules=True), means=Means(eager=True, forget=True))
-    assert found.exploration.verdict == "holds"
-    assert found.exploration.notes == []
+@pytest.mark.parametrize("milestone", BOUNDS)
+def test_every_step_of_the_core_obeys_every_rule(milestone: str) -> None:
+    setup = Setup(bounds=BOUNDS[milestone], rules=True)
+    found = check(setup, means=Means(eager=True, forget=True)).exploration
+    assert (found.verdict, found.notes) == ("holds", [])
+    assert milestone in found.reached
 
 
 @pytest.mark.parametrize("network", ["once", "fifo"])
@@ -403,7 +412,11 @@ def test_a_rule_that_is_stricter_than_raft_is_broken_by_the_core(rule_id: str) -
     rule = replace(RULES_BY_ID[rule_id], predicate=STRICTER[rule_id])
     disk: DiskKind = "async" if rule.group == "disk" else "sync"
     bounds = Bounds(
-        values=1, restarts=rule.group == "restart", disk=disk, snapshots=rule.group == "snapshot"
+        values=1,
+        only_timeout=(1,),
+        restarts=rule.group == "restart",
+        disk=disk,
+        snapshots=rule.group == "snapshot",
     )
     system = monitored_system(
         RaftNode(bounds), Replayable(), [RuleProperty(rule, StepChecker(bounds.servers))]

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
 from raft_ref import Entry, Log, NodeState, PersistentState
@@ -15,6 +14,7 @@ from spec.observation.observed_step import ObservedStep, observe
 from spec.observation.shared_log import Chain, Chains, SharedLog, differences
 from spec.rules import RULES
 from spec.rules.rule import Rule
+from tests.support.examples import for_all
 from tests.support.observed_steps import BREACHES
 
 ENTRIES = st.lists(st.builds(Entry, st.integers(1, 2), st.sampled_from("ab")), max_size=40)
@@ -35,7 +35,10 @@ def families(draw: st.DrawFn) -> tuple[list[Log], list[Chain]]:
     return logs, shared
 
 
-@given(families())
+FAMILIES = families()
+
+
+@for_all(FAMILIES)
 def test_a_chain_holds_what_the_log_holds(family: tuple[list[Log], list[Chain]]) -> None:
     for log, chain in zip(*family, strict=True):
         shared = SharedLog(chain)
@@ -47,7 +50,7 @@ def test_a_chain_holds_what_the_log_holds(family: tuple[list[Log], list[Chain]])
             assert chain.until(index).last_index == min(index, log.last_index)
 
 
-@given(families())
+@for_all(FAMILIES)
 def test_a_shared_log_stands_wherever_a_log_may(family: tuple[list[Log], list[Chain]]) -> None:
     logs, chains = family
     again = Chains()
@@ -67,7 +70,7 @@ def test_a_shared_log_stands_wherever_a_log_may(family: tuple[list[Log], list[Ch
             assert (shared == other) == (log == other) == (other == shared)
 
 
-@given(families())
+@for_all(FAMILIES)
 def test_two_meet_where_they_differ(family: tuple[list[Log], list[Chain]]) -> None:
     logs, chains = family
     for log, chain in zip(logs, chains, strict=True):

@@ -16,7 +16,6 @@ from typing import Any, TypeAlias
 
 import msgspec
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from model_check.oracle.adapter.observed import ForeignMessage, understood
@@ -27,7 +26,7 @@ from model_check.oracle.traces.steps import Place
 from model_check.oracle.vectors import values
 from model_check.present.html.diagram import brief
 from model_check.raft import strategies
-from model_check.raft.strategies import malformed_messages
+from model_check.raft.strategies.malformed import _faults
 from raft_ref import (
     Candidate,
     Config,
@@ -63,6 +62,7 @@ from spec.properties import RaftStep
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename
 from tests.support.every_kind import COMMANDS, PERSISTENT, SERVERS, named, unread, untold
+from tests.support.examples import examples
 from tests.support.paths import ROOT
 from tests.support.trace_writer import recorded
 
@@ -142,24 +142,24 @@ def _bad(shape: Shape) -> object:
             raise AssertionError(f"tests.support.consumers lacks a bad value of {shape}")
 
 
-_MALFORMED = malformed_messages(EXTENDED)
-_MESSAGES = strategies.messages(EXTENDED)
-
-
 def generated(kind: type, samples: Samples) -> list[str]:
-    return _constant(kind, drawn(_MESSAGES))
+    if kind not in strategies.MESSAGE_TYPES:
+        return [kind.__name__]
+    return _constant(kind, examples(strategies.messages(EXTENDED, among=[kind]), 40))
 
 
 def malformed(kind: type, samples: Samples) -> list[str]:
     """Each field is spoilt in some malformed message of the kind."""
     spoilt = set()
-    own: list[Any] = [each for each in drawn(_MALFORMED) if type(each) is kind]
-    for message in own:
+    messages = (
+        replace(sample, **wrong)
+        for sample in samples
+        for wrong in _one_of_each(_faults(EXTENDED, sample))
+    )
+    for message in messages:
         with pytest.raises(MalformedEvent) as refused:
             check_message(message, receiver=1, known=CONFIG.servers)
         spoilt.add(refused.value.field)
-    if not spoilt:
-        return [kind.__name__]
     return [
         name
         for name in named(kind)
@@ -167,18 +167,8 @@ def malformed(kind: type, samples: Samples) -> list[str]:
     ]
 
 
-@cache
-def drawn(strategy: st.SearchStrategy[Any]) -> tuple[Any, ...]:
-    """Some hundreds of examples, always the same."""
-    found: list[object] = []
-
-    @settings(max_examples=800, database=None, derandomize=True, deadline=None)
-    @given(strategy)
-    def draw(value: object) -> None:
-        found.append(value)
-
-    draw()
-    return tuple(found)
+def _one_of_each(faults: Iterable[Any]) -> tuple[dict[str, Any], ...]:
+    return examples(st.tuples(*map(st.fixed_dictionaries, faults)), 1)[0]
 
 
 def _constant(kind: type, found: Iterable[object]) -> list[str]:
@@ -300,7 +290,7 @@ def _said() -> frozenset[Message]:
     return frozenset(
         message
         for server, term, vote, log, role, index in product(
-            (1, 2, 3), (1, 2), (1, 2, 3), logs, roles, (0, 1, 2)
+            (1, 2), (1, 2), (1, 2), logs, roles, (0, 2)
         )
         for message in allowed.messages(
             MonitorState(

@@ -31,7 +31,6 @@ from tests.spec.test_most_general import (
     BASIC_GUARDS,
     BEFORE,
     KNOWING,
-    QUICK,
     SERVERS,
     WORLD,
     all_states,
@@ -94,7 +93,7 @@ def test_a_reply_lets_a_server_do_no_more_than_a_timeout(message: Message) -> No
             assert allowed(guards, before, Receive(reply)) <= by_itself
 
 
-@pytest.mark.parametrize("rule_id", [rule.id for rule in SAFETY_RULES if rule.id not in QUICK])
+@pytest.mark.parametrize("rule_id", [rule.id for rule in SAFETY_RULES])
 def test_what_is_known_of_the_need_for_each_rule(rule_id: str) -> None:
     found, kept = find_need(RULES_BY_ID[rule_id]), run_without(RULES_BY_ID[rule_id])
     assert found.is_as_known

@@ -10,11 +10,16 @@ from raft_ref import (
 )
 from raft_ref.types import Reads, WaitingRead
 from tests.spec.test_every_field import AS_STATE
-from tests.support.consumers import EXTENDED, drawn
+from tests.support.consumers import EXTENDED
 from tests.support.every_kind import (
     EVENTS,
     OUTPUTS,
 )
+from tests.support.examples import examples
+
+
+def drawn(strategy):
+    return examples(strategy, 800)
 
 
 def test_strategies_vary_every_field() -> None:
