@@ -101,6 +101,7 @@ CHANGED: dict[str, Adaptation] = {
         compare="check_pair",
         survey="check_global",
     ),
+    "model_check.kernel.monitor:PropertyMonitor": renamed_methods(seen="visible_step"),
     "model_check.kernel.node:Node": renamed_methods(
         foresee="prefetch", is_outdated="is_dead_message"
     ),

@@ -166,8 +166,9 @@ class _Finder:
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         if not _is_old_module(name):
             return None
-        is_package = any(each.startswith(f"{name}.") for each in moves.MOVED) or (
-            _only_moved(name) and hasattr(import_module(moves.present_modules(name)[0]), "__path__")
+        homes = map(moves.spec_of, moves.present_modules(name) if _only_moved(name) else ())
+        is_package = any(each.startswith(f"{name}.") for each in moves.MOVED) or any(
+            home and home.submodule_search_locations for home in homes
         )
         return ModuleSpec(name, _Finder, is_package=is_package)  # type: ignore[arg-type]
 

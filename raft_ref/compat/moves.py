@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from importlib import import_module
-from importlib.machinery import PathFinder
+from importlib.machinery import ModuleSpec, PathFinder
 from typing import NamedTuple, TypeAlias
 
 Homes: TypeAlias = str | tuple[str, ...]
@@ -57,14 +57,17 @@ def _parsed(home: str) -> Home:
 
 
 def exists(name: str) -> bool:
-    """Whether a module is one of the present release. Imports the packages above it."""
+    """Whether a module is one of the present release."""
+    return "." not in name or spec_of(name) is not None
+
+
+def spec_of(name: str) -> ModuleSpec | None:
+    """The spec of a present submodule; None if there is none. Imports the packages above it."""
     parent = name.rpartition(".")[0]
-    if not parent:
-        return True
     path = getattr(import_module(parent), "__path__", None) if exists(parent) else None
     found = PathFinder.find_spec(name, path) if path else None
     # A clone that was updated keeps the folders of old packages, with their bytecode.
-    return found is not None and found.origin is not None
+    return found if found is not None and found.origin is not None else None
 
 
 def present_modules(old: str) -> list[str]:

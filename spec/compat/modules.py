@@ -17,7 +17,7 @@ MOVED: dict[str, Homes] = {
         "spec.properties.figure_3: RaftStep Leadership ElectionSafety LeaderAppendOnly LogMatching "
         "CommittedEntry Elected=ElectedLeader Reign=CommitHistory LeaderCompleteness Applied "
         "StateMachineSafety",
-        "spec.renaming: rename_entry=rename rename_log=rename",
+        "spec.compat.signatures: rename_entry rename_log",
         "spec.properties.auxiliary: MonotonicTerm VoteOncePerTerm CommitStability",
     ),
     "spec.property_forms": "spec.property_forms: Happening=Observable",
