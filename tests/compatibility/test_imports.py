@@ -1,0 +1,175 @@
+"""Old import paths give the present objects, and tell the caller where these are."""
+
+import copy
+import sys
+import warnings
+from importlib import import_module
+from types import ModuleType
+
+import pytest
+
+import model_check
+import spec
+from raft_ref.compat import imports, moves
+from raft_ref.compat.changes import renamed_keywords
+from tests.compatibility.programs import old_forms_allowed
+from tests.compatibility.surface import PACKAGES
+
+
+def run(program):
+    """The names that a program defines, and its warnings, which must all point at it."""
+    names = {}
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        exec(compile(program, "program.py", "exec"), names)  # noqa: S102
+    assert {(each.category, each.filename) for each in caught} <= {
+        (DeprecationWarning, "program.py")
+    }
+    return names, [str(each.message) for each in caught]
+
+
+@pytest.fixture(autouse=True)
+def _no_old_module_is_imported():
+    for name, module in [*sys.modules.items()]:
+        is_alias = name.partition(".")[0] in PACKAGES and module.__name__ != name
+        if is_alias or isinstance(module, imports._StandIn):
+            package, _, own = name.rpartition(".")
+            del sys.modules[name]
+            if package in sys.modules:
+                vars(sys.modules[package]).pop(own, None)
+
+
+@pytest.mark.parametrize(
+    ("old", "present"),
+    [
+        ("model_check.system.Node", "model_check.kernel.node.Node"),
+        ("model_check.system.System", "model_check.kernel.system.System"),
+        ("model_check.watch.PropertyWatch", "model_check.kernel.monitor.PropertyMonitor"),
+        ("model_check.check.Setup", "model_check.raft.check.Setup"),
+        ("model_check.mutants.MUTANTS", "model_check.raft.mutants.MUTANTS"),
+        ("model_check.raft.Bounds", "model_check.raft.bounds.Bounds"),
+        ("raft_ref.types.Config", "raft_ref.config.Config"),
+        ("raft_ref.cluster.server.Server", "raft_ref.cluster.server.server.Server"),
+        ("spec.rules.vote_once", "spec.rules.vote.vote_once"),
+    ],
+)
+def test_an_old_name_is_the_present_object(old, present):
+    module, _, name = old.rpartition(".")
+    names, messages = run(f"from {module} import {name}")
+    home, _, now = present.rpartition(".")
+    assert names[name] is getattr(import_module(home), now)
+    assert messages[-1] == f"{old} is deprecated: use {present}"
+
+
+@pytest.mark.parametrize(
+    ("old", "present"),
+    [
+        ("spec.forms", "spec.property_forms"),
+        ("raft_ref.cluster.processes", "raft_ref.cluster.io.local_cluster"),
+        ("model_check.mutants.persistence", "model_check.raft.mutants.persistence"),
+    ],
+)
+def test_a_module_that_only_moved_is_the_present_module(old, present):
+    names, messages = run(f"import {old} as module")
+    assert names["module"] is import_module(present)
+    assert messages[-1] == f"the module {old} is deprecated: use {present}"
+
+
+def test_an_old_package_gives_the_old_form_of_its_submodule():
+    import_module("model_check.raft.mutants.mutant")
+    names, _ = run("from model_check.mutants import mutant\nkind = mutant.Kind")
+    assert names["kind"] is import_module("model_check.raft.mutants.mutant").MutantKind
+
+
+def test_all_names_of_an_old_module_can_be_imported_at_once():
+    names, _ = run("from model_check.system import *")
+    assert {"Node", "Watch", "System", "Occur"} <= names.keys()
+
+
+@pytest.mark.parametrize(
+    ("program", "error"),
+    [
+        ("import model_check.nothing", ModuleNotFoundError),
+        ("import model_check.mutants.nothing", ModuleNotFoundError),
+        ("from model_check.system import Nothing", ImportError),
+        ("from model_check.raft import Nothing", ImportError),
+    ],
+)
+def test_what_no_release_had_is_missing(program, error):
+    with pytest.raises(error, match="othing"):
+        run(program)
+
+
+@pytest.mark.parametrize(("name", "other"), [("explore", "Budget"), ("check", "Setup")])
+@pytest.mark.parametrize("is_module_first", [True, False])
+def test_an_old_module_and_the_function_of_its_name_both_work(name, other, is_module_first):
+    function = getattr(model_check, name)
+    lines = [f"import model_check.{name}", f"from model_check import {name} as exported"]
+    names, _ = run("\n".join(lines if is_module_first else lines[::-1]))
+    assert names["exported"] is getattr(model_check, name) is function
+    assert getattr(function, name) is function
+    assert getattr(function, other) is getattr(sys.modules[function.__module__], other)
+
+
+def test_main_of_the_command_line_is_a_module_and_a_function(monkeypatch):
+    names, messages = run("from model_check.cli import main")
+    assert (names["main"], messages) == (sys.modules["model_check.cli.main"], [])
+    monkeypatch.setattr(names["main"], "main", lambda: "called")
+    names, messages = run("from model_check.cli import main\nresult = main()")
+    assert names["result"] == "called"
+    assert "use model_check.cli.main.main()" in messages[0]
+
+
+def test_a_package_is_copied_and_pickled_by_its_name():
+    assert copy.deepcopy(spec) is spec
+
+
+def test_every_row_leads_to_what_it_lists():
+    for old in moves.MOVED:
+        assert moves.present_modules(old) or moves.exists(old), old
+        for home in moves.homes_of(old):
+            assert moves.exists(home.module) or moves.present_modules(home.module), home
+            assert [name for name in home.names if moves.find(old, name) is None] == [], old
+
+
+@pytest.mark.parametrize("package", PACKAGES)
+def test_every_change_has_found_its_class_or_function(package):
+    for place in import_module(f"{package}.compat.signatures").CHANGED:
+        module, _, name = place.partition(":")
+        homes = [each for each in moves.successors(module) if moves.exists(each)]
+        values = [(each, vars(import_module(each)).get(name)) for each in homes]
+        assert any(value and getattr(value, "__module__", at) == at for at, value in values), place
+
+
+@pytest.fixture
+def moving(tmp_path, monkeypatch):
+    """The package ``moving``, in which ``first.inner`` became ``second.inner``, then ``third``."""
+    for folder in ("moving", "moving/third"):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "__init__.py").touch()
+    (tmp_path / "moving/third/inner.py").write_text("def new(value):\n    return value")
+    (tmp_path / "moving/first/__pycache__").mkdir(parents=True)  # as git leaves it
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(moves, "MOVED", {})
+    monkeypatch.setattr(imports, "_CHANGED", {})
+    import_module("moving")
+    rows = {
+        "moving.first": "moving.second",
+        "moving.first.inner": "moving.second.inner: * old=new",
+        "moving.second": "moving.third",
+    }
+    imports.keep("moving", rows, {"moving.second.inner:new": renamed_keywords({"was": "value"})})
+    yield
+    for name in [each for each in sys.modules if each.partition(".")[0] == "moving"]:
+        del sys.modules[name]
+
+
+@pytest.mark.usefixtures("moving")
+def test_a_module_that_moves_again_needs_one_more_row():
+    names, messages = run("from moving.first.inner import old\nresult = old(was=7)")
+    assert names["result"] == 7
+    assert "moving.first.inner.old is deprecated: use moving.third.inner.new" in messages
+    assert not any("second" in each for each in messages)
+    with old_forms_allowed():
+        module = import_module("moving.second.inner")
+    assert type(module) is ModuleType
+    assert module is sys.modules["moving.third.inner"]
