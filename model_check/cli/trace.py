@@ -14,6 +14,7 @@ import click
 from model_check.cli.options import deadline_of, files_argument, json_option, max_seconds_option
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.profile_option import profile_option
+from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import EVENT_NAMES, Claims
@@ -99,6 +100,8 @@ def trace_command(
         verdict = judge_trace(
             trace, chosen, deadline, lambda done: update(f"{done:,} of {steps:,} steps checked")
         )
+        if not incomplete:
+            verdict = with_note_on_claims(verdict, deadline)
     if write_json(trace_report(verdict, paths, trace_format), json_path):
         click.echo("\n".join(_lines(verdict)))
     return EXIT_CODES[verdict.verdict]
@@ -136,6 +139,7 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
         yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
     for place in trace.torn:
         yield f"note: {place} is cut off in the middle, and was left out"
+    yield from (f"note: {each}" for each in trace.notes)
     if verdict.potential_violations:
         claims = trace.claims_of(verdict.potential_violations[0].step.server)
         yield f"note: {_how_to_settle(trace, claims)}; see spec/formats/trace_format.md"

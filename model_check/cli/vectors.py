@@ -88,9 +88,12 @@ def vectors_command(
 def check_command(*, directory: Path, json_path: Path | None) -> int:
     """Check the suite in DIR, within its own bounds.
 
-    Exit codes: 0 the core answers each case as the suite says, and this version would write the
-    same files; 1 something differs; 2 usage or malformed input.
+    The core must answer each case as the suite says, and this version must write the same files.
+    Of a suite that an earlier release wrote, the contents are checked instead of the bytes.
+
+    Exit codes: 0 it holds; 1 something differs; 2 usage or malformed input.
     """
+    from model_check.compat.files.vectors import check_earlier_suite, release_of
     from model_check.oracle.vectors.check import check_suite
 
     require_writable(json_path)
@@ -100,10 +103,15 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
     except NoSuite as error:
         raise click.ClickException(f"{directory} holds no suite: {error}") from None
     prepare_explorer()
+    release = release_of(written)
     with live_progress(STARTING) as on_progress:
-        problems = check_suite(written, on_progress)
+        if release is None:
+            problems = check_suite(written, on_progress)
+        else:
+            problems = check_earlier_suite(written, release, on_progress)
     seconds = time.monotonic() - started
-    _show(vectors_report(directory, written.files, written.texts, problems, seconds), json_path)
+    report = vectors_report(directory, written.files, written.texts, problems, seconds)
+    _show(msgspec.structs.replace(report, release=release and release.commit), json_path)
     return 1 if problems else 0
 
 
@@ -114,9 +122,12 @@ def _show(report: VectorsReport, json_path: Path | None) -> None:
 
 def _summary(report: VectorsReport) -> Iterator[str]:
     problems = report.problems
+    whole = "would write the same bytes"
+    if report.release is not None:
+        whole = f"the suite, of release {report.release}, covers its bounds"
     yield {
         "written": f"written: a suite of vectors, in {report.directory}",
-        "holds": "holds: the core answers each case as it says, and would write the same bytes",
+        "holds": f"holds: the core answers each case as it says, and {whole}",
         "differs": f"differs: {len(problems):,} problems",
     }[report.verdict]
     bounds = msgspec.to_builtins(report.bounds)

@@ -21,6 +21,7 @@ import msgspec
 from msgspec import UNSET, Meta, Struct
 from msgspec.inspect import DataclassType, StructType, multi_type_info
 
+from model_check.compat.files.report_fields import DEPRECATED_FIELDS
 from model_check.linearizability.format import AnyOperationLine
 from model_check.oracle.adapter.protocol import MESSAGE_FIELDS, AnyReply
 from model_check.oracle.adapter.requests import AnyRequest
@@ -183,6 +184,7 @@ def schema_text(name: str) -> str:
     )
     for record in _records(multi_type_info((*members, *parts)), set()):
         _complete(definitions[record.__name__], record)
+    _add_deprecated(definitions)
     schema = {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": title,
@@ -228,6 +230,22 @@ def _complete(definition: dict[str, Any], record: type) -> None:
         definition["required"] = [name for name in properties if name not in omitted]
         for each in properties.values():
             each.pop("default", None)
+
+
+def _add_deprecated(definitions: dict[str, Any]) -> None:
+    """Add the fields that are written only for the scripts of earlier releases."""
+    for fields in DEPRECATED_FIELDS:
+        if fields.part not in definitions:
+            continue
+        properties = definitions[fields.part]["properties"]
+        for name, value in fields.constants.items():
+            properties[name] = {"const": value, "deprecated": True}
+        for name, source in fields.copies.items():
+            *parents, last = source.split(".")
+            owner = properties
+            for parent in parents:
+                owner = definitions[owner[parent]["$ref"].rpartition("/")[2]]["properties"]
+            properties[name] = owner[last] | {"description": f"Use `{source}`.", "deprecated": True}
 
 
 @cache

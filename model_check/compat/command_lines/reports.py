@@ -19,7 +19,7 @@ _COMMANDS = {
 
 
 def in_old_terms(report: dict[str, Any]) -> dict[str, Any]:
-    """``report`` with the values and fields that a script for the old command line reads."""
+    """``report`` with the values that a script for the old command line reads."""
     command = report["command"]
     old = report | {"command": _COMMANDS.get(command, command)}
     if command == "rules necessary":
@@ -27,7 +27,4 @@ def in_old_terms(report: dict[str, Any]) -> dict[str, Any]:
             each | {"need": "hygiene"} if each["need"] == "redundant" else each
             for each in report["rules"]
         ]
-    if command == "bench cluster":
-        ours = {"system": "raft-ref", "times_ours": 1.0}
-        old["measurements"] = [each | ours for each in report["measurements"]]
     return old

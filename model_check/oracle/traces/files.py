@@ -8,12 +8,14 @@ from __future__ import annotations
 import gzip
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import Literal, TypeAlias, assert_never
 
 import click
 import msgspec
 
+from model_check.compat.files.traces import upgraded_lines
 from model_check.oracle.traces.etcd.reader import read as read_etcd
 from model_check.oracle.traces.native.reader import read as read_native
 from model_check.oracle.traces.steps import Place, Trace, TraceError
@@ -29,39 +31,38 @@ def read_trace(paths: Sequence[Path], trace_format: TraceFormat) -> Trace:
         OSError: if a file cannot be read.
     """
     torn: list[Place] = []
-    lines = _placed(paths, torn)
+    notes: list[str] = []
+    files = [_placed(path, str(path) if len(paths) > 1 else "", torn) for path in paths]
     match trace_format:
         case "etcd":
-            trace = read_etcd(lines)
+            trace = read_etcd(chain(*files))
         case "raft-ref":
             try:
-                trace = read_native(lines)
+                trace = read_native(upgraded_lines(files, notes))
             except TraceError as error:
-                if any(b'"nid"' in line for _, line in _placed(paths[:1], [])):
+                if any(b'"nid"' in line for _, line in _placed(paths[0], "", [])):
                     raise TraceError(f"{error} (or is it --format etcd?)") from None
                 raise
         case _:
             assert_never(trace_format)
-    return replace(trace, torn=tuple(torn))
+    return replace(trace, torn=tuple(torn), notes=tuple(notes))
 
 
-def _placed(paths: Sequence[Path], torn: list[Place]) -> Iterator[tuple[Place, bytes]]:
-    """The lines of all files. Those that are cut off are left out, and their places are added to
-    ``torn``."""
-    for path in paths:
-        file = str(path) if len(paths) > 1 else ""
-        place = Place(0, file)
-        try:
-            for number, line in enumerate(_lines(path), start=1):
-                place = Place(number, file)
-                if number > 1 and _is_torn(line):
-                    torn.append(place)
-                else:
-                    yield place, line
-        except EOFError:  # the compressed data ends early, in the next line
-            torn.append(replace(place, number=place.number + 1))
-        except gzip.BadGzipFile:
-            raise TraceError(f"{path} is not compressed with gzip, as its name says") from None
+def _placed(path: Path, file: str, torn: list[Place]) -> Iterator[tuple[Place, bytes]]:
+    """The lines of a file, whose name in places is ``file``. A line that is cut off is left out,
+    and its place is added to ``torn``."""
+    place = Place(0, file)
+    try:
+        for number, line in enumerate(_lines(path), start=1):
+            place = Place(number, file)
+            if number > 1 and _is_torn(line):
+                torn.append(place)
+            else:
+                yield place, line
+    except EOFError:  # the compressed data ends early, in the next line
+        torn.append(replace(place, number=place.number + 1))
+    except gzip.BadGzipFile:
+        raise TraceError(f"{path} is not compressed with gzip, as its name says") from None
 
 
 def _lines(path: Path) -> Iterable[bytes]:

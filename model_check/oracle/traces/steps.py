@@ -342,6 +342,8 @@ class Trace:
     """Whether all lines before a read in its file show what happened before the read began."""
     joining: frozenset[NodeId] = frozenset()
     """The servers that have steps in the trace, and are no members at first."""
+    notes: tuple[str, ...] = ()
+    """Remarks on how it was read, as sentences."""
 
     @property
     def listed(self) -> frozenset[NodeId]:

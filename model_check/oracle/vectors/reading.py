@@ -88,12 +88,13 @@ def read_traces(directory: Path) -> Iterator[tuple[str, int, tuple[RaftAction, .
     """
     for case in _parse(TRACE_FILE, _read(directory / TRACE_FILE), TraceCaseFile).cases:
         try:
-            yield case.id, len(case.configs), _run_of(case)
+            yield case.id, len(case.configs), run_of(case)
         except CodecError as error:
             raise NoSuite(f"{TRACE_FILE}: {case.id}: {error}") from None
 
 
-def _run_of(case: TraceCase) -> tuple[RaftAction, ...]:
+def run_of(case: TraceCase) -> tuple[RaftAction, ...]:
+    """The actions of a trace case."""
     return tuple(_action_of(each.node, decode_event(data_of(each.event))) for each in case.actions)
 
 

@@ -8,6 +8,7 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta
 
+from model_check.compat.files.check_reports import upgraded_report
 from model_check.kernel.explore import Verdict
 from model_check.present.json.report import (
     BoundsPart,
@@ -172,6 +173,7 @@ def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction]]:
     Raises:
         ReportError: if ``text`` is not such a report, or reports no violation.
     """
+    text = upgraded_report(text)
     try:
         findings = msgspec.json.decode(text, type=_Findings).findings
         if findings == []:

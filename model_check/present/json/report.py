@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias, TypeVar, g
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from model_check.compat.files.report_fields import add_deprecated_fields
 from model_check.kernel.explore import Beam, Exploration
 from model_check.kernel.node import M
 from model_check.raft.bounds import OF_THE_CORE, Bounds
@@ -56,7 +57,9 @@ def part_from(kind: type[P], source: object, **others: object) -> P:
 
 def as_json(report: Report, change: Callable[[dict[str, Any]], dict[str, Any]] = dict) -> str:
     """``report`` as JSON text, after a ``change`` of its data."""
-    data = change(msgspec.to_builtins(report, enc_hook=msgspec.json.decode))  # for `msgspec.Raw`
+    data = msgspec.to_builtins(report, enc_hook=msgspec.json.decode)  # for `msgspec.Raw`
+    add_deprecated_fields(data)
+    data = change(data)
     return json.dumps(data, indent=2) + "\n"  # escapes lone surrogates, such as those of file names
 
 

@@ -123,6 +123,8 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
     inconclusive: InconclusivePart | None
     potential_violations: Sequence[PotentialViolationPart]
     """These steps are not among those that Raft allows, and violate nothing for certain."""
+    notes: Sequence[str]
+    """Remarks on how the trace was read, as sentences."""
 
 
 def trace_report(
@@ -150,6 +152,7 @@ def trace_report(
         violation=None if verdict.violation is None else _violation(verdict.violation),
         inconclusive=None if verdict.inconclusive is None else _inconclusive(verdict.inconclusive),
         potential_violations=[_potential_violation(each) for each in verdict.potential_violations],
+        notes=trace.notes,
     )
 
 

@@ -34,6 +34,8 @@ class VectorsReport(Report, frozen=True, kw_only=True):
     problems: Sequence[Problem]
     """Empty if the suite was written."""
     seconds: Duration
+    release: str | None = None
+    """The earlier release that wrote the suite; its contents were checked, not its bytes."""
 
 
 def vectors_report(

@@ -13,6 +13,8 @@ from typing import Generic, Literal, TypeVar
 from model_check.kernel.deadline import INTERRUPT, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
 from model_check.kernel.monitor import TOTALITY
+from model_check.oracle.play.campaign import Campaign
+from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.studies.ladder.detection import Detection, detection
 from model_check.studies.ladder.rungs import Rung, SubjectKind
@@ -56,6 +58,8 @@ class RungResult(Generic[F]):
     reached: Mapping[str, int] = field(default_factory=dict)
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     seconds: float = 0.0
+    source: CheckResult | Campaign | None = None
+    """The exploration of a core, or the campaign, that these figures are from."""
 
 
 class Subject(ABC, Generic[F]):

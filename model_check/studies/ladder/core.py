@@ -84,6 +84,7 @@ class CoreSubject(Subject[CheckResult]):
             incomplete=found.stopped_by and f"stopped by {found.stopped_by}",
             size=found.states,
             reached=found.reached,
+            source=result,
         )
 
     def obeys(self, finding: CheckResult, profile: Profile) -> bool:

@@ -112,7 +112,8 @@ class ForeignSubject(Subject[Finding]):
                 setup, replace(rung.plan, workers=self.workers), deadline=deadline
             )
             result = _result(rung, played, played.stopped_by)
-            return replace(result, size=played.progress.steps, reached=played.progress.reached)
+            progress = played.progress
+            return replace(result, size=progress.steps, reached=progress.reached, source=played)
         means = Means(workers=self.workers, eager=setup.space.network == "replayable")
         table = self.tables / f"{rung.bounds.servers}-{len(rung.bounds.initial_voters)}.sqlite"
         explored = conform(setup, Budget(deadline=deadline), means, table)
