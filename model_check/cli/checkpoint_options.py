@@ -9,7 +9,12 @@ from typing import Any, TypeVar
 import click
 
 from model_check.cli.options import DurationOption, given, refuse, with_options
-from model_check.kernel.checkpoints import DEFAULT_INTERVAL, Checkpoints, read_manifest
+from model_check.kernel.checkpoints import (
+    DEFAULT_INTERVAL,
+    Checkpoints,
+    UntrustedCheckpoint,
+    read_manifest,
+)
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import COMPILED_ENGINES, Means
 from model_check.raft.option import options_of
@@ -49,7 +54,10 @@ def checkpoint_options(command: _F) -> _F:
 def _resume(context: click.Context, _option: object, directory: Path | None) -> Path | None:
     """Let a checkpoint set the defaults of the options that say what is explored."""
     if directory is not None:
-        manifest = read_manifest(directory)
+        try:
+            manifest = read_manifest(directory)
+        except UntrustedCheckpoint:
+            return directory  # see `_require_bounds`
         saved = dict(manifest.subject)
         for name in options_of(Bounds):
             if isinstance(saved.get(name), list):
@@ -74,4 +82,18 @@ def checkpoints_from(context: click.Context, means: Means) -> Checkpoints | None
         refuse(given(context, ["checkpoint", "resume"]), "needs --engine compiled or ray")
     if new is not None and old is not None and new.resolve() != old.resolve():
         refuse(["--resume"], "keeps saving in its own directory: leave out --checkpoint")
+    if old is not None:
+        _require_bounds(context, old)
     return Checkpoints(old or new, every, resume=old is not None)
+
+
+def _require_bounds(context: click.Context, directory: Path) -> None:
+    """A search whose settings are lost must not start again with the defaults, and then hold."""
+    try:
+        read_manifest(directory)
+    except UntrustedCheckpoint as error:
+        if not given(context, [*options_of(Bounds), "mutant"]):
+            raise click.UsageError(
+                f"{error}; to start the search again, repeat its options beside --resume, with at "
+                "least one bound"
+            ) from None

@@ -24,10 +24,17 @@ from typing import Any, NamedTuple
 FORMAT = 1
 MANIFEST = "checkpoint.json"
 DEFAULT_INTERVAL = 600.0
+OF_CODE = ("the version of ", "the digest of ")
+_BEGINNING = b'{\n "format":'
+"""Of every manifest, so that a damaged one is told from another file of its name."""
 
 
 class CheckpointError(Exception):
     """A checkpoint cannot be written or resumed. The message says which, and why."""
+
+
+class UntrustedCheckpoint(CheckpointError):
+    """A checkpoint is damaged, or of other code. Its search can only start again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +50,11 @@ class Checkpoints:
     """The settings of the search, as JSON values by name. It is only resumed with the same ones.
 
     Any change of the system that affects the part explored so far is noticed without them, but
-    cannot be named. The exception is a change of a global property."""
+    cannot be named. The exception is a change of a global property.
+
+    Names that begin as one of `OF_CODE` identify the code, not a setting."""
+    restart: bool = False
+    """Whether a search that is not resumed replaces the checkpoint in ``directory``."""
 
 
 class Extent(NamedTuple):
@@ -81,42 +92,56 @@ def read_log(path: Path, valid: Extent, chunk_size: int = 1 << 20) -> Iterator[b
     """The valid part of a log, in chunks.
 
     Raises:
-        CheckpointError: if it is damaged, which may show only after the last chunk.
+        UntrustedCheckpoint: if it is damaged, which may show only after the last chunk.
     """
+    if not path.exists():
+        raise UntrustedCheckpoint(f"{path} is missing")
     checksum = 0
     with reporting("read", path), path.open("rb") as file:
         if path.stat().st_size < valid.size:
-            raise CheckpointError(f"{path} is damaged: it has fewer than {valid.size:,} bytes")
+            raise UntrustedCheckpoint(f"{path} is damaged: it has fewer than {valid.size:,} bytes")
         for start in range(0, valid.size, chunk_size):
             chunk = file.read(min(chunk_size, valid.size - start))
             checksum = zlib.crc32(chunk, checksum)
             yield chunk
     if checksum != valid.checksum:
-        raise CheckpointError(f"{path} is damaged: its checksum is wrong")
+        raise UntrustedCheckpoint(f"{path} is damaged: its checksum is wrong")
 
 
 def read_manifest(directory: Path) -> Manifest:
     """The manifest of the checkpoint in ``directory``.
 
     Raises:
-        CheckpointError: if there is none, it is damaged, or it has another format.
+        CheckpointError: if there is none.
+        UntrustedCheckpoint: if it is damaged, or has another format.
     """
     path = directory / MANIFEST
     with reporting("read", path):
         if not path.exists():
             raise CheckpointError(f"there is no checkpoint in {directory}")
         text = path.read_bytes()
+    if not _is_manifest(text):
+        raise CheckpointError(f"{path} is another file than the manifest of a checkpoint")
     try:
         found = json.loads(text)
         if found["format"] != FORMAT:
-            raise CheckpointError(f"{path} has format {found['format']}, not {FORMAT}")
+            raise UntrustedCheckpoint(f"{path} has format {found['format']}, not {FORMAT}")
         content = found["content"]
         if found["checksum"] != _checksum(content):
-            raise CheckpointError(f"{path} is damaged: its checksum is wrong")
+            raise UntrustedCheckpoint(f"{path} is damaged: its checksum is wrong")
         logs = {name: Extent(*each) for name, each in content.pop("logs").items()}
         return Manifest(**content, logs=logs)
-    except (ValueError, KeyError, TypeError):
-        raise CheckpointError(f"{path} is damaged: it does not describe a checkpoint") from None
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise UntrustedCheckpoint(f"{path} is damaged: it does not describe a checkpoint") from None
+
+
+def _is_manifest(text: bytes) -> bool:
+    """Whether ``text`` is a manifest of any format, or what is left of one."""
+    try:
+        found = json.loads(text)
+    except ValueError:
+        return _BEGINNING.startswith(text[: len(_BEGINNING)])
+    return isinstance(found, dict) and {"format", "checksum"} <= found.keys()
 
 
 @dataclass(slots=True)
@@ -161,7 +186,7 @@ def opened(checkpoints: Checkpoints, more: Mapping[str, object]) -> Iterator[Che
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise CheckpointError(f"another search is using {path}") from None
-            if not checkpoints.resume and (path / MANIFEST).exists():
+            if not (checkpoints.resume or checkpoints.restart) and (path / MANIFEST).exists():
                 raise CheckpointError(f"{path} already has a checkpoint: resume it, or remove it")
             fresh = Manifest(subject, checkpoints.every)
             saved = read_manifest(path) if checkpoints.resume else fresh
@@ -181,13 +206,19 @@ def reporting(verb: str, path: Path) -> Iterator[None]:
 
 
 def _require_same(path: Path, saved: Mapping[str, object], now: Mapping[str, object]) -> None:
-    differences = [
+    """A checkpoint for other settings is kept: it is the command that is mistaken."""
+    changed = [name for name in {**saved, **now} if saved.get(name) != now.get(name)]
+    of_code = [name for name in changed if name.startswith(OF_CODE)]
+    # Another version may have other settings.
+    known = saved.keys() & now.keys() if of_code else changed
+    settings = [name for name in changed if name in known and name not in of_code]
+    differences = "; ".join(
         f"{name} was {json.dumps(saved.get(name))}, and is now {json.dumps(now.get(name))}"
-        for name in {**saved, **now}
-        if saved.get(name) != now.get(name)
-    ]
+        for name in settings or of_code
+    )
     if differences:
-        raise CheckpointError(f"cannot resume {path}: {'; '.join(differences)}")
+        kind = CheckpointError if settings else UntrustedCheckpoint
+        raise kind(f"cannot resume {path}: {differences}")
 
 
 def _checksum(content: object) -> int:

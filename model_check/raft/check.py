@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from itertools import chain
 from typing import Literal, TypeAlias, cast, get_args
 
@@ -337,6 +338,7 @@ def _explore_system(
     # Imported here, since it takes a second that the reference engine need not spend.
     with interrupts_deferred():  # numba cannot be imported again after an interrupted import
         from model_check.kernel.engine import explorer, search
+        from model_check.kernel.restarting import resume_or_restart
 
     options = search.EngineOptions(
         workers=means.workers,
@@ -350,8 +352,10 @@ def _explore_system(
         require("ray")
         from model_check.kernel.distributed.explorer import explore as on_ray
 
-        return on_ray(system, budget, options, address=means.address, on_progress=on_progress)
-    return explorer.explore(system, budget, options, on_progress=on_progress)
+        run = partial(on_ray, system, budget, address=means.address, on_progress=on_progress)
+    else:
+        run = partial(explorer.explore, system, budget, on_progress=on_progress)
+    return resume_or_restart(run, options)
 
 
 def _explore_reduced(

@@ -76,7 +76,8 @@ def test_a_changed_core_and_version_are_named(
     assert run([*SAVE, "--core", f"{core}:step"]) == 4
     core.write_text("from raft_ref.node import step\n")
     monkeypatch.setattr(identity, "version", lambda package: "99")
-    assert run(["check", "--resume", "saved"]) == 2
-    complaint = capsys.readouterr().err
-    assert "the digest of saved_core.py was" in complaint
-    assert "the version of raft-ref was" in complaint
+    assert run(["check", "--resume", "saved", "--max-states", "5"]) == 4
+    note = " ".join(capsys.readouterr().out.split())
+    assert "the search was started again" in note
+    assert "the digest of saved_core.py was" in note
+    assert "the version of raft-ref was" in note

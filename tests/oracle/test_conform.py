@@ -293,13 +293,13 @@ def test_failures_are_kept_in_the_table(tmp_path: Path) -> None:
         assert (result.adapter_calls > 0) == calls
 
 
-def test_the_table_of_another_adapter_is_refused(tmp_path: Path) -> None:
+def test_a_table_is_refused_for_other_options_and_learnt_again_for_another_adapter(tmp_path: Path) -> None:
     table = tmp_path / "table"
     explore(TOY, SAFE, table=table)
     with pytest.raises(TableError, match="learnt with another options"):
         explore(TOY, SAFE, table=table, bug="crashes")
-    with pytest.raises(TableError, match="learnt with another adapter"):
-        explore(REFERENCE, SAFE, table=table)
+    notes = explore(REFERENCE, SAFE, table=table).exploration.notes
+    assert any("learnt with another adapter" in note for note in notes)
     table.write_text("no table at all, but long enough to be looked at as one" * 40)
     with pytest.raises(TableError, match="is not a table of steps"):
         explore(TOY, SAFE, table=table)

@@ -4,5 +4,6 @@ In reading order: `learner` fills a `table` with the steps of single servers, `f
 them the nodes of a system to explore, and `exploration` runs the whole check. It uses `confirm` to
 repeat a run on a new process, `potential_violations` and `witness` to find broken rules, and
 `escalation` to find what a broken rule leads to. `finding` is what it reports, `difference`
-describes replies that should be equal, and `replay` repeats a saved schedule.
+describes replies that should be equal, `replay` repeats a saved schedule. `table_file` keeps a
+table on disk.
 """

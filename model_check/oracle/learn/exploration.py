@@ -199,7 +199,7 @@ class _ConformanceCheck:
         if (ended := self._deadline.ended) is not None:
             self._found.stopped_by = self._found.stopped_by or ended
             self._found.verdict = verdict(self._found)
-        self._found.notes += _notes(self._table)
+        self._found.notes += [*self._table.notes, *_notes(self._table)]
         return self._conformance()
 
     def _confirm(self) -> None:

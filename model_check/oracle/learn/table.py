@@ -1,12 +1,11 @@
 """The steps of foreign servers that were learnt: what each event does in each state.
 
-A table can be kept in an SQLite file. Every step is written as soon as it is learnt, so an
+A table can be kept in a `table_file`. Every step is written as soon as it is learnt, so an
 interrupted exploration loses nothing, and the next one continues where it ended.
 """
 
 from __future__ import annotations
 
-import sqlite3
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -38,6 +37,8 @@ from model_check.oracle.adapter.protocol import (
 )
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
 from model_check.oracle.describe import describe_log
+from model_check.oracle.learn.table_file import StepRow, TableFile, UntrustedTable
+from model_check.oracle.learn.table_file import TableError as TableError
 from raft_ref import (
     Apply,
     NodeId,
@@ -49,14 +50,8 @@ from raft_ref import (
 from raft_ref.features import MEMBERSHIP, events_of
 from spec.describe import members_text
 
-TABLE_VERSION = "3"
-
 LocalEvent: TypeAlias = tuple[NodeId, ObservedState, ForeignEvent]
 """An event at a server, with the state of the server before it."""
-
-
-class TableError(ValueError):
-    """A file is not a table of this adapter; the message says what to do."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,8 +96,7 @@ class Table:
     """The steps of all servers, by state and event, and how each state was first reached.
 
     Raises:
-        TableError: if the file ``path`` is not a table, or is one of an adapter with another
-            ``identity``.
+        TableError: if the file ``path`` is not a table, or is one for other settings.
     """
 
     def __init__(self, init: InitOk, identity: Mapping[str, str], path: Path | None = None) -> None:
@@ -116,6 +110,15 @@ class Table:
         self.initial = tuple(
             observed_state(each.state, each.fingerprint, self._provided) for each in init.states
         )
+        self.notes: list[str] = []
+        """Remarks on the file, as sentences."""
+        self._forget()
+        self._file: TableFile | None = None
+        if path is not None:
+            self._open(TableFile(path, identity))
+
+    def _forget(self) -> None:
+        """Know only the initial states."""
         self._steps: dict[LocalEvent, LearntStep] = {}
         self._origins: dict[tuple[NodeId, ObservedState], LocalEvent | None] = dict.fromkeys(
             enumerate(self.initial, start=1)
@@ -125,9 +128,6 @@ class Table:
         }
         self._messages: dict[ForeignMessage, ForeignMessage] = {}
         self._row_of: dict[tuple[NodeId, ObservedState], int] = dict.fromkeys(self._origins, 0)
-        self._file: sqlite3.Connection | None = None
-        if path is not None:
-            self._open(path, {"version": TABLE_VERSION, **identity})
 
     @classmethod
     def of(cls, adapter: Adapter, cluster: Cluster, path: Path | None = None) -> Table:
@@ -211,29 +211,27 @@ class Table:
 
     def add(self, key: LocalEvent, learnt: EventReply | str) -> None:
         """Add a step: the reply to an event, or how the server failed on it."""
-        row = None
+        row = 0
         if self._file is not None:
             node, before, event = key
-            is_failure = isinstance(learnt, str)
-            written = (
+            row = self._file.add(
                 node,
                 self._row_of[node, before],
                 encode_local_event(node, event),
-                None if is_failure else msgspec.json.encode(learnt),
-                learnt if is_failure else None,
+                None if isinstance(learnt, str) else msgspec.json.encode(learnt),
+                learnt if isinstance(learnt, str) else None,
             )
-            row = self._file.execute(_INSERT, written).lastrowid
-        self._enter(key, learnt, row or 0)
+        self._enter(key, learnt, row)
 
     def save(self) -> None:
         """Commit all added steps to the file, if there is one."""
         if self._file is not None:
-            self._file.commit()
+            self._file.save()
 
     def close(self) -> None:
         """Save, and close the file."""
         if self._file is not None:
-            self._file.commit()
+            self._file.save()
             self._file.close()
             self._file = None
 
@@ -250,51 +248,31 @@ class Table:
 
     # --- the file ----------------------------------------------------------------------------
 
-    def _open(self, path: Path, identity: Mapping[str, str]) -> None:
+    def _open(self, file: TableFile) -> None:
         try:
-            self._file = sqlite3.connect(path)
-            self._file.executescript(_SCHEMA)
-            found = dict(self._file.execute("SELECT name, value FROM identity"))
-            if not found:
-                self._file.executemany("INSERT INTO identity VALUES (?, ?)", identity.items())
-                self._file.commit()
-                return
-            rows = self._file.execute("SELECT * FROM steps ORDER BY id").fetchall()
-        except sqlite3.Error as error:
-            raise TableError(f"{path} is not a table of steps: {error}") from None
-        for name in identity:
-            if found.get(name) != identity[name]:
-                raise TableError(
-                    f"{path} was learnt with another {name}: {found.get(name)!r}, not "
-                    f"{identity[name]!r}; use another file, or delete this one"
-                )
-        try:
-            self._load(rows)
-        except (AdapterProtocolError, KeyError) as error:
-            raise TableError(f"{path} is damaged: delete it ({error})") from None
+            try:
+                self._load(file.rows())
+            except UntrustedTable as reason:
+                self._forget()
+                file.begin_again()
+                self.notes.append(f"the table is learnt again, since {file.path} {reason}")
+        except BaseException:
+            file.close()
+            raise
+        self._file = file
 
-    def _load(self, rows: Sequence[tuple[int, int, int, str, bytes | None, str | None]]) -> None:
+    def _load(self, rows: Sequence[StepRow]) -> None:
         states = {(node, 0): state for node, state in enumerate(self.initial, start=1)}
-        for row, node, origin, event, reply, failure in rows:
-            key = node, states[node, origin], decode_local_event(event, self.servers)
-            self._enter(key, failure or decode_strictly(reply or b"", _EVENT_REPLIES), row)
-            states[node, row] = self._steps[key].state
+        try:
+            for row, node, origin, event, reply, failure in rows:
+                key = node, states[node, origin], decode_local_event(event, self.servers)
+                self._enter(key, failure or decode_strictly(reply or b"", _EVENT_REPLIES), row)
+                states[node, row] = self._steps[key].state
+        except (AdapterProtocolError, KeyError, TypeError) as error:
+            raise UntrustedTable(f"is damaged ({error})") from None
 
 
 _EVENT_REPLIES: msgspec.json.Decoder[AnyEventReply] = msgspec.json.Decoder(AnyEventReply)
-
-_SCHEMA = """
-CREATE TABLE IF NOT EXISTS identity (name TEXT PRIMARY KEY, value TEXT NOT NULL);
-CREATE TABLE IF NOT EXISTS steps (
-    id INTEGER PRIMARY KEY,
-    node INTEGER NOT NULL,
-    origin INTEGER NOT NULL,  -- the step that first led to the state before it; 0: the initial one
-    event TEXT NOT NULL,
-    reply BLOB,
-    failure TEXT
-);
-"""
-_INSERT = "INSERT INTO steps (node, origin, event, reply, failure) VALUES (?, ?, ?, ?, ?)"
 
 
 def _describe(state: ObservedState) -> str:
