@@ -12,7 +12,7 @@ A first line with neither ``unobserved`` nor claims is valid in both releases, a
 from __future__ import annotations
 
 from codecs import BOM_UTF8
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -21,28 +21,47 @@ import msgspec
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.traces.claims import STEP_NAMES, Claims
 from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.steps import Place, PlacedLines, TraceError
+from model_check.oracle.traces.steps import Place, PlacedLines, Trace, TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
 
 _IMPLIED = STEP_NAMES | {"send"}
-"""Not ``apply``: d06e224 did not ask for a line of every entry that is applied."""
 _BARE = frozenset({"format", "version", "servers"})
 _CLAIMS = ("complete", "synchronous", "chronological")
+_UNOBSERVED = (
+    '"unobserved" in the first line is deprecated, and with it APPLY-ORDER is not checked; claim '
+    '"complete" and "synchronous" instead'
+)
 
 
-def upgraded_lines(files: Sequence[Iterator[tuple[Place, bytes]]], notes: list[str]) -> PlacedLines:
-    """The lines of the files of one trace, with first lines of the present form.
+def read_upgraded(
+    files: Sequence[Iterator[tuple[Place, bytes]]], read: Callable[[PlacedLines], Trace]
+) -> Trace:
+    """The trace that ``read`` finds in the lines of ``files``, once they have the present form.
 
     Raises:
-        TraceError: if ``unobserved`` is not valid.
+        TraceError: if they are not a trace.
     """
     begun = [(first, rest) for rest in files if (first := next(rest, None)) is not None]
     found = [_object(line) for (_, line), _ in begun]
+    notes: list[str] = []
     headers = _agreed(found, notes)
-    for ((place, line), rest), header, before in zip(begun, headers, found, strict=True):
-        present = _with_claims(place, header)
-        yield place, line if present == before else msgspec.json.encode(present)
-        yield from map(_with_snapshot_term, rest) if "unobserved" in header else rest
+
+    def lines() -> PlacedLines:
+        for ((place, line), rest), header, before in zip(begun, headers, found, strict=True):
+            present = _with_claims(place, header)
+            yield place, line if present == before else msgspec.json.encode(present)
+            yield from map(_with_snapshot_term, rest) if "unobserved" in header else rest
+
+    trace = read(lines())
+    if "unobserved" not in headers[0]:
+        return replace(trace, notes=tuple(notes))
+    claims = {server: _as_in_d06e224(each) for server, each in trace.claims.items()}
+    return replace(trace, claims=claims, notes=(_UNOBSERVED,))
+
+
+def _as_in_d06e224(claims: Claims) -> Claims:
+    """That release did not ask for a line of every entry that is applied."""
+    return replace(claims, ignores_apply_order=True)
 
 
 def _object(line: bytes) -> dict[str, Any]:
@@ -106,7 +125,7 @@ def with_note_on_claims(verdict: TraceVerdict, deadline: Deadline) -> TraceVerdi
     is_bare = not is_newer and not any(each.complete or each.is_synchronous for each in claims)
     if verdict.verdict != "conforms" or not is_bare:
         return verdict
-    implied = dict.fromkeys(trace.names, Claims(_IMPLIED, is_synchronous=True))
+    implied = dict.fromkeys(trace.names, _as_in_d06e224(Claims(_IMPLIED, is_synchronous=True)))
     violation = judge_trace(replace(trace, claims=implied), verdict.profile, deadline).violation
     if violation is None:
         return verdict

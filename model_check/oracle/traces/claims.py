@@ -107,8 +107,8 @@ class Claims:
     is_synchronous: bool = False
     shows_commits: bool = False
     """Whether every step shows the commit index."""
-    applies_only_configurations: bool = False
-    """Whether the format has no lines for other applied entries, so that gaps mean nothing."""
+    ignores_apply_order: bool = False
+    """Whether the format need not show all applied entries, so that gaps mean nothing."""
 
     @property
     def has_all_sends(self) -> bool:

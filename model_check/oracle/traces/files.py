@@ -15,7 +15,7 @@ from typing import Literal, TypeAlias, assert_never
 import click
 import msgspec
 
-from model_check.compat.files.traces import upgraded_lines
+from model_check.compat.files.traces import read_upgraded
 from model_check.oracle.traces.etcd.reader import read as read_etcd
 from model_check.oracle.traces.native.reader import read as read_native
 from model_check.oracle.traces.steps import Place, Trace, TraceError
@@ -31,21 +31,20 @@ def read_trace(paths: Sequence[Path], trace_format: TraceFormat) -> Trace:
         OSError: if a file cannot be read.
     """
     torn: list[Place] = []
-    notes: list[str] = []
     files = [_placed(path, str(path) if len(paths) > 1 else "", torn) for path in paths]
     match trace_format:
         case "etcd":
             trace = read_etcd(chain(*files))
         case "raft-ref":
             try:
-                trace = read_native(upgraded_lines(files, notes))
+                trace = read_upgraded(files, read_native)
             except TraceError as error:
                 if any(b'"nid"' in line for _, line in _placed(paths[0], "", [])):
                     raise TraceError(f"{error} (or is it --format etcd?)") from None
                 raise
         case _:
             assert_never(trace_format)
-    return replace(trace, torn=tuple(torn), notes=tuple(notes))
+    return replace(trace, torn=tuple(torn))
 
 
 def _placed(path: Path, file: str, torn: list[Place]) -> Iterator[tuple[Place, bytes]]:

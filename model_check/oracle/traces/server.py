@@ -97,7 +97,7 @@ class TracedServer:
         if not claims.is_synchronous:
             profile = replace(profile, departures=(*profile.departures, VOTES_LATER))
         ignored = frozenset(claims.unjudged(trace.features))
-        if claims.applies_only_configurations:
+        if claims.ignores_apply_order:
             ignored, incomplete = ignored | {apply_order.id}, frozenset()
         features = trace.features | {"snapshots"}
         checker = RuleChecker(profile, incomplete=incomplete, ignored=ignored, features=features)

@@ -137,7 +137,7 @@ def _largest(result: Climb[CheckResult]) -> CheckResult:
     rungs = result.completed or result.results
     explored = (each.source for each in rungs if isinstance(each.source, CheckResult))
     empty = CheckResult(
-        Setup(Bounds()), "reference", Exploration(stopped_by=result.stopped_by), None
+        Setup(bounds=Bounds()), "reference", Exploration(stopped_by=result.stopped_by), None
     )
     return max(explored, key=lambda each: each.exploration.states, default=empty)
 

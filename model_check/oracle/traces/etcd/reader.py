@@ -58,9 +58,7 @@ class LoggedLine(Struct, frozen=True):
     event: EtcdEvent | UnsetType = UNSET
 
 
-_CLAIMS = replace(
-    ALL_CLAIMS, complete=ALL_CLAIMS.complete - {"apply"}, applies_only_configurations=True
-)
+_CLAIMS = replace(ALL_CLAIMS, complete=ALL_CLAIMS.complete - {"apply"}, ignores_apply_order=True)
 _LINE = msgspec.json.Decoder(LoggedLine)
 _BARE = msgspec.json.Decoder(EtcdEvent)
 
