@@ -31,12 +31,12 @@ TURNS = 5
 
 
 def election_runs(
-    servers: int, features: Collection[str], seed: int, batch: int
+    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
 ) -> list[list[RaftAction]]:
-    """The `BATCH` runs of this batch, always the same for the same ``seed``."""
+    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
     bounds = with_features(Bounds(servers=servers), features)
-    return [_ElectionRun(bounds, chance).generate() for _ in range(BATCH)]
+    return [_ElectionRun(bounds, chance).generate() for _ in range(count)]
 
 
 class _ElectionRun(PartitionedRun):

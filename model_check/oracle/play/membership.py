@@ -22,13 +22,13 @@ from raft_ref.features import MEMBERSHIP
 
 
 def membership_runs(
-    servers: int, voters: int, features: Collection[str], seed: int, batch: int
+    servers: int, voters: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
 ) -> list[list[RaftAction]]:
-    """The `BATCH` runs of this batch, always the same for the same ``seed``."""
+    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
     used = MEMBERSHIP.union(features) if MEMBERSHIP.isdisjoint(features) else features
     bounds = Bounds(servers=servers, voters=voters, max_term=99, max_rounds=99)
-    return [_MembershipRun(with_features(bounds, used), chance).generate() for _ in range(BATCH)]
+    return [_MembershipRun(with_features(bounds, used), chance).generate() for _ in range(count)]
 
 
 def random_members(servers: Sequence[NodeId], chance: random.Random, fewest: int = 1) -> Members:

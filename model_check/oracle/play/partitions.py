@@ -36,11 +36,11 @@ overtakes others, and that a server restarts."""
 
 
 def partitioned_runs(
-    servers: int, features: Collection[str], seed: int, batch: int
+    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
 ) -> list[list[RaftAction]]:
-    """The `BATCH` runs of this batch, always the same for the same ``seed``."""
+    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
-    cores = (Bounds(servers=servers, max_entries=chance.choice((1, 1, 3))) for _ in range(BATCH))
+    cores = (Bounds(servers=servers, max_entries=chance.choice((1, 1, 3))) for _ in range(count))
     return [PartitionedRun(with_features(bounds, features), chance).generate() for bounds in cores]
 
 

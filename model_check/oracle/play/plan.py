@@ -162,10 +162,10 @@ def runs_of(job: Job, servers: int) -> Sequence[Sequence[RaftAction]]:
         return job.runs
     voters = job.voters or servers
     if job.kind == "membership":
-        return membership_runs(servers, voters, job.features, job.seed, job.batch)[: job.walks]
+        return membership_runs(servers, voters, job.features, job.seed, job.batch, job.walks)
     if job.kind == "random":
-        return random_walks(voters, job.seed, job.batch)[: job.walks]
-    return _GENERATORS[job.kind](voters, job.features, job.seed, job.batch)[: job.walks]
+        return random_walks(voters, job.seed, job.batch, job.walks)
+    return _GENERATORS[job.kind](voters, job.features, job.seed, job.batch, job.walks)
 
 
 def _in_jobs(kind: ScheduleKind, runs: Sequence[tuple[RaftAction, ...]]) -> Iterator[Job]:

@@ -27,13 +27,13 @@ from raft_ref import (
 
 
 def read_runs(
-    servers: int, features: Collection[str], seed: int, batch: int
+    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
 ) -> list[list[RaftAction]]:
-    """The `BATCH` runs of this batch, always the same for the same ``seed``."""
+    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
     used = features if "lease_reads" in features else {*features, "read_index"}
     bounds = with_features(Bounds(servers=servers), used)
-    return [_ReadRun(bounds, chance).generate() for _ in range(BATCH)]
+    return [_ReadRun(bounds, chance).generate() for _ in range(count)]
 
 
 class _ReadRun(PartitionedRun):

@@ -27,15 +27,15 @@ from raft_ref import (
 
 
 def snapshot_runs(
-    servers: int, features: Collection[str], seed: int, batch: int
+    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
 ) -> list[list[RaftAction]]:
-    """The `BATCH` runs of this batch, always the same for the same ``seed``."""
+    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
     chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
     cores = (
         Bounds(
             servers=servers, max_entries=chance.choice((1, 1, 3)), window=chance.choice((None, 4))
         )
-        for _ in range(BATCH)
+        for _ in range(count)
     )
     used = {*features, "snapshots"}
     return [_SnapshotRun(with_features(each, used), chance).generate() for each in cores]

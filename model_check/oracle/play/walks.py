@@ -27,13 +27,13 @@ CHOICES = 4
 MAX_TERM, MAX_LOG, VALUES, MAX_ENTRIES = 6, 5, 2, 2
 
 
-def random_walks(servers: int, seed: int, batch: int) -> list[list[RaftAction]]:
-    """The `BATCH` walks of this batch, always the same for the same ``seed``.
+def random_walks(servers: int, seed: int, batch: int, count: int = BATCH) -> list[list[RaftAction]]:
+    """The first ``count`` walks of this batch, always the same for the same ``seed``.
 
     A server may crash and restart at any moment, and every message sent may arrive at any time, any
     number of times.
     """
-    return list(islice(_walks(servers, random.Random(f"{seed}, {batch}")), BATCH))  # noqa: S311
+    return list(islice(_walks(servers, random.Random(f"{seed}, {batch}")), count))  # noqa: S311
 
 
 def _walks(servers: int, chance: random.Random) -> Iterator[list[RaftAction]]:
