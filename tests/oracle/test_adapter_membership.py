@@ -132,7 +132,7 @@ def test_a_wrong_line_is_refused(text: str, complaint: str) -> None:
 @pytest.mark.parametrize("features", [{SINGLE}, {JOINT}, {SINGLE, JOINT}])
 def test_adjacent_changes_lead_to_any_goal(features: set[str]) -> None:
     config, chance = with_features(Bounds(servers=4), features).config(1), Random(0)  # noqa: S311
-    for first, goal in product([random_members(range(1, 5), chance) for _ in range(15)], repeat=2):
+    for first, goal in product([random_members(range(1, 5), chance) for _ in range(8)], repeat=2):
         old = first
         for _ in config.servers:
             new = change_towards(goal, Log(snapshot_members=old), features).members
@@ -182,7 +182,7 @@ def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
 
 
 def test_random_schedules_change_the_members() -> None:
-    coverage, finding = play_random_schedules(setup_of(REFERENCE, JOINT), 2, Deadline())
+    coverage, finding = play_random_schedules(setup_of(REFERENCE, JOINT), 1, Deadline())
     assert (finding, "joint_left" in coverage.reached) == (None, True)
 
 

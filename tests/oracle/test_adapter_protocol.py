@@ -128,6 +128,7 @@ PLACES = [
 
 
 @given(st.sampled_from(PLACES), JSON)
+@settings(max_examples=40)
 def test_every_reply_that_is_decoded_is_valid_by_the_schema(path: str, value: object) -> None:
     reply = changed(path, value)
     text = json.dumps(reply, allow_nan=True)
@@ -164,7 +165,7 @@ LINES = st.lists(
 
 
 @given(greets=st.booleans(), lines=LINES)
-@settings(max_examples=25)
+@settings(max_examples=12)
 def test_an_adapter_that_writes_garbage_never_conforms(
     tmp_path_factory: pytest.TempPathFactory, greets: bool, lines: list[bytes]
 ) -> None:

@@ -19,7 +19,7 @@ from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.setup import ForeignSetup, schedule_of, with_features
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup, check
 from raft_ref import Compact, Entry, Log, NodeState, ReadLost, ReadReady, Restart, Restore
 from spec.properties import RaftStep, SnapshotsAreCommitted
@@ -142,19 +142,19 @@ def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
 # --- played runs ---------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("sends", ["chunks"])
-def test_most_played_runs_install_a_snapshot_however_it_travels(sends: str) -> None:
-    found = situations(CHUNKING, f"sends={sends}", "snapshots", walks=10)
-    assert found["snapshot_installed"] > 5
+@pytest.mark.parametrize(("sends", "walks"), [pytest.param("chunks", 1, id="chunks")])
+def test_most_played_runs_install_a_snapshot_however_it_travels(sends: str, walks: int) -> None:
+    found = situations(CHUNKING, f"sends={sends}", "snapshots", walks=walks)
+    assert found["snapshot_installed"] > walks / 2
 
 
 def test_played_runs_read_at_new_and_at_deposed_leaders() -> None:
-    found = situations(REFERENCE, "read_index noop", "reads", walks=10)
+    found = situations(REFERENCE, "read_index noop", "reads", walks=3)
     assert found.keys() >= {"read", "read_at_new_leader", "read_at_stale_leader"}
 
 
 def test_runs_without_snapshots_and_reads_say_so() -> None:
-    result = play(REFERENCE, "elections", walks=2, options=options_in("snapshots read_index"))
+    result = play(REFERENCE, "elections", walks=1, options=options_in("snapshots read_index"))
     assert result.vacuous.keys() >= {*OF_SNAPSHOTS, "LinearizableReads", "READ-CONFIRMED"}
 
 
@@ -164,7 +164,7 @@ def test_runs_without_snapshots_and_reads_say_so() -> None:
 @pytest.mark.parametrize(
     ("feature", "bounds"),
     [
-        ("read_index", Bounds(servers=2, only_timeout=(1,), redirects=True, heartbeats=False)),
+        ("read_index", following("timeout 1, request 1, reads", servers=2, reads="index")),
     ],
 )
 def test_the_counts_are_those_of_the_core(feature: str, bounds: Bounds, tmp_path: Path) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -17,7 +18,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign, shortened
-from model_check.oracle.play.plan import Plan, ScheduleKind
+from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.similarity import most_similar
 from model_check.oracle.play.walks import BATCH, LENGTH, random_walks
@@ -43,6 +44,7 @@ from raft_ref import (
 )
 from spec.monitor.profiles import PAPER
 from spec.monitor.run import rule_violations
+from tests.oracle.small import SAMPLE, escalating
 from tests.oracle.test_conform import valid
 from tests.support.deadlines import out_of_time_when
 from tests.support.interrupts import interrupt
@@ -103,12 +105,17 @@ def test_an_interrupt_while_runs_are_generated_is_inconclusive(
 
 
 def test_walks_are_the_same_for_the_same_seed() -> None:
-    walks = random_walks(3, 7, 0)
-    assert walks == random_walks(3, 7, 0)
-    assert walks != random_walks(3, 7, 1) != random_walks(3, 8, 1)
-    assert len(walks) == BATCH
+    walks = random_walks(3, 7, 0, 2)
+    assert walks == random_walks(3, 7, 0, 3)[:2]
+    assert walks != random_walks(3, 7, 1, 2) != random_walks(3, 8, 1, 2)
+    assert len(walks) == 2
     assert all(len(walk) == LENGTH for walk in walks)
     assert {type(action) for walk in walks for action in walk} == {Occur, Deliver}
+
+
+@pytest.mark.usefixtures("all_recorded_runs")
+def test_the_runs_of_all_mutants_with_as_many_servers_are_played() -> None:
+    assert len(dict(named_runs(Plan(kinds=("mutants",)), 3))) == RUNS > 60
 
 
 def test_every_bug_of_the_catalogue_has_a_recorded_run() -> None:
@@ -167,9 +174,11 @@ def test_of_equally_similar_messages_the_last_is_found() -> None:
 
 
 def test_the_core_behind_an_adapter_takes_every_action_of_a_run() -> None:
-    player = Player(setup(REFERENCE).adapter, setup(REFERENCE).space, PAPER)
+    bounds = Bounds(servers=2, values=1)
+    behind = replace(setup(REFERENCE).adapter, servers=2)
+    player = Player(behind, Setup(bounds=bounds, rules=True), PAPER)
     try:
-        for run_of_core in cover(Bounds(values=1)).runs:
+        for run_of_core in cover(bounds).runs:
             played = player.play(run_of_core)
             assert (played.coverage.left_out, played.finding) == (0, None)
             assert len(played.run.moments) == len(run_of_core)
@@ -211,12 +220,12 @@ def _request_of_term(term: int) -> list[RaftAction]:
 
 @pytest.mark.parametrize("command", [TOY, REFERENCE], ids=["toy", "core"])
 def test_implementations_that_differ_from_the_core_conform(command: tuple[str, ...]) -> None:
-    result = play_runs(command, "mutants", "random", walks=20)
+    result = play_runs(command, "mutants", "random", walks=2)
     assert result.verdict == "conforms"
     progress = result.progress
-    assert (progress.runs["mutants"], progress.runs["random"]) == (RUNS, 20)
+    assert (progress.runs["mutants"], progress.runs["random"]) == (len(SAMPLE), 2)
     assert progress.left_out < progress.actions / 30
-    assert progress.steps > progress.actions - progress.left_out - 20
+    assert progress.steps > progress.actions - progress.left_out - 2
 
 
 @pytest.mark.parametrize(
@@ -224,8 +233,8 @@ def test_implementations_that_differ_from_the_core_conform(command: tuple[str, .
     [
         ("votes-twice", ("VoteOncePerTerm", "VOTE-ONCE")),
         ("forgets-vote", ("VoteOncePerTerm", "RESTART-VOTE")),
-        ("ignores-logs", ("LeaderCompleteness", "VOTE-UP-TO-DATE")),
-        ("commits-alone", ("LeaderCompleteness", "COMMIT-QUORUM")),
+        ("ignores-logs", ("VOTE-UP-TO-DATE", "VOTE-UP-TO-DATE")),
+        ("commits-alone", ("COMMIT-QUORUM", "COMMIT-QUORUM")),
         ("crashes", ("Totality", None)),
     ],
 )
@@ -237,6 +246,7 @@ def test_every_bug_of_the_toy_is_found(bug: str, found: tuple[str, str | None]) 
     assert len(first.run.moments) <= 12
 
 
+@escalating()
 def test_standard_output_has_one_diagram_only(capsys: pytest.CaptureFixture[str]) -> None:
     result = play_runs(TOY, "mutants", bug="ignores-logs")
     assert len(result.findings) == 2
@@ -251,7 +261,7 @@ def test_standard_output_has_one_diagram_only(capsys: pytest.CaptureFixture[str]
 
 def test_the_findings_do_not_depend_on_the_workers(tmp_path: Path) -> None:
     results = []
-    for workers in (1, 3):
+    for workers in (1, 2):
         parents = tmp_path / str(workers)
         toy = setup(
             ("sh", "-c", 'echo $PPID >> "$0"; exec "$@"', str(parents), *TOY), bug="truncates"
@@ -259,13 +269,9 @@ def test_the_findings_do_not_depend_on_the_workers(tmp_path: Path) -> None:
         results.append(run_campaign(toy, Plan(kinds=("mutants",), workers=workers)))
         others = set(parents.read_text().split()) - {str(os.getpid())}
         assert bool(others) == (workers > 1), "workers start adapters of their own"
-    one, other = (result.findings for result in results)
-    assert one[-1] == other[-1]
-    # There may be several shortest escalations, and threads may find any of them.
-    lengths = [[len(each.run.moments) for each in findings] for findings in (one, other)]
-    assert lengths[0] == lengths[1]
-    assert [each.violation.property for each in one] == [each.violation.property for each in other]
-    assert results[0].progress.runs == results[1].progress.runs
+    one, other = results
+    assert one.findings == other.findings != ()
+    assert one.progress.runs == other.progress.runs
 
 
 def test_actions_that_are_not_needed_are_left_out() -> None:
@@ -284,7 +290,7 @@ def test_a_worker_reports_a_protocol_violation() -> None:
 
 
 def test_an_adapter_that_exits_on_a_reset_is_at_fault(capsys: pytest.CaptureFixture[str]) -> None:
-    some = ["conform", "--schedules", "random", "--walks", "20", "--workers", "1", "--json", "-"]
+    some = ["conform", "--schedules", "random", "--walks", "2", "--workers", "1", "--json", "-"]
     assert run([*some, "--", *MISBEHAVING, "ends-on-reset"]) == 3
     report = json.loads(capsys.readouterr().out)
     assert report["reason"] == "the process ended with exit code 3, at a reset of server 1"
@@ -352,7 +358,7 @@ def test_the_command_plays_runs_and_replays_a_finding(
     assert run([*some, "--", *TOY]) == 0
     out = capsys.readouterr().out
     assert out.startswith("conforms: no run that was played violates anything")
-    assert f"{RUNS} mutants" in out
+    assert f"{len(SAMPLE)} mutants" in out
     schedule = tmp_path / "schedule.json"
     buggy = ["--option", "bug=forgets-vote", "--save-schedule", str(schedule)]
     assert run([*some, *buggy, "--json", "-", "--", *TOY]) == 1

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
+import random
 from dataclasses import dataclass
 from itertools import permutations
 
 import pytest
-from hypothesis import given, settings
-from hypothesis import strategies as st
 
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.cluster_properties import ClusterProperties
@@ -60,18 +59,18 @@ class Shown:
         return Belief(log, self.term, None, self.role, self.commit)
 
 
-@st.composite
-def histories(draw: st.DrawFn) -> list[Shown]:
+def random_history(chance: random.Random) -> list[Shown]:
     """Random states of three servers, one after the other, in which terms never decrease."""
     terms = {1: 0, 2: 0, 3: 0}
     shown = []
-    for _ in range(draw(st.integers(1, 8))):
-        server = draw(st.integers(1, 3))
-        terms[server] += draw(st.integers(0, 1))
-        log = draw(st.lists(st.builds(Entry, st.integers(1, 2), st.sampled_from("ab")), max_size=3))
+    for _ in range(8):
+        server = chance.randint(1, 3)
+        terms[server] += chance.randint(0, 1)
+        log = [
+            Entry(chance.randint(1, 2), chance.choice("ab")) for _ in range(chance.randint(0, 3))
+        ]
         entries = tuple(sorted(log, key=lambda entry: entry.term))
-        role = draw(st.sampled_from(sorted(ROLES)))
-        commit = draw(st.integers(0, len(entries)))
+        role, commit = chance.choice(sorted(ROLES)), chance.randint(0, len(entries))
         shown.append(Shown(server, terms[server], role, entries, commit))
     return shown
 
@@ -114,18 +113,27 @@ def violated_in(history: list[Shown]) -> list[set[str]]:
     return found
 
 
-@given(histories())
-@settings(max_examples=250, deadline=None)
-def test_the_first_violation_is_the_same(history: list[Shown]) -> None:
-    chains, cluster = Chains(), ClusterProperties()
+def test_the_first_violation_is_the_same() -> None:
+    chance = random.Random(0)  # noqa: S311
+    found = set().union(*(first_violations(random_history(chance)) for _ in range(250)))
+    assert found == {"ElectionSafety", "LeaderCompleteness", "LogMatching", "StateMachineSafety"}
+
+
+def first_violations(history: list[Shown]) -> set[str]:
+    chains, cluster, committed = Chains(), ClusterProperties(), {}
     for shown, expected in zip(history, violated_in(history), strict=True):
+        before, committed[shown.server] = committed.get(shown.server, ()), shown.log[: shown.commit]
+        is_stable = shown.log[: len(before)] == before
         found = {each.property for each in cluster.update(shown.server, [shown.belief(chains)])}
         # Logs must match even if they do not exist at the same time. If two entries are committed
         # at one index, or logs do not match, other violations may go unreported.
         assert found <= expected | {"LogMatching"}
+        if found == set() != expected and not is_stable:
+            break  # it replaces an entry that it has committed, which CommitStability reports
         assert expected <= found or found & {"StateMachineSafety", "LogMatching"}
         if found:
-            break
+            return found
+    return set()
 
 
 def test_an_entry_may_prove_to_have_been_committed_earlier() -> None:

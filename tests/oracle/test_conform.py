@@ -9,13 +9,15 @@ import json
 import sys
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.oracle.adapter import process
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignMessage, ObservedState
-from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
 from model_check.oracle.learn import confirm
 from model_check.oracle.learn.difference import difference
 from model_check.oracle.learn.exploration import Conformance, conform
@@ -23,8 +25,8 @@ from model_check.oracle.learn.table import LearntStep, TableError
 from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import conform_report
 from model_check.present.json.report import Report, as_json
-from model_check.raft.bounds import Bounds
-from model_check.raft.check import FASTEST, EngineName, Means, NetworkName, Setup, check
+from model_check.raft.bounds import Bounds, following
+from model_check.raft.check import EngineName, Means, NetworkName, Setup, check
 from raft_ref import Entry, IndexMap, Leader, Log, PersistentState
 from spec import formats
 from tests.support.paths import SUPPORT, TESTS
@@ -33,13 +35,15 @@ REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
 
+ONE_WORKER = Means(workers=1)
+
 
 def explore(
     command: tuple[str, ...],
     bounds: Bounds,
     *,
     network: NetworkName = "replayable",
-    means: Means = FASTEST,
+    means: Means = ONE_WORKER,
     table: Path | None = None,
     step_timeout: float = 10.0,
     **options: str,
@@ -62,16 +66,15 @@ def valid(report: Report) -> bool:
 # --- the core itself -------------------------------------------------------------------------
 
 
-SPACES = [
-    (Bounds(servers=2, restarts=True), "replayable"),
-    (Bounds(servers=3, max_log=0), "replayable"),
-    (Bounds(servers=2, max_log=2, values=1, max_restarts=1, restarts=True), "fifo"),
-    (Bounds(servers=2, max_term=2, max_log=0), "once"),
-]
-
-
 @pytest.mark.parametrize("engine", ["compiled"])
-@pytest.mark.parametrize(("bounds", "network"), SPACES)
+@pytest.mark.parametrize(
+    ("bounds", "network"),
+    [
+        (Bounds(servers=2, values=1, restarts=True, only_timeout=(1,)), "replayable"),
+        (Bounds(servers=2, values=1, heartbeats=False), "fifo"),
+        (Bounds(servers=2, max_log=0, heartbeats=False), "once"),
+    ],
+)
 def test_the_core_is_explored_the_same_way_behind_an_adapter(
     bounds: Bounds, network: NetworkName, engine: EngineName
 ) -> None:
@@ -88,24 +91,27 @@ def test_the_core_is_explored_the_same_way_behind_an_adapter(
 # --- the toy ---------------------------------------------------------------------------------
 
 
-SAFE = Bounds(values=1, max_log=1)
-TWO_TERMS = Bounds(max_term=2, values=1, heartbeats=False, only_timeout=(1, 3))
+SAFE = Bounds(servers=2, values=1, max_log=1)
+TWO_TIMEOUTS = following("timeout 1, timeout 1")
+FAILING = (*MISBEHAVING, "error-13")
+"""Its servers fail on their second timeout."""
 
 
+@pytest.mark.usefixtures("real_processes")
 def test_the_toy_conforms() -> None:
     result = explore(TOY, SAFE)
     assert result.verdict == "conforms"
-    assert result.exploration.states == 29_807
+    assert result.exploration.states == 69
     assert valid(conform_report(result))
 
 
 def test_exploration_continues_after_a_failed_step() -> None:
-    result = explore(TOY, TWO_TERMS, means=Means(eager=True), bug="crashes")
+    result = explore(FAILING, TWO_TIMEOUTS)
     assert result.verdict == "failed-step"
-    assert result.exploration.verdict == "holds"
+    assert (result.exploration.verdict, result.exploration.states) == ("holds", 3)
     (run,) = result.findings
     assert run.violation is not None
-    assert "the log conflicts" in run.violation.explanation
+    assert "not today" in run.violation.explanation
     assert valid(conform_report(result))
 
 
@@ -237,18 +243,45 @@ def test_an_adapter_that_does_not_start_is_reported() -> None:
         misbehave("silent", step_timeout=0.3)
 
 
+def skip_waiting(monkeypatch: pytest.MonkeyPatch, *, is_alive: bool) -> None:
+    """The step timeout passes as soon as an adapter says that it sleeps.
+
+    If it ``is_alive`` after its output has ended, the wait for its exit is short.
+    """
+    now, asleep, serve_pipe = 0, set(), AdapterProcess._serve_pipe
+
+    def monotonic() -> int:
+        nonlocal now
+        now += 60 * any(each.returncode is None for each in asleep)
+        return now
+
+    def serve(self: AdapterProcess, pipe: int) -> bool:
+        is_open = serve_pipe(self, pipe)
+        if "sleeping" in self._last_lines():
+            asleep.add(self._process)
+        if not is_open and is_alive:
+            self._timeout = 0.01
+        return is_open
+
+    monkeypatch.setattr(process, "time", SimpleNamespace(monotonic=monotonic))
+    monkeypatch.setattr(AdapterProcess, "_serve_pipe", serve)
+
+
 @pytest.mark.parametrize(
     ("fault", "how"),
     [
         ("dies", "the process was killed by SIGKILL"),
         ("exits", "the process ended with exit code 3"),
-        ("hangs", "no answer in 1 s"),
+        ("hangs", "no answer in 10 s"),
         ("error-13", "not today"),
         ("closes-stdout", "the process closed its standard output"),
     ],
 )
-def test_a_failure_that_occurs_each_time_is_a_finding(fault: str, how: str) -> None:
-    result = misbehave(fault, step_timeout=1.0)
+def test_a_failure_that_occurs_each_time_is_a_finding(
+    fault: str, how: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    skip_waiting(monkeypatch, is_alive=fault == "closes-stdout")
+    result = explore((*MISBEHAVING, fault), TWO_TIMEOUTS)
     assert result.verdict == "failed-step"
     (finding,) = result.findings
     assert (finding.violation.property, len(finding.run.moments)) == ("Totality", 2)
@@ -288,7 +321,7 @@ def test_a_property_of_a_hidden_field_is_not_checked() -> None:
 def test_failures_are_kept_in_the_table(tmp_path: Path) -> None:
     table = tmp_path / "table"
     for calls in (True, False):
-        result = explore(TOY, TWO_TERMS, means=Means(eager=True), table=table, bug="crashes")
+        result = explore(FAILING, TWO_TIMEOUTS, table=table)
         assert result.verdict == "failed-step"
         assert (result.adapter_calls > 0) == calls
 

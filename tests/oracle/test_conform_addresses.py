@@ -18,7 +18,7 @@ from model_check.oracle.adapter.schedule import (
 from model_check.present.json.conform import campaign_report, conform_report
 from model_check.present.text.campaign import text_of_campaign
 from tests.oracle.test_campaign import play_runs
-from tests.oracle.test_conform import MISBEHAVING, SAFE, explore, valid
+from tests.oracle.test_conform import MISBEHAVING, SAFE, TOY, explore, valid
 from tests.support.paths import SUPPORT
 
 WITH_LEARNER = (sys.executable, str(SUPPORT / "with_learner.py"))
@@ -28,7 +28,7 @@ NOTE = "messages to S9, not among the nodes of init, were checked but not delive
 def test_the_exploration_does_not_depend_on_such_messages() -> None:
     found = explore(WITH_LEARNER, SAFE)
     assert found.verdict == "conforms"
-    assert found.exploration.states == 29_807  # as without them
+    assert found.exploration.states == explore(TOY, SAFE).exploration.states
     assert found.exploration.notes == [NOTE]
     assert valid(conform_report(found))
 
@@ -46,16 +46,16 @@ def test_a_schedule_cannot_deliver_one() -> None:
 
 
 def test_a_campaign_counts_them() -> None:
-    result = play_runs(WITH_LEARNER, "random", walks=30)
+    result = play_runs(WITH_LEARNER, "mutants")
     assert result.findings == ()
-    assert result.progress.steps > 100
+    assert result.progress.steps > 40
     assert list(result.progress.undelivered) == [9]
     assert campaign_report(result).undelivered == {"9": result.progress.undelivered[9]}
     assert f"note: {NOTE}" in text_of_campaign(result).notes
 
 
 def test_they_are_checked_against_the_rules() -> None:
-    result = play_runs((*WITH_LEARNER, "lies"), "random", walks=30)
+    result = play_runs((*WITH_LEARNER, "lies"), "mutants")
     assert result.verdict == "violates"
     (finding, *_) = result.findings
     assert finding.breach is not None

@@ -18,7 +18,8 @@ from spec import formats
 from tests.oracle.test_conform import MISBEHAVING, TOY, valid
 from tests.support.paths import SUPPORT
 
-BUGGY = ["conform", "explore", "--option", "bug=votes-twice", "--values", "1"]
+BUGGY = ["conform", "explore", "--option", "bug=votes-twice", "--max-log", "0"]
+BUGGY += ["--script", "timeout 1, timeout 3", "--workers", "1"]
 
 
 def command(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> tuple[int, str, str]:
@@ -48,7 +49,7 @@ def test_quotes_around_the_whole_command_are_explained(
 
 
 def test_the_command_reports_conformance(capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["conform", "explore", "--max-log", "0", "--", *TOY]
+    arguments = ["conform", "explore", "--servers", "2", "--max-log", "0", "--", *TOY]
     code, out, err = command(arguments, capsys)
     assert (code, err) == (0, "")
     assert out.startswith("conforms: everything within the bounds was explored")
@@ -58,7 +59,7 @@ def test_the_command_reports_conformance(capsys: pytest.CaptureFixture[str]) -> 
 @pytest.mark.parametrize(
     ("show", "shown"),
     [
-        ("table", "S3 receives RequestVote(term=1"),
+        ("table", "S2 receives RequestVote(term=1"),
         ("mermaid", "S1->>S2: RequestVote(term=1"),
         ("pytest", "def test_vote_once_per_term(tmp_path"),
     ],
@@ -96,7 +97,7 @@ def run_pytest_on(text: str, directory: Path) -> tuple[int, str]:
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_it.py"],
         cwd=directory,
-        env={**os.environ, "PATH": os.defpath},
+        env={**os.environ, "PATH": os.defpath, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
         capture_output=True,
         text=True,
         check=False,

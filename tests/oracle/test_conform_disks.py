@@ -13,8 +13,9 @@ from model_check.oracle.adapter.observed import ForeignMessage, ObservedState, u
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.learn.foreign_node import in_core_terms, outcome_of
 from model_check.oracle.learn.table import LearntStep
-from model_check.oracle.play.plan import Plan, named_runs
+from model_check.oracle.play.partitions import partitioned_runs
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.snapshots import snapshot_runs
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
@@ -28,11 +29,13 @@ from tests.oracle.test_campaign import play_runs, setup
 from tests.oracle.test_conform import valid
 
 BUGS = [each.id for each in MUTANTS.values() if each.is_of_disk and each.kind == "bug"]
+EXPOSED_BY = {"commit-index-stored-before-entries": 7}
+"""The number of the random run that exposes a bug, unless it is the first."""
 
 
 @pytest.mark.parametrize("options", [{"disk": "async"}, {"mutant": "leader-writes-in-parallel"}])
 def test_a_correct_use_of_the_disk_conforms(options: dict[str, str]) -> None:
-    played = play_runs(COMMAND, "mutants", walks=1, network="replayable", **options)
+    played = play_runs(COMMAND, "mutants", "partitions", walks=1, **options)
     assert played.findings == ()
     assert {"outstanding_write", "lost_write", "truncation"} <= played.progress.reached.keys()
 
@@ -41,16 +44,19 @@ def test_a_correct_use_of_the_disk_conforms(options: dict[str, str]) -> None:
 def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     chosen = setup(COMMAND, mutant=bug)
     with closing(Player(chosen.adapter, chosen.space, chosen.profile)) as player:
-        features = MUTANTS[bug].bounds.features
-        plan = Plan(kinds=("snapshots",) if features else ("partitions", "mutants"), walks=150)
-        runs = named_runs(plan.for_features(features), 3)
-        breach = next(filter(None, (player.play(each).breach for _, each in runs)))
+        features, number = MUTANTS[bug].bounds.features, EXPOSED_BY.get(bug, 0)
+        generate = snapshot_runs if features else partitioned_runs
+        breach = player.play(generate(3, features, 0, 0, number + 1)[number]).breach
     assert breach.rule.id == MUTANTS[bug].breaks
 
 
-@pytest.mark.parametrize("writes", [2])
-def test_the_core_has_the_same_states_behind_an_adapter(writes: int) -> None:
-    bounds = Bounds(servers=2, values=1, restarts=True, max_writes=writes)
+@pytest.mark.parametrize(
+    ("writes", "limits"), [(2, {"max_log": 0, "only_timeout": (1,), "heartbeats": False})]
+)
+def test_the_core_has_the_same_states_behind_an_adapter(
+    writes: int, limits: dict[str, object]
+) -> None:
+    bounds = Bounds(servers=2, values=1, restarts=True, max_writes=writes, **limits)
     chosen = setup(COMMAND, disk="async")
     adapter = replace(chosen.adapter, servers=2)
     foreign = conform(replace(chosen, adapter=adapter, space=Setup(bounds=bounds, rules=True)))

@@ -16,6 +16,7 @@ from model_check.cli.main import run
 from model_check.oracle.setup import reported_rules
 from model_check.present.html.verdict import write_verdict
 from spec.rules import RULES_BY_ID
+from tests.oracle.small import SAMPLE, escalating
 from tests.support.page import Page
 from tests.support.paths import SUPPORT, TESTS
 
@@ -23,9 +24,12 @@ TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
 
 PLAYED = ("--schedules", "mutants", "--workers", "1")
-EXPLORED = ("explore", "--eager", "--max-log", "0")
-TWO_TERMS = ("explore", "--eager", "--values", "1", "--max-term", "2", "--no-heartbeats")
-RESTARTS = (*EXPLORED, "--restarts", "--max-restarts", "1")
+EXPLORE = ("explore", "--eager", "--workers", "1")
+EXPLORED = (*EXPLORE, "--max-log", "0", "--script", "timeout 1, timeout 2")
+TWO_TERMS = (*EXPLORE, "--values", "1", "--max-term", "2")
+TWO_TERMS += ("--script", "timeout 1, request 1, timeout 3")
+RESTARTS = (*EXPLORE, "--max-log", "0", "--restarts")
+RESTARTS += ("--script", "timeout 1, restart 2, timeout 3, heartbeat 1")
 
 
 class Judgement(NamedTuple):
@@ -67,7 +71,8 @@ def changed_toy(directory: Path, *changes: tuple[str, str]) -> tuple[str, ...]:
 @pytest.fixture(scope="module")
 def played(tmp_path_factory: pytest.TempPathFactory) -> Judgement:
     directory = tmp_path_factory.mktemp("played")
-    return judge(directory, *PLAYED, "--option", "bug=ignores-logs")
+    with escalating():
+        return judge(directory, *PLAYED, "--option", "bug=ignores-logs")
 
 
 @pytest.fixture(scope="module")
@@ -88,7 +93,10 @@ def replayed(tmp_path_factory: pytest.TempPathFactory, played: Judgement) -> Jud
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [
-        (PLAYED, ["70 mutants", "No run that was played violates anything", "3, replayable"]),
+        (
+            PLAYED,
+            [f"{len(SAMPLE)} mutants", "No run that was played violates anything", "3, replayable"],
+        ),
         (EXPLORED, ["Everything within the bounds was explored", "3 servers, terms to 1"]),
     ],
     ids=["played", "explored"],
@@ -160,18 +168,17 @@ def test_the_actions_and_the_last_states_are_shown(explored: Judgement) -> None:
     ]
 
 
-def test_several_findings_are_listed_and_linked(tmp_path: Path) -> None:
-    judgement = judge(tmp_path, *PLAYED, "--option", "bug=truncates")
-    findings = judgement.report["findings"]
+def test_several_findings_are_listed_and_linked(played: Judgement) -> None:
+    findings = played.report["findings"]
     assert isinstance(findings, list)
     assert [each["property"] for each in findings] == [
         "LeaderCompleteness",
-        "FOLLOWER-SPLICE-CONFLICT",
+        "VOTE-UP-TO-DATE",
     ]
-    page = judgement.page
+    page = played.page
     assert {"#finding-1", "#finding-2"} <= set(page.values("href"))
     assert page.values("download") == ["schedule-1.txt", "schedule-2.txt"]
-    assert "FOLLOWER-SPLICE-CONFLICT is violated" not in page.words, "it is the diagnosis"
+    assert "VOTE-UP-TO-DATE is violated" not in page.words, "it is the diagnosis"
 
 
 # --- replaying a finding -------------------------------------------------------------------------

@@ -26,13 +26,14 @@ from model_check.oracle.learn.witness import find_witness
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.conform import conform_report
 from model_check.present.text.conformance import text_of_conformance
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup, explore_system
 from raft_ref import Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ETCD, PAPER, Profile
 from spec.rules import RULES_BY_ID
 from spec.rules.rule import Mismatch
+from tests.oracle.small import escalating
 from tests.oracle.test_conform import valid
 from tests.support.deadlines import out_of_time_when
 from tests.support.paths import TESTS
@@ -40,11 +41,14 @@ from tests.support.paths import TESTS
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
 
-ONE_TERM = Bounds(values=1, max_log=1)
-TWO_TERMS = Bounds(max_term=2, values=1, heartbeats=False, only_timeout=(1, 3))
-RESTARTS = Bounds(max_log=0, restarts=True, max_restarts=1)
-TWO_ENTRIES = Bounds(max_log=2, values=1, only_timeout=(1,), max_heartbeats=1)
-HEARTBEAT = Bounds(max_term=2, values=1, max_heartbeats=1)
+ONE_TERM = Bounds(servers=2, values=1, max_log=1, only_timeout=(1,))
+ELECTION = Bounds(servers=2, values=1, max_log=0, only_timeout=(1,))
+RESTARTS = following("timeout 1, restart 1, timeout 2", servers=2, max_term=1)
+RIVALS = following("timeout 1, timeout 2", max_term=1)
+OUTDATED = following("timeout 1, request 1, timeout 3", max_term=1)
+"""S3 asks for votes without the entry, in the term of its leader."""
+OUTDATED_LATER = following("timeout 1, request 1, timeout 3", max_term=2)
+TWO_ENTRIES = following("timeout 1, request 1, request 1, heartbeat 1", servers=2)
 
 
 def adapter(command: tuple[str, ...], **options: str) -> Adapter:
@@ -63,8 +67,9 @@ def explore(
     space = Setup(bounds=bounds, rules=True)
     if properties is not None:
         space = replace(space, properties=properties)
-    setup = ForeignSetup(adapter=adapter(command, **options), space=space, profile=profile)
-    result = conform(setup, budget, Means(eager=True))
+    behind = replace(adapter(command, **options), servers=bounds.servers)
+    setup = ForeignSetup(adapter=behind, space=space, profile=profile)
+    result = conform(setup, budget, Means(eager=True, workers=1))
     assert valid(conform_report(result))
     return result
 
@@ -90,9 +95,9 @@ def test_correct_implementations_conform(command: tuple[str, ...], bounds: Bound
 @pytest.mark.parametrize(
     ("bug", "bounds", "violated", "broken"),
     [
-        ("votes-twice", ONE_TERM, "VoteOncePerTerm", "VOTE-ONCE"),
+        ("votes-twice", RIVALS, "VoteOncePerTerm", "VOTE-ONCE"),
         ("forgets-vote", RESTARTS, "VoteOncePerTerm", "RESTART-VOTE"),
-        ("ignores-logs", TWO_TERMS, "LeaderCompleteness", "VOTE-UP-TO-DATE"),
+        ("ignores-logs", OUTDATED_LATER, "LeaderCompleteness", "VOTE-UP-TO-DATE"),
         ("truncates", TWO_ENTRIES, "CommitStability", "FOLLOWER-SPLICE-CONFLICT"),
     ],
 )
@@ -104,6 +109,7 @@ def test_the_first_rule_broken_is_the_diagnosis(
     assert found(result)[0] == (violated, broken)
 
 
+@escalating()
 def test_the_escalation_of_a_broken_rule_goes_beyond_the_bounds(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -117,7 +123,7 @@ def test_the_escalation_of_a_broken_rule_goes_beyond_the_bounds(
         do_again(adapter, table, run, check)
 
     monkeypatch.setattr(exploring, "confirm", confirm)
-    result = explore(TOY, ONE_TERM, bug="ignores-logs")
+    result = explore(TOY, OUTDATED, bug="ignores-logs")
     assert (result.exploration.verdict, result.verdict) == ("holds", "violates")
     assert found(result) == [
         ("LeaderCompleteness", "VOTE-UP-TO-DATE"),
@@ -132,20 +138,20 @@ def test_a_potentially_broken_rule_without_a_search_is_inconclusive(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(exploring, "MOST_BREACHES", 0)
-    result = explore(TOY, ONE_TERM, bug="ignores-logs")
-    assert (result.findings, result.suspected) == ((), ("VOTE-UP-TO-DATE",))
+    result = explore(TOY, RESTARTS, properties=("LogMatching",), bug="forgets-vote")
+    assert (result.findings, result.suspected) == ((), ("RESTART-VOTE",))
     assert result.verdict == "inconclusive"
     said = text_of_conformance(result).otherwise
-    assert said.endswith("VOTE-UP-TO-DATE may be broken, which was not looked into")
+    assert said.endswith("RESTART-VOTE may be broken, which was not looked into")
 
 
 def test_a_diagnosis_is_not_another_finding() -> None:
-    result = explore(TOY, Bounds(values=1, max_log=0), bug="votes-twice")
+    result = explore(TOY, RIVALS, bug="votes-twice")
     assert found(result) == [("VoteOncePerTerm", "VOTE-ONCE")]
 
 
 def test_an_unresolved_potential_violation_is_inconclusive() -> None:
-    result = explore(TOY, Bounds(values=1, max_log=0))
+    result = explore(TOY, ELECTION)
     assert result.verdict == "conforms"
     rule, broken = RULES_BY_ID["VOTE-SELF"], Mismatch("x", "y", "z")
     potential = PotentialViolation(rule, 1, ObservedState(), Restart(), broken)
@@ -159,7 +165,7 @@ def test_an_unresolved_potential_violation_is_inconclusive() -> None:
 def test_running_out_of_time_after_the_exploration_is_inconclusive(phase: str) -> None:
     """Although all states were explored, and none violates a property."""
     late = Budget(deadline=out_of_time_when(phase))
-    result = explore(TOY, Bounds(values=1, max_log=0), budget=late)
+    result = explore(TOY, ELECTION, budget=late)
     assert (result.findings, result.verdict) == ((), "inconclusive")
 
 
@@ -171,16 +177,16 @@ def test_a_profile_does_not_hide_violated_properties() -> None:
             for rule in RULES_BY_ID.values()
         ),
     )
-    result = explore(TOY, TWO_TERMS, profile=everything, bug="ignores-logs")
+    result = explore(TOY, RIVALS, profile=everything, bug="votes-twice")
     assert result.verdict == "violates"
-    assert found(result)[0] == ("LeaderCompleteness", None)
+    assert found(result)[0] == ("ElectionSafety", None)
     assert explore(TOY, RESTARTS, profile=everything, properties=("LogMatching",)).findings == ()
 
 
 def test_a_search_for_a_witness_may_find_none_or_run_out_of_budget() -> None:
     with Learner(adapter(TOY), 1) as learner:
-        space = Setup(bounds=ONE_TERM)
-        node = ForeignNode(learner, ONE_TERM)
+        space = Setup(bounds=following("timeout 1"))
+        node = ForeignNode(learner, space.bounds)
 
         def search(budget: Budget) -> witness.WitnessResult:
             event = next(iter(node.events(1, node.initial(1))))
@@ -205,7 +211,7 @@ def test_a_message_of_an_unknown_kind_may_have_allowed_a_step(tmp_path: Path) ->
     assert '"RequestVoteReply"' in text
     renamed = tmp_path / "adapter.py"
     renamed.write_text(text.replace('"RequestVoteReply"', '"Ballot"'))
-    result = explore((sys.executable, str(renamed)), ONE_TERM)
+    result = explore((sys.executable, str(renamed)), ELECTION)
     assert result.verdict == "conforms"
     assert result.unjudged["ELECT-QUORUM"] == ("Ballot",)
     assert "VOTE-REQUESTED" not in result.unjudged
@@ -215,18 +221,25 @@ def test_the_command_reports_the_broken_rule_and_replays_the_run(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     schedule = tmp_path / "schedule.json"
-    space = ["--max-log", "0", "--restarts", "--max-restarts", "1", "--property", "LogMatching"]
+    space = [
+        "--max-log",
+        "0",
+        "--restarts",
+        "--script",
+        "timeout 1, restart 2, timeout 3, heartbeat 1",
+    ]
+    space += ["--property", "LogMatching"]
     saved = ["--save-schedule", str(schedule), "--option", "bug=forgets-vote"]
     assert run(["conform", "explore", *space, *saved, "--", *TOY]) == 1
     out = capsys.readouterr().out
-    assert "violates: RESTART-VOTE after 2 actions" in out
+    assert "violates: RESTART-VOTE after 3 actions" in out
     assert "A server keeps its vote of the current term across a restart." in out
     assert f"rules        all {len(reported_rules(frozenset()))}, on" in out
     again = ["conform", "replay", str(schedule), "--property", "LogMatching"]
     assert run([*again, "--json", "-", "--", *TOY]) == 1
     report = json.loads(capsys.readouterr().out)
     assert report["finding"]["first_breach"]["rule"] == "RESTART-VOTE"
-    assert report["finding"]["depth"] == 2
+    assert report["finding"]["depth"] == 3
     assert run([*again, "--no-rules", "--", *TOY]) == 0
     capsys.readouterr()
     assert run(["conform", "explore", "--no-rules", *space, *saved[2:], "--", *TOY]) == 1
@@ -237,7 +250,7 @@ def test_the_command_reports_the_broken_rule_and_replays_the_run(
 
 def test_a_learnt_step_is_checked_once_for_each_group_of_rules() -> None:
     with Learner(adapter(TOY), 1) as learner:
-        node = ForeignNode(learner, ONE_TERM)
+        node = ForeignNode(learner, Bounds(values=1))
         assert check_rules(node, learner.table, RuleChecker()).steps == 0
         node.step(1, node.initial(1), next(iter(node.events(1, node.initial(1)))))
         result = check_rules(node, learner.table, RuleChecker())

@@ -11,7 +11,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.cover import cover
 from model_check.raft.system import RaftNode
 
-BOUNDS = Bounds(servers=2, values=1)
+BOUNDS = Bounds(servers=2, values=1, only_timeout=(1,))
 
 
 class WorkClock:

@@ -64,6 +64,10 @@ EXPOSING = {
     "TRANSFER-TARGET": ELECTED + "transfer 1 -> 2; request 1",
     "TRANSFER-STANDS": ELECTED + "transfer 1 -> 2; deliver raft.TimeoutNow 1 -> 2",
 }
+SUSPECTED_WITHOUT_CLAIMS = {
+    *("PREVOTE-NO-EFFECT", "PREVOTE-TRUTHFUL", "PREVOTE-QUORUM", "PREVOTE-UP-TO-DATE"),
+    "TRANSFER-STANDS",
+}
 RULE_IDS = [
     each.id for each in FEATURE_RULES if each.serves_liveness and each.group != "membership"
 ]
@@ -104,17 +108,18 @@ def test_a_rule_is_broken_behind_an_adapter_and_in_its_trace(rule: str) -> None:
     assert violation is not None
     assert violation.name == rule
     assert verdict_on(claiming(traced(rule), features=[])).verdict == "conforms"
-    assert verdict_on(claiming(traced(rule), complete=[])).verdict != "violates"
+    unclaimed = "inconclusive" if rule in SUSPECTED_WITHOUT_CLAIMS else "conforms"
+    assert verdict_on(claiming(traced(rule), complete=[])).verdict == unclaimed
 
 
 # --- the core behind an adapter ------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("command", "features"), [(REFERENCE, ALL[1:])])
+@pytest.mark.parametrize(("command", "features", "terms"), [(REFERENCE, ALL[1:], 1)])
 def test_the_counts_are_those_of_the_core(
-    command: tuple[str, ...], features: Sequence[str]
+    command: tuple[str, ...], features: Sequence[str], terms: int
 ) -> None:
-    bounds = Bounds(servers=2, max_term=2, max_log=0, only_timeout=(1,), leader_timeouts=True)
+    bounds = Bounds(servers=2, max_term=terms, max_log=0, only_timeout=(1,), leader_timeouts=True)
     adapter = Adapter(command=command, servers=2, options=switched_on(features), step_timeout=30)
     foreign = conform(ForeignSetup(adapter=adapter, space=Setup(bounds=bounds), confirmed_walks=1))
     own = check(Setup(bounds=with_features(bounds, features))).exploration
@@ -128,12 +133,19 @@ def test_the_counts_are_those_of_the_core(
     assert found.reached == own.reached
 
 
-def test_the_self_test_causes_the_events_and_misses_a_declared_feature() -> None:
-    adapter = Adapter(command=BROKEN, servers=3, step_timeout=30)
-    result = self_test(adapter)
+TWO_BROKEN = Adapter(command=BROKEN, servers=2, step_timeout=30)
+
+
+def test_the_self_test_causes_the_events() -> None:
+    result = self_test(TWO_BROKEN)
     assert result.verdict == "passed"
     assert result.events.keys() >= {*events_of(ALL)}
-    (shortfall,) = self_test(replace(adapter, options=(("breaks", "PREVOTE-QUORUM"),))).shortfalls
+
+
+def test_the_self_test_misses_a_declared_feature() -> None:
+    (shortfall,) = self_test(
+        replace(TWO_BROKEN, options=(("breaks", "PREVOTE-QUORUM"),))
+    ).shortfalls
     assert "raft.PreVote" in shortfall
 
 
@@ -177,16 +189,18 @@ def core_steps(servers: int, actions: Sequence[RaftAction]) -> Iterator[RaftStep
 
 
 @cache
-def core_runs(servers: int) -> list[list[RaftStep]]:
-    return [[*core_steps(servers, each)] for each in election_runs(servers, ALL, 0, 0)]
+def core_run(servers: int, number: int, length: int | None) -> list[RaftStep]:
+    return [*core_steps(servers, election_runs(servers, ALL, 0, 0, number + 1)[number][:length])]
 
 
-RUNS = pytest.mark.parametrize(("servers", "number"), [(3, 0)])
+RUNS = pytest.mark.parametrize(("servers", "number", "length"), [pytest.param(3, 0, 40, id="3-0")])
 
 
 @RUNS
-def test_a_random_run_conforms_and_no_gap_accuses_it(servers: int, number: int) -> None:
-    lines = [*recorded((NodeState(),) * servers, core_runs(servers)[number], features=ALL)]
+def test_a_random_run_conforms_and_no_gap_accuses_it(
+    servers: int, number: int, length: int | None
+) -> None:
+    lines = [*recorded((NodeState(),) * servers, core_run(servers, number, length), features=ALL)]
     verdict = verdict_on(lines)
     assert (verdict.verdict, verdict.trace.unjudged) == ("conforms", {})
     for event in (*events_of(ALL), "send", "receive", "election_timeout"):
@@ -196,8 +210,8 @@ def test_a_random_run_conforms_and_no_gap_accuses_it(servers: int, number: int) 
 
 
 @RUNS
-def test_a_trace_may_begin_at_any_moment(servers: int, number: int) -> None:
-    steps, states = core_runs(servers)[number], [NodeState()] * servers
+def test_a_trace_may_begin_at_any_moment(servers: int, number: int, length: int | None) -> None:
+    steps, states = core_run(servers, number, length), [NodeState()] * servers
     for first, taken in enumerate(steps[:-1], start=1):
         states[taken.node - 1] = taken.after
         if first < 8 or first % 10 == 0:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import sys
 
-import pytest
-
 from model_check.kernel.explore import Budget
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
@@ -13,26 +11,31 @@ from model_check.oracle.learn.exploration import conform
 from model_check.oracle.play.campaign import run_campaign
 from model_check.oracle.play.plan import Plan
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup
 from tests.support.paths import SUPPORT
 
 GARBAGE = str(SUPPORT / "garbage.py")
 
 
-def setup(kind: str, seed: int, share: float) -> ForeignSetup:
+BOUNDS = Bounds(values=1)
+
+
+def setup(kind: str, seed: int, share: float, bounds: Bounds = BOUNDS) -> ForeignSetup:
     adapter = Adapter(
         command=(sys.executable, GARBAGE, kind, str(seed), str(share)),
         servers=3,
         step_timeout=10.0,
     )
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(values=1), rules=True))
+    return ForeignSetup(adapter=adapter, space=Setup(bounds=bounds, rules=True))
 
 
-def explored(kind: str, seed: int, share: float) -> ConformanceVerdict:
+def explored(kind: str, seed: int, share: float, bounds: Bounds = BOUNDS) -> ConformanceVerdict:
     try:
         budget = Budget(max_states=3000)
-        return conform(setup(kind, seed, share), budget, Means(eager=True)).verdict
+        return conform(
+            setup(kind, seed, share, bounds), budget, Means(eager=True, workers=1)
+        ).verdict
     except AdapterFailed:
         return "adapter-failed"
 
@@ -45,7 +48,6 @@ def played(kind: str, seed: int, share: float) -> ConformanceVerdict:
         return "adapter-failed"
 
 
-@pytest.mark.parametrize("kind", ["term", "log"])
-def test_an_adapter_with_impossible_states_never_conforms(kind: str) -> None:
-    assert explored(kind, 0, 1.0) in ("violates", "adapter-failed")
-    assert played(kind, 0, 1.0) in ("violates", "adapter-failed")
+def test_an_adapter_with_impossible_states_never_conforms() -> None:
+    assert explored("log", 0, 1.0, following("timeout 1", max_log=1)) == "violates"
+    assert played("term", 0, 1.0) == "violates"

@@ -15,7 +15,6 @@ from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.oracle.play.membership import membership_runs
 from model_check.oracle.play.partitions import partitioned_runs
 from model_check.oracle.play.snapshots import snapshot_runs
-from model_check.oracle.play.walks import BATCH
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, RaftNode
 from spec.properties import RaftStep
@@ -62,23 +61,23 @@ def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
 
 def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
     assert not rarely_reached(
-        snapshot_runs(3, (), 0, 0),
+        snapshot_runs(3, (), 0, 0, 25),
         Bounds(snapshots=True, max_entries=3),
-        snapshot_installed=35,
-        suffix_kept=10,
-        snapshot_outdated=35,
-        truncation=8,
-        restart_after_commit=20,
+        snapshot_installed=18,
+        suffix_kept=5,
+        snapshot_outdated=18,
+        truncation=4,
+        restart_after_commit=10,
     )
 
 
 def test_there_are_runs_with_snapshots_where_no_follower_can_be_left_behind() -> None:
     try:
         with enforced(Deadline(20)):
-            runs = snapshot_runs(2, (), 0, 0)
+            runs = snapshot_runs(2, (), 0, 0, 10)
     except OutOfTime:
         pytest.fail("the generator waits for a snapshot that the leader never sends")
-    assert not rarely_reached(runs, Bounds(servers=2, snapshots=True), compaction=BATCH // 2)
+    assert not rarely_reached(runs, Bounds(servers=2, snapshots=True), compaction=5)
 
 
 def test_members_change_while_some_servers_are_cut_off() -> None:
@@ -87,14 +86,14 @@ def test_members_change_while_some_servers_are_cut_off() -> None:
     Where the adapter declares no way to change members, the runs use both.
     """
     assert not rarely_reached(
-        membership_runs(3, 3, (), 0, 0),
+        membership_runs(3, 3, (), 0, 0, 20),
         Bounds(membership="both"),
-        contested_election=15,
-        split_vote=5,
-        configuration_committed=35,
-        configuration_truncated=7,
-        election_during_change=25,
-        leader_removed=15,
-        joint_left=15,
-        vote_across_configurations=20,
+        contested_election=7,
+        split_vote=3,
+        configuration_committed=14,
+        configuration_truncated=3,
+        election_during_change=10,
+        leader_removed=6,
+        joint_left=6,
+        vote_across_configurations=8,
     )

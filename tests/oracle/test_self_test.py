@@ -70,6 +70,7 @@ def test_a_counter_of_restarts_is_a_warning_with_or_without_heartbeats(lacks: st
     assert "restarts, the fingerprint is new each" in warning
 
 
+@pytest.mark.usefixtures("real_processes")
 def test_printing_does_no_harm_with_a_single_server() -> None:
     result = result_of(CARELESS, servers=1, mistake="prints")
     assert (result.verdict, result.warnings) == ("passed", ())

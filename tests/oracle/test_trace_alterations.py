@@ -64,8 +64,8 @@ def listed_without_claims() -> Iterator[str]:
             yield f"{alteration}: still reported: {first.name} may be broken at {first.step.place}"
 
 
-def require_reasons(steps: int, seed: int) -> None:
-    lines = random_trace(3, steps, seed)
+def require_reasons(steps: int, seed: int, servers: int = 3) -> None:
+    lines = random_trace(servers, steps, seed)
     found = list(accepted(lines, read_native, NATIVE, PAPER))
     for alteration in found:
         assert reason_for(alteration, REASONS_NATIVE) is not None, str(alteration)
@@ -73,7 +73,7 @@ def require_reasons(steps: int, seed: int) -> None:
 
 
 def test_accepted_alterations_have_reasons() -> None:
-    require_reasons(25, 1)
+    require_reasons(10, 1, servers=2)
 
 
 if __name__ == "__main__":

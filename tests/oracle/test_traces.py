@@ -37,7 +37,7 @@ from tests.support.trace_lines import (
     verdict_on,
 )
 
-SEEDS = range(12)
+SEEDS = range(3)
 VALIDATOR = Draft202012Validator(formats.schema("trace"))
 
 
@@ -46,13 +46,13 @@ VALIDATOR = Draft202012Validator(formats.schema("trace"))
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_runs_of_the_core_conform(seed: int) -> None:
-    found = verdict_on(random_trace(3, 400, seed))
+    found = verdict_on(random_trace(3, 200, seed))
     assert found.verdict == "conforms"
-    assert found.matched == len(found.trace.steps) == 403
+    assert found.matched == len(found.trace.steps) == 203
 
 
 def test_a_long_run_with_few_elections_conforms() -> None:
-    assert verdict_on(random_trace(5, 3000, 1, CALM)).verdict == "conforms"
+    assert verdict_on(random_trace(5, 250, 1, CALM)).verdict == "conforms"
 
 
 def test_servers_may_have_names() -> None:
@@ -66,7 +66,7 @@ def test_servers_may_have_names() -> None:
         message |= {end: names[message[end]] for end in ("from", "to") if end in message}
         return line
 
-    lines = changed(random_trace(3, 200, 5), rename)
+    lines = changed(random_trace(3, 60, 5), rename)
     lines[0] = lines[0].replace(b"[1,2,3]", b'["a","b","c"]')
     found = verdict_on(lines)
     assert found.verdict == "conforms"
@@ -96,7 +96,16 @@ ONLY_BY_RULES = {
 }
 
 
-@pytest.mark.parametrize("name", [name for name in recorded_runs() if name not in ONLY_BY_RULES])
+BY_PROPERTY = {
+    MUTANTS[name].expected: name for name in recorded_runs() if name not in ONLY_BY_RULES
+}
+"""One bug for each violated property."""
+
+
+@pytest.mark.parametrize(
+    "name",
+    sorted({*BY_PROPERTY.values(), "candidacy-in-the-same-term", "conflict-appended-not-replaced"}),
+)
 def test_no_profile_tolerates_a_violated_property(name: str) -> None:
     everything = tuple(Departure(rule.id, rule, "", lambda _: True) for rule in ALL_RULES)
     found = judge_trace(reader.read(placed(lines_of(name))), Profile("lenient", everything))
@@ -104,12 +113,13 @@ def test_no_profile_tolerates_a_violated_property(name: str) -> None:
     assert found.violation.name in (*PROPERTY_NAMES, NEVER_SENT)
 
 
-@given(st.integers(0, 99), st.integers(0, 10**6))
-@settings(max_examples=30, deadline=None)
-def test_a_message_that_was_never_sent_is_a_violation(seed: int, drawn: int) -> None:
-    lines = random_trace(3, 80, seed)
+def test_a_message_that_was_never_sent_is_a_violation() -> None:
+    lines = random_trace(3, 20, 1)
     sent = [number for number, line in enumerate(lines) if b'"event":"send"' in line]
-    number = sent[drawn % len(sent)]
+    assert {violated_without(lines, sent, number) for number in sent} == {None, NEVER_SENT}
+
+
+def violated_without(lines: list[bytes], sent: list[int], number: int) -> str | None:
     message = json.loads(lines[number])["message"]
     arrives = any(
         json.loads(line).get("message") == message for line in lines if b'"event":"receive"' in line
@@ -123,6 +133,7 @@ def test_a_message_that_was_never_sent_is_a_violation(seed: int, drawn: int) -> 
         assert violated in (None, NEVER_SENT)
     else:
         assert violated == NEVER_SENT
+    return violated
 
 
 def test_a_violation_says_what_raft_would_have_allowed() -> None:
@@ -236,7 +247,7 @@ def test_every_recorded_trace_is_judged() -> None:
 
 
 def test_recorded_lines_match_the_schema() -> None:
-    for line in random_trace(3, 60, 1):
+    for line in random_trace(3, 20, 1):
         VALIDATOR.validate(json.loads(line))
 
 
@@ -349,7 +360,7 @@ def test_garbage_is_refused(garbage: list[bytes], has_header: bool) -> None:
 
 
 @given(st.integers(0, 99), st.data())
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=25, deadline=None)
 def test_a_garbled_trace_gets_a_verdict_or_is_refused(seed: int, data: st.DataObject) -> None:
     lines = random_trace(3, 20, seed)
     number = data.draw(st.integers(1, len(lines) - 1))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import random
+from collections.abc import Iterable
 from contextlib import suppress
 
 import pytest
@@ -14,9 +15,9 @@ import pytest
 from model_check.oracle.traces.steps import TraceError
 from raft_ref import Window
 from raft_ref.tracing import EVENTS
-from tests.support.apart import CHANGES, Change
+from tests.support.apart import CHANGES, Change, all_threads
 from tests.support.paths import CASES, TRACES
-from tests.support.recorded_runs import random_trace
+from tests.support.recorded_runs import CALM, random_trace
 from tests.support.trace_lines import (
     BEAT,
     RESTART,
@@ -70,16 +71,28 @@ def test_it_is_a_violation_if_each_line_shows_a_whole_step(name: str) -> None:
     assert verdict_on([*encoded([json.loads(header) | claims]), *lines]).verdict == "violates"
 
 
-@pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("change", CHANGES, ids=[change.__name__ for change in CHANGES])
-def test_servers_with_threads_conform(change: Change, seed: int) -> None:
-    """Messages are lost, repeated and reordered; with odd seeds, batched and pipelined, too."""
+def test_servers_with_threads_conform(change: Change) -> None:
+    assert conforms_with_threads(change, steps=50, seed=16), "the change must alter this trace"
+
+
+def test_servers_with_threads_may_batch_and_pipeline() -> None:
+    assert conforms_with_threads(all_threads, steps=150, seed=3)
+
+
+def conforms_with_threads(change: Change, steps: int, seed: int) -> bool:
+    """Require that a random trace conforms after ``change``. Returns whether that has altered it.
+
+    Messages are lost, repeated and reordered; with odd seeds, batched and pipelined, too.
+    """
     options: Json = {"max_entries_per_append": 3, "pipelining": Window(6)} if seed % 2 else {}
-    header, *lines = parsed(random_trace(3, 150, seed, **options))
+    header, *lines = parsed(random_trace(3, steps, seed, **options))
     del header["synchronous"]
     chance = random.Random(seed)  # noqa: S311
-    found = verdict_on(encoded([header, *change(lines, chance)]))
+    apart = list(change(lines, chance))
+    found = verdict_on(encoded([header, *apart]))
     assert (found.verdict, found.violation, found.potential_violations) == ("conforms", None, ())
+    return apart != lines
 
 
 def asks(term: int) -> Json:
@@ -201,8 +214,33 @@ def recorded() -> list[list[bytes]]:
     return [trace for trace in traces if verdict_on(trace).verdict == "conforms"]
 
 
+def require_no_line(traces: Iterable[list[bytes]]) -> None:
+    """No line of a trace without claims is needed: without it, nothing is a violation."""
+    for lines in map(without_claims, traces):
+        for number in range(1, len(lines)):
+            found = verdict_on(lines[:number] + lines[number + 1 :])
+            assert found.violation is None, lines[number]
+
+
+@pytest.mark.parametrize("name", APART)
+def test_any_line_of_a_step_that_comes_apart_may_be_missing(name: str) -> None:
+    require_no_line([lines_of(name)])
+
+
+def test_any_line_of_servers_with_threads_may_be_missing() -> None:
+    header, *lines = parsed(random_trace(2, 11, 3, CALM))
+    apart = list(all_threads(lines, random.Random(4)))  # noqa: S311
+    assert apart != lines
+    assert "apply" in {line["event"] for line in apart}
+    require_no_line([encoded([header, *apart])])
+
+
 def test_any_field_of_a_start_may_be_missing() -> None:
-    for lines in map(without_claims, recorded()):
+    require_no_field_of_a_start([*map(lines_of, APART), random_trace(3, 10, 1)])
+
+
+def require_no_field_of_a_start(traces: Iterable[list[bytes]]) -> None:
+    for lines in map(without_claims, traces):
         header, *others = parsed(lines[:60])
         for start in (line for line in others if line["event"] == "start"):
             for name in start.get("state", ()):

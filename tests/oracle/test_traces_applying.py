@@ -243,10 +243,10 @@ def test_traces_of_the_core_claim_to_be_complete() -> None:
     assert set(json.loads(random_trace(3, 1, 1)[0])["complete"]) == set(EVENTS)
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 def test_entries_may_be_applied_later_in_the_same_order(seed: int) -> None:
     """A state machine on its own thread writes each line some lines later."""
-    header, *lines = random_trace(3, 400, seed, STORMY)
+    header, *lines = random_trace(3, 150, seed, STORMY)
     delayed, waiting = [header], list[bytes]()
     chance = Random(seed)  # noqa: S311 - always the same
     for line in lines:
@@ -260,18 +260,18 @@ def test_entries_may_be_applied_later_in_the_same_order(seed: int) -> None:
         is_step = event["event"] not in ("apply", "send", "start", "restart")
         while waiting and is_step and event["server"] == 1 and chance.random() < 0.4:
             delayed.append(waiting.pop(0))
+    assert delayed[1:] != lines
     assert verdict_on(delayed).verdict == "conforms"
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 def test_a_missing_line_of_an_applied_entry(seed: int) -> None:
-    header, *lines = random_trace(3, 400, seed, STORMY)
+    header, *lines = random_trace(3, 150, seed, STORMY)
     applied = [number for number, line in enumerate(lines) if b'"event":"apply"' in line]
-    missing = applied[len(applied) // 2]
+    missing = applied[0]
     rest = lines[:missing] + lines[missing + 1 :]
-    assert verdict_on([with_claim(header, None), *rest]).verdict in ("conforms", "inconclusive")
-    found = verdict_on([header, *rest])
-    assert violation(found) in (None, "APPLY-ORDER")
+    assert verdict_on([with_claim(header, None), *rest]).verdict == "inconclusive"
+    assert violation(verdict_on([header, *rest])) == "APPLY-ORDER"
 
 
 # --- redirections --------------------------------------------------------------------------------

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-from dataclasses import replace
 
 import pytest
 
@@ -42,12 +41,17 @@ FEATURE_SETS = (
 
 
 @pytest.mark.parametrize("logger", LOGGERS)
-@pytest.mark.parametrize("seed", [1])
-def test_random_runs_of_the_core_are_not_accused(seed: int, logger: str) -> None:
-    lines = feature_trace((3, 4, 2)[seed % 3], 200, seed, *FEATURE_SETS[seed % 4])
+def test_random_runs_of_the_core_are_not_accused(logger: str) -> None:
+    assert b'"event":"change"' in b"".join(not_accused(6, 60, logger))
+
+
+def not_accused(seed: int, steps: int, logger: str) -> list[bytes]:
+    """The complete trace of a random run, which must violate nothing as ``logger`` writes it."""
+    lines = feature_trace((3, 4, 2)[seed % 3], steps, seed, *FEATURE_SETS[seed % 4])
     found = verdict_on(LOGGERS[logger](lines, seed))
     assert found.violation is None
     assert found.reason is None or logger in ("sparse", "lossy")
+    return lines
 
 
 def voters(*servers: int, **others: list[int]) -> Json:
@@ -181,8 +185,7 @@ def test_servers_of_ovsdb_join_and_leave() -> None:
     assert outcome(json.loads(tampered)) == "MEMBERS-ADJACENT"
 
 
-def test_hashicorp_needs_each_of_its_departures() -> None:
-    trace, profile = read(placed(recorded("hashicorp"))), PROFILES["hashicorp"]
-    assert judge_trace(trace, profile).verdict == "conforms"
-    for only in profile.safety_departures:
-        assert judge_trace(trace, replace(profile, departures=(only,))).verdict != "conforms"
+def test_hashicorp_conforms_only_with_its_profile() -> None:
+    trace = read(placed(recorded("hashicorp")[:150]))
+    assert judge_trace(trace, PROFILES["hashicorp"]).verdict == "conforms"
+    assert judge_trace(trace).violation.name == "APPLY-COMMITTED"

@@ -120,7 +120,7 @@ def test_a_server_votes_once_in_an_unobserved_term() -> None:
         ]
 
     assert violation(LED[0], START, *grant(2), *grant(2)) is None
-    assert violation(LED[0], START, *grant(2), *grant(3)) in ("VOTE-ONCE", "VOTE-TRUTHFUL")
+    assert violation(LED[0], START, *grant(2), *grant(3)) == "VOTE-TRUTHFUL"
 
 
 # --- applied entries ------------------------------------------------------------------------------

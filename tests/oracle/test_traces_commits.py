@@ -76,7 +76,7 @@ def test_the_commit_index_after_a_restart_does_not_limit_the_one_before() -> Non
     committed = arrival(term=1, entries=[], leader_commit=2)
     committed["message"]["fields"] |= {"prev_log_index": 3, "prev_log_term": 1}
     crash = showing(RESTART, commit_index=0)
-    assert after_start(FOLLOWS, committed, BEAT, applies(2), crash).verdict != "violates"
+    assert after_start(FOLLOWS, committed, BEAT, applies(2), crash).verdict == "inconclusive"
     assert after_start(FOLLOWS, BEAT, applies(2), crash).verdict == "violates"
 
 
@@ -103,7 +103,7 @@ def test_entries_that_may_have_been_committed_may_be_replaced() -> None:
     replaces = request(2, [SECOND] * 2, 3, {"prev_log_index": 1, "prev_log_term": 1})
     replaces = showing(replaces, current_term=2, log={"from": 2, "entries": [SECOND] * 2})
     ends = [BEAT, replaces, *map(applies, (1, 2, 3))]
-    assert after_start(FOLLOWS, UNKNOWN_IN_TERM, *ends).verdict != "violates"
+    assert after_start(FOLLOWS, UNKNOWN_IN_TERM, *ends).verdict == "conforms"
     is_committed = showing(UNKNOWN_IN_TERM, commit_index=2)
     assert after_start(FOLLOWS, is_committed, *ends).verdict == "violates"
 
@@ -132,7 +132,8 @@ def test_the_highest_commit_index_that_the_rules_allow_is_taken(
     one_by_one = [NEXT_TERM, applies(2), BEAT, applies(3)]
     if lines[-1] != applies(1):
         one_by_one[1:1] = [applies(1), BEAT]
-    assert after_start(*lines, says, *one_by_one).verdict != "violates"
+    verdict = "inconclusive" if UNKNOWN_IN_TERM in lines else "conforms"
+    assert after_start(*lines, says, *one_by_one).verdict == verdict
 
 
 def test_an_undecided_rule_of_another_group_does_not_make_the_commit_index_a_guess() -> None:

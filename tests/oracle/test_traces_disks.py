@@ -50,7 +50,11 @@ EVERYTHING: Json = HEADER | {"complete": [*EVENTS, "persist"]}
 
 
 def random_lines(
-    seed: int, mutant: str | None = None, log: str = "log", bounds: Bounds = BOUNDS
+    seed: int,
+    mutant: str | None = None,
+    log: str = "log",
+    bounds: Bounds = BOUNDS,
+    steps: int = 250,
 ) -> Iterator[TracePart]:
     """The lines of a random run; those of writes show the ``log``, or its ``last_log_index``."""
     chance = random.Random(seed)  # noqa: S311
@@ -59,7 +63,7 @@ def random_lines(
     states = {server: node.initial(server) for server in (1, 2, 3)}
     yield from (start_line(server, state_part(each, start=1)) for server, each in states.items())
     in_flight: list[Message] = []
-    for _ in range(250):
+    for _ in range(steps):
         events: list[tuple[int, ServerEvent]] = [node.arrival(each) for each in in_flight[-8:]]
         events += [(at, each) for at, state in states.items() for each in node.events(at, state)]
         weights = [WEIGHTS.get(type(each), 0.4) for _, each in events]
@@ -88,17 +92,19 @@ def line_of(server: int, event: ServerEvent, state: NodeState, log: str) -> Trac
     return {"event": "persist", "server": server, "durable": durable}
 
 
-@pytest.mark.parametrize("seed", range(4))
-def test_a_correct_use_of_the_disk_is_not_accused(seed: int) -> None:
+@pytest.mark.parametrize(("seed", "steps"), [(1, 60), (2, 60)])
+def test_a_correct_use_of_the_disk_is_not_accused(seed: int, steps: int) -> None:
     mutant = "leader-writes-in-parallel" if seed & 1 else None
-    lines = list(random_lines(seed, mutant, "log" if seed & 2 else "last_log_index"))
+    lines = list(random_lines(seed, mutant, "log" if seed & 2 else "last_log_index", steps=steps))
     require_conformance(lines)
 
 
-@pytest.mark.parametrize("seed", [0])
-def test_snapshots_that_a_crash_may_lose_are_not_accused(seed: int) -> None:
+@pytest.mark.parametrize(("seed", "steps"), [(0, 130)])
+def test_snapshots_that_a_crash_may_lose_are_not_accused(seed: int, steps: int) -> None:
     log = "log" if seed & 1 else "last_log_index"
-    require_conformance(list(random_lines(seed, None, log, replace(BOUNDS, snapshots=True))))
+    lines = list(random_lines(seed, None, log, replace(BOUNDS, snapshots=True), steps))
+    assert seed or any(line["event"] == "compact" for line in lines)
+    require_conformance(lines)
 
 
 def require_conformance(lines: list[TracePart]) -> None:
@@ -113,19 +119,19 @@ def require_conformance(lines: list[TracePart]) -> None:
 
 
 @pytest.mark.parametrize(
-    "bug",
+    ("bug", "seed", "rule"),
     [
-        "vote-sent-before-it-is-durable",
-        "vote-requested-before-own-is-durable",
-        "vote-sent-between-two-writes",
-        "vote-cleared-before-term-is-stored",
-        "entries-acknowledged-before-durable",
+        ("vote-sent-before-it-is-durable", 0, "VOTE-DURABLE"),
+        ("vote-requested-before-own-is-durable", 0, "VOTE-REQUEST-DURABLE"),
+        ("vote-sent-between-two-writes", 0, "VOTE-DURABLE"),
+        ("vote-cleared-before-term-is-stored", 17, "RESTART-VOTE"),
+        ("entries-acknowledged-before-durable", 0, "ACK-DURABLE"),
     ],
 )
-def test_a_misuse_of_the_disk_violates(bug: str) -> None:
+def test_a_misuse_of_the_disk_violates(bug: str, seed: int, rule: str) -> None:
     """Random runs rarely show the other four bugs; their traces are below."""
-    traces = (encoded([EVERYTHING, *random_lines(seed, bug)]) for seed in range(10))
-    assert any(verdict_on(each).violation for each in traces)
+    found = verdict_on(encoded([EVERYTHING, *random_lines(seed, bug, steps=50)]))
+    assert found.violation.name == rule
 
 
 def acknowledgement(source: int) -> Json:

@@ -296,7 +296,7 @@ def test_an_applied_entry_is_compared_only_if_it_is_certain() -> None:
     either = [takes, unknown, arrives, applies(1)]
     elsewhere = [START, request(2, [replaced], 1), applies(1) | {"entry": replaced}]
     lines = [*map(other_server, elsewhere), *either]
-    assert after_start(*lines).verdict != "violates"
+    assert after_start(*lines).verdict == "conforms"
     found = after_start(*lines[:-1], applies(1) | {"entry": ENTRY}).violation
     assert found is not None
     assert found.name == "StateMachineSafety"

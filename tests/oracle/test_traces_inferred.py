@@ -39,7 +39,8 @@ from tests.support.trace_lines import (
     ids=["timeout", "restart", "unknown", "steps-down", "gives-up", "later-term"],
 )
 def test_entries_of_a_leader_may_show_after_its_term(end: list[Json]) -> None:
-    assert after_start(*LEADS, *end).verdict != "violates"
+    is_unknown = end[0].get("message") == UNKNOWN_MESSAGE["message"]
+    assert after_start(*LEADS, *end).verdict == ("inconclusive" if is_unknown else "conforms")
     follows = showing(BEAT, role="follower", last_log_index=0)
     assert after_start(*LEADS, follows, *end).verdict == "violates"
 
@@ -75,6 +76,11 @@ def appends(destination: int = 2, **fields: Any) -> Json:
 
 UNKNOWN_AS_LEADER = showing(UNKNOWN_MESSAGE, current_term=1, role="leader")
 LEADING = showing(BEAT, current_term=1, role="leader")
+COMMITTING = [
+    [appends(leader_commit=3, entries=[])],
+    [applies(3) | {"entry": ENTRY}],
+    [showing(LEADING, commit_index=3)],
+]
 
 
 @pytest.mark.parametrize(
@@ -84,15 +90,14 @@ LEADING = showing(BEAT, current_term=1, role="leader")
         [appends(entry_count=3)],
         [appends(prev_log_index=3, prev_log_term=1, entries=[])],
         [appends(prev_log_index=3, prev_log_term=1, entry_count=0)],
-        [appends(leader_commit=3, entries=[])],
-        [applies(3) | {"entry": ENTRY}],
-        [showing(LEADING, commit_index=3)],
+        *COMMITTING,
     ],
     ids=["entries", "counted", "before-none", "before-none-counted", "claims", "applies", "commit"],
 )
 def test_entries_of_a_leader_show_by_its_outputs(shows: list[Json]) -> None:
     """They may be committed, since a message is unknown."""
-    assert after_start(*LEADS, UNKNOWN_AS_LEADER, LEADING, *shows).verdict != "violates"
+    verdict = "inconclusive" if shows in COMMITTING else "conforms"
+    assert after_start(*LEADS, UNKNOWN_AS_LEADER, LEADING, *shows).verdict == verdict
     follows = showing(campaign(2), current_term=2, role="follower", last_log_index=0)
     quiet = showing(BEAT, current_term=2, role="follower", last_log_index=0)
     assert after_start(*LEADS, UNKNOWN_AS_LEADER, follows, quiet, *shows).verdict == "violates"
@@ -125,7 +130,9 @@ UNKNOWN_LATER = showing(UNKNOWN_MESSAGE, current_term=2, role="follower")
     ids=["log", "change-of-log", "leads-again", "is-refused"],
 )
 def test_entries_of_a_former_leader_show_by_its_later_steps(shows: list[Json]) -> None:
-    assert after_start(*LEADS, CRASH, *shows).verdict != "violates"
+    is_unknown = shows[-1].get("message") == UNKNOWN_MESSAGE["message"]
+    verdict = "inconclusive" if is_unknown else "conforms"
+    assert after_start(*LEADS, CRASH, *shows).verdict == verdict
     empty = showing(CRASH, last_log_index=0)
     assert after_start(*LEADS, empty, *shows).verdict == "violates"
 
@@ -151,7 +158,7 @@ def test_entries_of_a_former_leader_show_by_the_requests_that_it_accepts(is_coun
         beat = {"event": "heartbeat_timeout", "server": 2}
         sent = {"event": "send", "server": 2, "message": accepted["message"]}
         shows = [sender, beat, sent, *shows]
-    assert after_start(*LEADS, CRASH, *shows).verdict != "violates"
+    assert after_start(*LEADS, CRASH, *shows).verdict == "conforms"
     assert after_start(*LEADS, showing(CRASH, last_log_index=0), *shows).verdict == "violates"
 
 

@@ -26,8 +26,9 @@ def spill_early(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_spilling_changes_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
-    traces = [path.read_bytes().splitlines() for path in TRACES.glob("*.ndjson")]
-    traces += [random_trace(3, 300, 1), random_etcd_trace(3, 200, 2)]
+    names = ("ovsdb_votes", "pyraftlog", "raftos")
+    traces = [(TRACES / f"{name}.ndjson").read_bytes().splitlines() for name in names]
+    traces += [random_trace(3, 50, 1), random_etcd_trace(3, 25, 2)]
 
     def verdicts() -> list[object]:
         read = (
@@ -52,13 +53,14 @@ def test_a_recording_of_etcd_that_spills_conforms_to_its_end(
 
 def test_steps_messages_and_entries_leave_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     spill_early(monkeypatch)
+    gc.freeze()  # so that only new objects are collected and counted
     kinds, alive = {TraceStep, AppendEntries, Entry, shared_log.Chain}, []
 
     def count(checked: int) -> None:
-        if checked in (200, 1500):
+        if checked in (100, 200):
             gc.collect()
             alive.append(sum(type(each) in kinds for each in gc.get_objects()))
 
-    trace = read_native(placed(random_trace(3, 1500, 1, CALM)))
+    trace = read_native(placed(random_trace(3, 200, 1, CALM)))
     assert judge_trace(trace, on_progress=count).verdict == "conforms"
-    assert alive[1] < alive[0] + 100
+    assert alive[1] < alive[0] + 20

@@ -25,7 +25,7 @@ from tests.support.recorded_runs import placed, random_run
 from tests.support.trace_lines import HAS_SENDS, LACKS_SENDS, Json, changed, encoded, verdict_on
 from tests.support.trace_writer import recorded
 
-SEEDS = range(6)
+SEEDS = range(2)
 
 
 def case(name: str) -> list[bytes]:
@@ -112,9 +112,9 @@ def of_four(steps: int, seed: int, learners: tuple[int, ...] = (4,)) -> list[byt
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_runs_with_a_learner_conform(seed: int) -> None:
-    found = verdict_on(of_four(300, seed))
+    found = verdict_on(of_four(120, seed))
     assert found.verdict == "conforms"
-    assert found.matched == 304
+    assert found.matched == 124
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -122,7 +122,7 @@ def test_random_runs_with_a_learner_without_lines_conform(seed: int) -> None:
     def of_voters(_: int, line: Json) -> Json | None:
         return None if line["server"] == 4 else line
 
-    lines = with_head(changed(of_four(300, seed), of_voters), learners=[])
+    lines = with_head(changed(of_four(120, seed), of_voters), learners=[])
     found = verdict_on(lines)
     assert found.verdict == "conforms"
     assert found.trace.unlisted == {4}
@@ -135,7 +135,7 @@ def test_the_states_of_a_learner_may_be_missing() -> None:
         return line
 
     for seed in SEEDS:
-        assert verdict_on(changed(of_four(150, seed), without_state)).verdict == "conforms"
+        assert verdict_on(changed(of_four(70, seed), without_state)).verdict == "conforms"
 
 
 def test_a_vote_for_a_server_without_a_vote_is_allowed() -> None:

@@ -27,7 +27,7 @@ from tests.support.trace_lines import (
 )
 from tests.support.trace_writer import recorded
 
-SEEDS = range(12)
+SEEDS = range(2)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -38,7 +38,7 @@ def test_a_field_may_be_missing_in_all_steps(field: str, seed: int) -> None:
             line.get("state", {}).pop(field, None)
         return line
 
-    assert verdict_on(changed(random_trace(3, 150, seed), hide)).verdict == "conforms"
+    assert verdict_on(changed(random_trace(3, 50, seed), hide)).verdict == "conforms"
 
 
 def without_entries(line: Json) -> None:
@@ -60,7 +60,7 @@ def test_only_the_ends_of_logs_may_be_logged(seed: int) -> None:
         without_entries(line)
         return line
 
-    assert verdict_on(changed(random_trace(3, 150, seed), shorten)).verdict == "conforms"
+    assert verdict_on(changed(random_trace(3, 50, seed), shorten)).verdict == "conforms"
 
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 1.0])
@@ -76,10 +76,7 @@ def test_missing_fields_never_cause_a_violation(seed: int, share: float) -> None
             del line["entry"]
         return line
 
-    assert verdict_on(changed(random_trace(3, 60, seed), hide)).verdict in (
-        "conforms",
-        "inconclusive",
-    )
+    assert verdict_on(changed(random_trace(3, 30, seed), hide)).verdict == "conforms"
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -91,13 +88,13 @@ def test_sends_and_whole_states_may_be_missing(seed: int) -> None:
             line.pop("state", None)
         return line
 
-    lines = changed(random_trace(3, 60, seed), hide)
+    lines = changed(random_trace(3, 30, seed), hide)
     lines[0] = json.dumps({**json.loads(lines[0]), **LACKS_SENDS}).encode()
-    assert verdict_on(lines).verdict != "violates"
+    assert verdict_on(lines).verdict == "conforms"
 
 
 def test_only_the_lines_of_each_server_must_be_in_order() -> None:
-    lines = random_trace(3, 200, 5)
+    lines = random_trace(3, 80, 5)
     by_server = sorted(lines[1:], key=lambda line: json.loads(line)["server"])
     assert verdict_on([lines[0], *by_server]).verdict == "conforms"
 
@@ -250,7 +247,7 @@ COUNTED = {"prev_log_index": 5, "prev_log_term": 1, "entry_count": 1}
 def test_an_unknown_message_may_raise_the_term(arrives: Json) -> None:
     shows = {"event": "heartbeat_timeout", "server": 1, "state": {"current_term": 2}}
     head = {**HEAD, "servers": [1, 2, 3], **LACKS_SENDS}
-    assert verdict_on(encoded([head, START, arrives, shows])).verdict != "violates"
+    assert verdict_on(encoded([head, START, arrives, shows])).verdict == "inconclusive"
     known = arrives | {"state": arrives.get("state", {}) | {"current_term": 0}}
     assert verdict_on(encoded([head, START, known, shows])).verdict == "violates"
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from model_check.oracle.traces.late import MAX_MESSAGES
+from model_check.oracle.traces import late
 from tests.support.paths import TRACES
 from tests.support.snapshot_traces import LOGGERS, feature_trace, outcome
 from tests.support.trace_lines import (
@@ -42,10 +42,16 @@ FEATURE_SETS = (
 @pytest.mark.parametrize("logger", LOGGERS)
 @pytest.mark.parametrize("seed", [1, 2])
 def test_random_runs_of_the_core_are_not_accused(seed: int, logger: str) -> None:
-    lines = feature_trace((3, 3, 3, 2, 3, 1, 5)[seed % 7], 200, seed, *FEATURE_SETS[seed % 3])
+    assert b'"event":"compact"' in b"".join(not_accused(seed, 70, logger))
+
+
+def not_accused(seed: int, steps: int, logger: str) -> list[bytes]:
+    """The complete trace of a random run, which must violate nothing as ``logger`` writes it."""
+    lines = feature_trace((3, 3, 3, 2, 3, 1, 5)[seed % 7], steps, seed, *FEATURE_SETS[seed % 3])
     found = verdict_on(LOGGERS[logger](lines, seed))
     assert found.violation is None
     assert found.reason is None or logger in ("sparse", "lossy")
+    return lines
 
 
 def snapshot(index: int, last_term: int, term: int = 2) -> Json:
@@ -67,6 +73,8 @@ def resends(prev_log_term: int) -> Json:
     return sends("AppendEntries", **fields, prev_log_term=prev_log_term, term=2)
 
 
+MAX_MESSAGES = 4
+"""For ``stored-late``, in the place of the checker's own limit."""
 COMPACT: Json = {"event": "compact", "server": 1}
 HAS_THREE = [based(request(1, [ENTRY] * 3, 2), 0, 0, *[ENTRY] * 3, commit_index=2), applies(1)]
 """Server 1 holds three entries, has committed two, and applied one."""
@@ -151,7 +159,9 @@ CASES: dict[str, tuple[list[Json], str, str]] = {
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_steps_with_snapshots(name: str) -> None:
+def test_steps_with_snapshots(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    if name == "stored-late":
+        monkeypatch.setattr(late, "MAX_MESSAGES", MAX_MESSAGES)
     lines, *expected = CASES[name]
     header = SPARSE | {"complete": [*SPARSE["complete"], "apply"]}
     headers = header, header | {"synchronous": False}
@@ -231,7 +241,7 @@ def kept_trace(name: str) -> list[Json]:
 
 
 OVSDB, HASHICORP = "ovsdb_snapshots.ndjson", "hashicorp_snapshots.ndjson.gz"
-TRUTHFUL = ("SNAPSHOT-TRUTHFUL", "SnapshotsAreCommitted", "COMMIT-QUORUM")
+TRUTHFUL = ("SNAPSHOT-TRUTHFUL",)
 CORRUPTIONS = [
     ({}, ("conforms",)),
     ({"members": {"voters": ["a", "b", "c"], "learners": ["d"]}}, ("conforms",)),

@@ -14,7 +14,14 @@ from spec import formats
 from tests.support.deadlines import out_of_time_when
 
 TOY = (sys.executable, "tests/peers/toy/adapter.py")
-BOUNDS = ("--max-term", "2", "--values", "1", "--max-heartbeats", "1", "--only-timeout", "1,3")
+BOUNDS = (
+    "--max-term",
+    "2",
+    "--values",
+    "1",
+    "--script",
+    "timeout 1, request 1, timeout 3",
+)
 MODES = {
     "played": (["--schedules", "mutants", "--workers", "1"], "shortening the run"),
     "explored": (["explore", *BOUNDS], "confirming what was found"),

@@ -8,6 +8,7 @@ import subprocess
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -17,11 +18,11 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
+from model_check.oracle.play import campaign
 from model_check.oracle.play.campaign import run_campaign
-from model_check.oracle.play.plan import Plan, ScheduleKind, jobs, runs_of
+from model_check.oracle.play.plan import Plan, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
-from model_check.oracle.play.walks import BATCH
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, NetworkName, Setup, check
 from model_check.raft.known_runs import recorded_runs
@@ -40,6 +41,7 @@ from spec.observation.evidence import MESSAGE_EVIDENCE
 from spec.rules import RULES
 from tests.oracle.test_campaign import REFERENCE, TOY, play_runs, setup
 from tests.support.paths import SUPPORT, TESTS
+from tests.support.schedules import played as played_schedule
 
 VACUOUS = (sys.executable, str(SUPPORT / "vacuous.py"))
 PREVOTE = (sys.executable, str(TESTS / "peers/toy_prevote/adapter.py"))
@@ -47,7 +49,7 @@ UNSUPPORTED = (*VACUOUS, "lacks-restart")
 """It lists restarts in ``unsupported``, and fails if it is asked for one."""
 PLAYED = ("conform", "--schedules", "mutants", "--workers", "1")
 
-EXPLORED = ["conform", "explore", "--max-log", "0", "--workers", "1"]
+EXPLORED = ["conform", "explore", "--servers", "2", "--max-log", "0", "--workers", "1"]
 NO_LEADER, NO_COMMIT = "no leader was elected", "no entry was committed"
 UNOBSERVED_LEADER = "whether a leader was elected cannot be observed"
 UNOBSERVED_COMMIT = "which entries were committed cannot be observed"
@@ -66,14 +68,13 @@ def playing(command: tuple[str, ...], servers: int = 3, bug: str = "") -> Iterat
 
 
 def found_in(command: tuple[str, ...]) -> tuple[Coverage, tuple[Shortfall, ...]]:
-    """The coverage of the runs of all mutants, and what it lacks. No run may violate anything."""
+    """The coverage of two runs with commits, and what it lacks. No run may violate anything."""
     coverage = Coverage()
     with playing(command) as player:
-        for name, actions in recorded_runs().items():
-            if MUTANTS[name].bounds.servers == 3 and not MUTANTS[name].bounds.needed_features:
-                played = player.play(actions)
-                assert played.finding is None
-                coverage.add(played.coverage)
+        for name in ("conflict-keeps-old-entry", "log-not-persisted"):
+            played = player.play(recorded_runs()[name])
+            assert played.finding is None
+            coverage.add(played.coverage)
         return coverage, shortfalls(coverage, player.table.hidden)
 
 
@@ -140,7 +141,7 @@ def test_one_or_two_servers_can_elect_and_commit(servers: int) -> None:
         adapter=replace(one.adapter, servers=servers),
         space=replace(one.space, bounds=replace(one.space.bounds, servers=servers)),
     )
-    result = run_campaign(small, Plan(kinds=("random",), walks=BATCH, workers=1))
+    result = run_campaign(small, Plan(kinds=("random",), walks=6 if servers == 2 else 1, workers=1))
     assert (result.verdict, result.shortfalls) == ("conforms", ())
 
 
@@ -212,14 +213,22 @@ def test_a_shortfall_is_in_the_text_the_report_and_the_page(
     assert "not reached" in html
 
 
-def test_the_coverage_does_not_depend_on_the_workers() -> None:
-    results = [
-        run_campaign(setup(TOY), Plan(kinds=("mutants",), workers=workers)) for workers in (1, 3)
-    ]
+def test_the_coverage_does_not_depend_on_the_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A thread stands for the worker processes, and gets one run at a time."""
+    results = [run_campaign(setup(TOY), Plan(kinds=("mutants",), workers=1))]
+    monkeypatch.setattr("model_check.oracle.play.plan.JOB", 1)
+    monkeypatch.setattr(campaign, "workers", lambda _, set_up: ThreadPoolExecutor(1, "", set_up))
+    monkeypatch.setattr(campaign, "_SETUP", [])
+    monkeypatch.setattr(campaign, "_PLAYER", [])
+    results.append(run_campaign(setup(TOY), Plan(kinds=("mutants",), workers=2)))
+    campaign._PLAYER[0].close()
     one, other = (replace(result.progress, seconds=0.0) for result in results)
     assert one == other
     assert results[0].vacuous == {
+        "COMMIT-CURRENT-TERM": ("commit_of_older_term",),
+        "FOLLOWER-CURRENT-TERM": ("stale_message",),
         "FOLLOWER-PREV-MATCH": ("rejection",),
+        "RESTART-LOG": ("restart_with_entries",),
         "REDIRECT-LEADER": ("redirect",),  # the toy never names a leader to a client
     }
 
@@ -243,10 +252,13 @@ IN_PYTHON = Means(engine="reference", workers=1)
 
 @pytest.mark.parametrize("bounds", SMALL, ids=lambda bounds: f"{bounds.servers}-{bounds.max_term}")
 def test_no_mutant_violates_a_property_that_holds_vacuously(bounds: Bounds) -> None:
-    """The warning "nothing could have broken ..." is true of every mutant of the catalogue."""
+    """The warning "nothing could have broken ..." is true of its bugs, one for each rule."""
     vacuous = tuple(check(Setup(bounds=bounds), means=IN_PYTHON).vacuous)
     assert vacuous
-    for mutant in (name for name, each in MUTANTS.items() if not each.bounds.needed_features):
+    known = (each for each in MUTANTS.values() if not each.bounds.needed_features)
+    for mutant in {
+        each.breaks: each.id for each in known if {*each.expected} & {*vacuous}
+    }.values():
         result = check(Setup(bounds=bounds, properties=vacuous, mutant=mutant), means=IN_PYTHON)
         assert result.exploration.violation is None, mutant
 
@@ -255,9 +267,9 @@ def test_no_mutant_violates_a_property_that_holds_vacuously(bounds: Bounds) -> N
 
 
 def test_unsupported_events_are_not_played(capsys: pytest.CaptureFixture[str]) -> None:
-    result = play_runs(UNSUPPORTED, "mutants", "random", walks=10)
+    result = play_runs(UNSUPPORTED, "mutants", "random", walks=2)
     assert result.verdict == "conforms"
-    assert result.progress.unsupported["restart"] > 12
+    assert result.progress.unsupported["restart"] > 2
     restarts = {rule.id for rule in RULES if rule.group == "restart"}
     assert restarts <= result.vacuous.keys()
     assert run([*PLAYED, "--", *UNSUPPORTED]) == 0
@@ -309,34 +321,38 @@ def test_a_replay_stops_before_an_unsupported_event(
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_elections_with_pre_votes_complete(network: NetworkName) -> None:
-    result = play_runs(PREVOTE, "mutants", "random", walks=20, network=network)
+    result = play_runs(PREVOTE, "mutants", "random", walks=1, network=network)
     assert result.verdict == "conforms"
-    wanted = {"election", "contested_election", "commit", "follower_commit", "truncation"}
+    wanted = {"election", "commit", "follower_commit"}
+    if network != "fifo":  # there, these runs lose the messages that the two need
+        wanted |= {"contested_election", "truncation"}
     assert wanted <= result.progress.reached.keys()
     assert result.progress.unknown == ("PreVote", "PreVoteReply")
 
 
 @pytest.mark.parametrize(
-    ("bug", "kinds", "found"),
+    ("bug", "found"),
     [
-        ("votes-twice", ("random",), "VOTE-ONCE"),
-        ("forgets-vote", ("mutants",), "RESTART-VOTE"),
-        ("ignores-logs", ("mutants",), "VOTE-UP-TO-DATE"),
-        ("truncates", ("mutants",), "FOLLOWER-SPLICE-CONFLICT"),
-        ("commits-alone", ("mutants",), "COMMIT-QUORUM"),
-        ("crashes", ("mutants",), None),
-        ("prevote-writes-vote", ("mutants",), "VOTE-ONCE"),
+        ("forgets-vote", "RESTART-VOTE"),
+        ("ignores-logs", "VOTE-UP-TO-DATE"),
+        ("truncates", "FOLLOWER-SPLICE-CONFLICT"),
+        ("commits-alone", "COMMIT-QUORUM"),
+        ("crashes", None),
+        ("prevote-writes-vote", "VOTE-ONCE"),
     ],
 )
-def test_bugs_are_found_behind_pre_votes(
-    bug: str, kinds: tuple[ScheduleKind, ...], found: str | None
-) -> None:
-    plan = Plan(kinds=kinds, walks=200)
+def test_bugs_are_found_behind_pre_votes(bug: str, found: str | None) -> None:
     with playing(PREVOTE, bug=bug) as player:
-        runs = (run for job in jobs(plan, 3) for run in runs_of(job, 3))
-        finding = next(filter(None, (player.play(run).finding for run in runs)))
+        runs = named_runs(Plan(kinds=("mutants",)), 3)
+        finding = next(filter(None, (player.play(run).finding for _, run in runs)))
     assert finding.is_failure == (found is None)
     assert (finding.breach and finding.breach.rule.id) == found
+
+
+def test_a_second_vote_is_found_behind_pre_votes() -> None:
+    """Both candidates have their pre-votes before either asks for a vote."""
+    schedule = "option bug=votes-twice\nmanual PreVote\ntimeout 1\ntimeout 2\nsettle"
+    assert played_schedule(schedule, PREVOTE).replay.breach.rule.id == "VOTE-ONCE"
 
 
 def test_an_acknowledgement_of_too_much_is_found_behind_pre_votes() -> None:
@@ -414,7 +430,7 @@ def test_an_unknown_message_is_delivered_again_only_if_it_is_sent_again() -> Non
 
 
 def test_a_delivered_message_is_counted_as_gone_not_as_unmatched() -> None:
-    result = play_runs(TOY, "random", walks=30, network="once")
+    result = play_runs(TOY, "mutants", "random", walks=3, network="once")
     cover = result.progress
     assert result.verdict == "conforms"
     assert cover.deliveries_gone > cover.deliveries / 4

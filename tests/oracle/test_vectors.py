@@ -5,13 +5,15 @@ from __future__ import annotations
 import json
 import re
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import msgspec
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
@@ -35,34 +37,63 @@ SMALL = Bounds(servers=2, max_term=1, values=1, restarts=True)
 OPTIONS = ["--servers", "2", "--max-term", "1"]
 
 
+TINY = Bounds(servers=2, max_term=1, max_log=0, values=1, restarts=True)
+
+FAILING = (
+    *("vote-not-persisted", "quorum-is-half", "prev-log-term-not-checked"),
+    *("commit-old-term-by-counting", "follower-commit-falls", "lower-term-adopted"),
+)
+FEW = (
+    *FAILING,
+    "vote-reply-before-sync",
+    "hint-counts-as-match",
+    "sent-counts-as-match",
+    "vote-named-as-leader",
+)
+"""The bugs of the suite here, since all would take long. A slow test has the whole catalogue."""
+
+
+@contextmanager
+def with_bugs(*names: str) -> Iterator[None]:
+    with patch("model_check.oracle.vectors.bugs.known_bugs", lambda _: names):
+        yield
+
+
 @pytest.fixture(scope="module")
 def suite() -> Suite:
-    return make_suite(SMALL)
+    with with_bugs(*FEW):
+        return make_suite(SMALL)
 
 
 @pytest.fixture(scope="module")
-def written(suite: Suite, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    directory = tmp_path_factory.mktemp("vectors")
+def tiny() -> Suite:
+    with with_bugs():
+        return make_suite(TINY)
+
+
+def write(suite: Suite, directory: Path) -> Path:
     for name, text in suite.texts.items():
         (directory / name).write_bytes(text)
     return directory
 
 
 @pytest.fixture
-def copied(suite: Suite, written: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A copy of the suite to change. The suite to compare with is made once for all tests."""
-    monkeypatch.setattr("model_check.oracle.vectors.check.make_suite", lambda *_: suite)
-    return Path(shutil.copytree(written, tmp_path / "copied"))
+def copied(tiny: Suite, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A suite to change. The suite to compare with is made once for all tests."""
+    monkeypatch.setattr("model_check.oracle.vectors.check.make_suite", lambda *_: tiny)
+    return write(tiny, tmp_path)
 
 
 # --- contents --------------------------------------------------------------------------------
 
 
-def test_files_match_the_schema_and_are_read_as_written(suite: Suite) -> None:
+@pytest.mark.parametrize("every", [30])
+def test_files_match_the_schema_and_are_read_as_written(suite: Suite, every: int) -> None:
     validator = Draft202012Validator(formats.schema("vectors"))
     for file in suite.files.values():
         text = vectors.text_of(file)
-        assert validator.is_valid(json.loads(text))
+        data = json.loads(text)
+        assert validator.is_valid(data | {"cases": data["cases"][::every]})
         assert vectors.parse_file(text) == file
 
 
@@ -81,14 +112,19 @@ def test_ids_are_unique_and_made_of_the_case(suite: Suite) -> None:
         assert ids == [vectors.id_of(case) for case in file.cases]
 
 
-def test_cases_keep_their_ids_in_another_suite(suite: Suite) -> None:
-    fewer = make_suite(Bounds(servers=2, max_term=1, values=1)).steps
+def test_cases_keep_their_ids_in_another_suite(suite: Suite, tiny: Suite) -> None:
+    fewer = tiny.steps
     covering = {case.id for case in fewer.cases[: fewer.counts.covering]}
     assert covering
     assert covering < {case.id for case in suite.steps.cases}
 
 
 def test_every_rule_is_exercised_and_every_bug_shows(suite: Suite) -> None:
+    with with_bugs(*FEW):
+        require_every_rule_and_bug(suite)
+
+
+def require_every_rule_and_bug(suite: Suite) -> None:
     at_once = {name for name, bug in bugs_within(SMALL).items() if not remembers(bug)}
     assert {name for name, count in suite.steps.counts.flags.items() if count} == at_once
     assert all(suite.traces.counts.flags.values())
@@ -117,7 +153,7 @@ def test_the_page_names_the_bugs_that_show_in_no_step(suite: Suite) -> None:
 
 def test_a_forbidden_answer_differs_and_breaks_a_rule(suite: Suite) -> None:
     forbidden = [(case, each) for case in suite.steps.cases for each in case.forbidden]
-    assert len(forbidden) > 100
+    assert len(forbidden) >= len(FAILING)
     for case, each in forbidden:
         assert (each.post, each.outputs) != (case.post, case.outputs)
         assert each.breaks
@@ -162,10 +198,11 @@ def test_every_message_names_the_output_that_sent_it(suite: Suite) -> None:
                 )
                 assert sent == {"type": "Send", "message": data["message"]}
                 arrived += 1
-    assert arrived > 100
+    assert arrived > len(suite.traces.cases)
 
 
 @given(st.data())
+@settings(max_examples=10)
 def test_the_types_match_the_codec(data: st.DataObject) -> None:
     config = data.draw(
         configs(min_servers=2, extensions=True).filter(lambda each: min(each.servers) > 0)
@@ -190,13 +227,13 @@ def test_the_features_of_a_suite_are_those_that_its_configurations_turn_on(suite
         assert all(f'"{name}":' in text.partition('"cases"')[2] for name in file.features)
 
 
-def test_a_suite_without_features_is_of_the_same_version(copied: Path, suite: Suite) -> None:
+def test_a_suite_without_features_is_of_the_same_version(copied: Path, tiny: Suite) -> None:
     """As suites were written before they could name features."""
-    for name in suite.files:
+    for name in tiny.files:
         tamper(copied, name, lambda data: data.pop("features"))
     found = read_suite(copied)
     assert {name: file.cases for name, file in found.files.items()} == {
-        name: file.cases for name, file in suite.files.items()
+        name: file.cases for name, file in tiny.files.items()
     }
     assert not list(wrong_cases(found))
 
@@ -222,7 +259,8 @@ def test_the_command_reports_the_files_written(
 ) -> None:
     report = tmp_path / "report.json"
     some = ["--out", str(tmp_path / "vectors"), *OPTIONS, "--max-log", "0", "--json", str(report)]
-    assert run(["vectors", *some]) == 0
+    with with_bugs("quorum-is-half"):
+        assert run(["vectors", *some]) == 0
     assert capsys.readouterr().out.startswith(f"written: a suite of vectors, in {tmp_path}/vectors")
     said = json.loads(report.read_text("utf-8"))
     assert valid(said)
@@ -235,17 +273,20 @@ def test_the_command_reports_the_files_written(
 # --- the check -------------------------------------------------------------------------------
 
 
-def test_a_suite_as_it_was_written_holds(written: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["vectors", "check", str(written), "--json", "-"]) == 0
+def test_a_suite_as_it_was_written_holds(
+    tiny: Suite, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with with_bugs():
+        assert run(["vectors", "check", str(write(tiny, tmp_path)), "--json", "-"]) == 0
     report = json.loads(capsys.readouterr().out)
     assert valid(report)
     assert (report["verdict"], report["problems"]) == ("holds", [])
 
 
 def tamper(directory: Path, name: str, change: Callable[[Any], None]) -> str:
-    """Change a file, and return the id of the case at index 5."""
+    """Change a file, and return the id of the case at index 1."""
     data = json.loads((directory / name).read_bytes())
-    case_id: str = data["cases"][5]["id"]
+    case_id: str = data["cases"][1]["id"]
     change(data)
     (directory / name).write_text(json.dumps(data), "utf-8")
     return case_id
@@ -263,7 +304,7 @@ def put(*path: str | int, value: object) -> Callable[[Any], None]:
     return change
 
 
-CASE = ("cases", 5)
+CASE = ("cases", 1)
 APPEND = {"type": "Appended", "index": 9, "term": 9}
 
 
@@ -319,7 +360,7 @@ def test_other_differences_are_reported(
 def test_missing_and_duplicate_cases_are_reported(
     copied: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    case_id = tamper(copied, "step.json", lambda data: data["cases"].pop(5))
+    case_id = tamper(copied, "step.json", lambda data: data["cases"].pop(1))
     assert run(["vectors", "check", str(copied)]) == 1
     assert f"step.json: {case_id}: this case is missing" in capsys.readouterr().out
     tamper(copied, "step.json", lambda data: data["cases"].append(data["cases"][0]))
@@ -339,13 +380,7 @@ def test_different_bytes_are_reported(
     )
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        *("vote-not-persisted", "quorum-is-half", "prev-log-term-not-checked"),
-        *("commit-old-term-by-counting", "follower-commit-falls", "lower-term-adopted"),
-    ],
-)
+@pytest.mark.parametrize("name", FAILING)
 def test_a_core_with_a_bug_fails_the_cases_with_its_flag(name: str, suite: Suite) -> None:
     written = Written({"step.json": suite.steps, "trace.json": suite.traces}, {})
     with BUGS[name].in_force():
@@ -357,8 +392,8 @@ def test_a_core_with_a_bug_fails_the_cases_with_its_flag(name: str, suite: Suite
 @pytest.mark.parametrize(
     ("way", "value", "complaint"),
     [
-        ((*CASE, "event"), {"type": "Nothing"}, "$.cases[5].event"),
-        ((*CASE, "post", "commit_index"), -1, "$.cases[5].post.commit_index"),
+        ((*CASE, "event"), {"type": "Nothing"}, "$.cases[1].event"),
+        ((*CASE, "post", "commit_index"), -1, "$.cases[1].post.commit_index"),
         ((*CASE, "more"), 1, "unknown field `more`"),
         (("schema_version",), 2, "$.schema_version"),
         (("kind",), "trace", "step.json: "),
@@ -390,8 +425,8 @@ def test_a_state_on_which_the_core_fails_is_reported(
 ) -> None:
     def change(data: Any) -> None:
         leader = {"type": "Leader", "next_index": {}, "match_index": {}}
-        data["cases"][5]["pre"]["role"] = leader
-        data["cases"][5]["event"] = {"type": "HeartbeatTimeout"}
+        data["cases"][1]["pre"]["role"] = leader
+        data["cases"][1]["event"] = {"type": "HeartbeatTimeout"}
 
     case_id = tamper(copied, "step.json", change)
     assert run(["vectors", "check", str(copied)]) == 1
@@ -418,6 +453,7 @@ ANYTHING = st.sampled_from([*ROLES, {"type": "Restart"}, [1, 1], [2, 1], 2**53 -
     value=ANYTHING,
     data=st.data(),
 )
+@settings(max_examples=50)
 def test_a_random_value_anywhere_is_reported_or_harmless(
     name: str, way: tuple[str | int, ...], value: object, data: st.DataObject, suite: Suite
 ) -> None:

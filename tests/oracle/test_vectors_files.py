@@ -20,9 +20,9 @@ TINY = Bounds(servers=2, max_term=1, max_log=0, values=1)
 
 @pytest.fixture(scope="module")
 def suite() -> Iterator[Suite]:
-    """Without the runs of the known bugs, which take most of the time."""
+    """Without the known bugs, which take most of the time."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("model_check.oracle.vectors.suite.bugs_within", lambda _: {})
+        patch.setattr("model_check.oracle.vectors.bugs.known_bugs", lambda _: ())
         yield make_suite(TINY)
 
 

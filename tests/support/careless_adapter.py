@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import random
 import runpy
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -21,6 +22,8 @@ else:  # without importing the checker, which takes longer than the test
 
 LOGS: dict[int, list[Json]] = {}
 SENT: list[int] = []
+TOKEN = random.random()  # noqa: S311 - no secret
+"""It differs each time the adapter is started."""
 
 
 class CarelessServer(ExampleServer):
@@ -51,7 +54,7 @@ class CarelessServer(ExampleServer):
     def _message(self, to: int, kind: str, **fields: object) -> Json:
         message = super()._message(to, kind, **fields)
         SENT.append(to)
-        token = {"random-token": os.getpid(), "shared-counter": len(SENT)}.get(self.mistake)
+        token = {"random-token": TOKEN, "shared-counter": len(SENT)}.get(self.mistake)
         return message | {"payload": f"{message['payload']}#{token}"}
 
     def state(self) -> Json:
@@ -64,7 +67,7 @@ class CarelessServer(ExampleServer):
 
     def fingerprint(self) -> str:
         fields = {key: each for key, each in vars(self).items() if self.mistake != f"omits-{key}"}
-        return json.dumps([fields, self.mistake == "address" and os.getpid()])
+        return json.dumps([fields, self.mistake == "address" and TOKEN])
 
 
 class SlowDiskServer(ExampleServer):

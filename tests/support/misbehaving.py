@@ -79,6 +79,7 @@ def fail(kind: str, node: int) -> None:
         case "exits":
             sys.exit(3)
         case "hangs":
+            print("sleeping", file=sys.stderr, flush=True)
             time.sleep(60)
         case "dies-once" if not os.path.exists(sys.argv[2]):
             open(sys.argv[2], "w").close()

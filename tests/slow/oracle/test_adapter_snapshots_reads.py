@@ -32,9 +32,9 @@ def test_the_self_test_names_a_mistake(mistake, complaint):
     small.test_the_self_test_names_a_mistake(mistake, complaint)
 
 
-@pytest.mark.parametrize("sends", ["opaque", "stream"])
+@pytest.mark.parametrize("sends", ["chunks", "opaque", "stream"])
 def test_most_played_runs_install_a_snapshot_however_it_travels(sends):
-    small.test_most_played_runs_install_a_snapshot_however_it_travels(sends)
+    small.test_most_played_runs_install_a_snapshot_however_it_travels(sends, walks=10)
 
 
 @pytest.mark.parametrize(

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from itertools import pairwise
 
+import pytest
+
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import explore
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.network import Replayable
 from model_check.kernel.node import Outcome
+from model_check.oracle.play.campaign import run_campaign
+from model_check.oracle.play.plan import Plan
 from model_check.raft.bounds import Bounds
 from model_check.raft.cover import cover
 from model_check.raft.system import RaftNode, raft_system
@@ -18,6 +22,8 @@ from raft_ref import (
     NodeState,
     Output,
 )
+from tests.oracle import test_campaign as small
+from tests.oracle.test_vacuity import PREVOTE
 
 
 class Recording(RaftNode):
@@ -54,3 +60,25 @@ def test_a_cover_takes_every_local_step_in_runs_that_are_possible() -> None:
     assert covered.distinct_steps() == explored.distinct_steps()
     assert runs.steps == len(explored.distinct_steps())
     assert all(len(one) >= len(other) for one, other in pairwise(runs.runs))
+
+
+@pytest.mark.parametrize(
+    "command", [small.TOY, small.REFERENCE, PREVOTE], ids=["toy", "core", "pre-vote"]
+)
+def test_correct_implementations_conform_in_the_runs_of_all_mutants(command):
+    result = small.play_runs(command, "mutants", "random", walks=20)
+    assert (result.verdict, result.progress.runs) == (
+        "conforms",
+        {"mutants": small.RUNS, "random": 20},
+    )
+
+
+@pytest.mark.parametrize("bug", ["ignores-logs", "commits-alone", "truncates"])
+def test_a_broken_rule_is_escalated_whatever_the_workers(bug):
+    toy = small.setup(small.TOY, bug=bug)
+    one, other = (run_campaign(toy, Plan(kinds=("mutants",), workers=count)) for count in (1, 3))
+    assert (one.findings[-1], one.progress.runs) == (other.findings[-1], other.progress.runs)
+    # There may be several shortest escalations, and threads may find any of them.
+    first, second = one.findings[0], other.findings[0]
+    assert first.violation.property == second.violation.property == "LeaderCompleteness"
+    assert len(first.run.moments) == len(second.run.moments)

@@ -13,8 +13,10 @@ from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from tests.oracle import test_conform as small
-from tests.oracle.test_conform import SAFE, TOY, TWO_TERMS, explore, valid
+from tests.oracle.test_conform import TOY, explore, valid
 
+SAFE = Bounds(values=1, max_log=1)
+TWO_TERMS = Bounds(max_term=2, values=1, heartbeats=False, only_timeout=(1, 3))
 RESTARTS = Bounds(max_log=0, restarts=True, max_restarts=1)
 TWO_ENTRIES = Bounds(max_log=2, values=1, only_timeout=(1,), max_heartbeats=1)
 HEARTBEAT = Bounds(max_term=2, values=1, max_heartbeats=1)
@@ -43,6 +45,7 @@ def test_steps_in_a_table_are_not_learnt_again(tmp_path: Path) -> None:
     table = tmp_path / "table"
     first = explore(TOY, SAFE, table=table)
     again = explore(TOY, SAFE, table=table)
+    assert (first.verdict, first.exploration.states) == ("conforms", 29_807)
     assert first.adapter_calls > 0
     assert again.adapter_calls == 0
     assert again.exploration.states == first.exploration.states
@@ -50,6 +53,22 @@ def test_steps_in_a_table_are_not_learnt_again(tmp_path: Path) -> None:
     assert 0 < larger.adapter_calls < larger.exploration.core_calls
 
 
-@pytest.mark.parametrize(("bounds", "network"), small.SPACES)
-def test_the_reference_engine_explores_the_core_the_same_way_behind_an_adapter(bounds, network):
-    small.test_the_core_is_explored_the_same_way_behind_an_adapter(bounds, network, "reference")
+@pytest.mark.parametrize("engine", ["compiled", "reference"])
+@pytest.mark.parametrize(
+    ("bounds", "network"),
+    [
+        (Bounds(servers=2, restarts=True), "replayable"),
+        (Bounds(servers=3, max_log=0), "replayable"),
+        (Bounds(servers=2, max_log=2, values=1, max_restarts=1, restarts=True), "fifo"),
+        (Bounds(servers=2, max_term=2, max_log=0), "once"),
+    ],
+)
+def test_the_core_is_explored_the_same_way_behind_an_adapter(bounds, network, engine):
+    small.test_the_core_is_explored_the_same_way_behind_an_adapter(bounds, network, engine)
+
+
+def test_exploration_continues_after_a_failed_step_of_the_toy():
+    result = explore(TOY, TWO_TERMS, means=Means(eager=True), bug="crashes")
+    assert (result.verdict, result.exploration.verdict) == ("failed-step", "holds")
+    (finding,) = result.findings
+    assert "the log conflicts" in finding.violation.explanation

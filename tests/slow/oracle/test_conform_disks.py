@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.oracle import test_conform_disks as small
 
 
-def test_the_core_has_the_same_states_behind_an_adapter():
-    small.test_the_core_has_the_same_states_behind_an_adapter(writes=1)
+@pytest.mark.parametrize("writes", [1, 2])
+def test_the_core_has_the_same_states_behind_an_adapter(writes):
+    small.test_the_core_has_the_same_states_behind_an_adapter(writes, limits={})

@@ -4,8 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from model_check.raft.bounds import Bounds
 from tests.oracle import test_conform_rules as small
-from tests.oracle.test_conform_rules import HEARTBEAT, TOY, explore, found
+from tests.oracle.test_conform_rules import TOY, explore, found
+
+ONE_TERM = Bounds(values=1, max_log=1)
+TWO_TERMS = Bounds(max_term=2, values=1, heartbeats=False, only_timeout=(1, 3))
+RESTARTS = Bounds(max_log=0, restarts=True, max_restarts=1)
+HEARTBEAT = Bounds(max_term=2, values=1, max_heartbeats=1)
 
 
 def test_a_broken_rule_is_found_where_no_property_is_violated() -> None:
@@ -20,7 +26,7 @@ def test_a_broken_rule_is_found_where_no_property_is_violated() -> None:
 
 
 @pytest.mark.parametrize("command", [TOY, small.REFERENCE], ids=["toy", "core"])
-@pytest.mark.parametrize("bounds", [small.RESTARTS, small.TWO_TERMS])
+@pytest.mark.parametrize("bounds", [ONE_TERM, RESTARTS, TWO_TERMS])
 def test_correct_implementations_conform(command, bounds):
     small.test_correct_implementations_conform(command, bounds)
 

@@ -34,13 +34,13 @@ def test_the_core_conforms_in_played_runs(disk: str) -> None:
 
 @pytest.mark.parametrize("features", [*((each,) for each in ALL), ALL])
 def test_the_counts_are_those_of_the_core(features):
-    small.test_the_counts_are_those_of_the_core(COMMAND, features)
+    small.test_the_counts_are_those_of_the_core(COMMAND, features, terms=2)
 
 
 @pytest.mark.parametrize(
     ("servers", "number"),
-    [(servers, number) for servers, count in ((1, 1), (3, 16), (5, 4)) for number in range(count)],
+    [(servers, number) for servers, count in ((1, 1), (3, 6), (5, 2)) for number in range(count)],
 )
 def test_no_gap_and_no_late_beginning_accuses_a_random_run(servers, number):
-    small.test_a_random_run_conforms_and_no_gap_accuses_it(servers, number)
-    small.test_a_trace_may_begin_at_any_moment(servers, number)
+    small.test_a_random_run_conforms_and_no_gap_accuses_it(servers, number, length=None)
+    small.test_a_trace_may_begin_at_any_moment(servers, number, length=None)

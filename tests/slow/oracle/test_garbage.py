@@ -19,4 +19,4 @@ def test_there_is_a_verdict_on_any_replies(kind: str, seed: int, share: float) -
 
 @pytest.mark.parametrize("kind", HARMFUL)
 def test_an_adapter_with_impossible_states_never_conforms(kind):
-    small.test_an_adapter_with_impossible_states_never_conforms(kind)
+    assert {explored(kind, 0, 1.0), small.played(kind, 0, 1.0)} <= {"violates", "adapter-failed"}

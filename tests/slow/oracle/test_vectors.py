@@ -17,13 +17,31 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.oracle.vectors.reading import NoSuite, read_suite, read_traces
+from model_check.oracle.vectors.suite import make_suite
 from raft_ref import Event
 from raft_ref.schema import members_of
 from spec import formats
 from spec.rules import FEATURE_RULES
-from tests.oracle.test_vectors import OPTIONS, written
+from tests.oracle import test_vectors as small
+from tests.oracle.test_vectors import OPTIONS
 
-__all__ = ["written"]  # fixtures
+
+@pytest.fixture(scope="module")
+def suite():
+    return make_suite(small.SMALL)
+
+
+@pytest.fixture(scope="module")
+def written(suite, tmp_path_factory):
+    return small.write(suite, tmp_path_factory.mktemp("vectors"))
+
+
+def test_a_suite_with_all_bugs_shows_each_and_holds(suite, written):
+    small.require_every_rule_and_bug(suite)
+    small.test_files_match_the_schema_and_are_read_as_written(suite, every=1)
+    small.test_a_forbidden_answer_differs_and_breaks_a_rule(suite)
+    assert sum(len(case.forbidden) for case in suite.steps.cases) > 100
+    assert run(["vectors", "check", str(written)]) == 0
 
 
 def digests(directory: Path, seed: str, *options: str) -> dict[str, str]:

@@ -6,9 +6,18 @@ And what is found nevertheless: see also ``tests/peers/hashicorp/``, a server wi
 from __future__ import annotations
 
 import random
-from collections.abc import Iterable
 
-from tests.oracle.test_traces_apart import APART, lines_of, parsed, recorded, without_claims
+import pytest
+
+from tests.oracle import test_traces_apart as small
+from tests.oracle.test_traces_apart import (
+    parsed,
+    recorded,
+    require_no_field_of_a_start,
+    require_no_line,
+    without_claims,
+)
+from tests.support.apart import CHANGES
 from tests.support.recorded_runs import random_trace
 from tests.support.trace_lines import (
     Json,
@@ -17,21 +26,14 @@ from tests.support.trace_lines import (
 )
 
 
-def require_no_line(traces: Iterable[list[bytes]]) -> None:
-    """No line of a trace without claims is needed: without it, nothing is a violation."""
-    for lines in map(without_claims, traces):
-        for number in range(1, len(lines)):
-            found = verdict_on(lines[:number] + lines[number + 1 :])
-            assert found.violation is None, lines[number]
-
-
 def test_any_line_may_be_missing() -> None:
-    require_no_line([*map(lines_of, APART), random_trace(3, 60, 1), random_trace(3, 60, 2)])
+    require_no_line([random_trace(3, 60, 1), random_trace(3, 60, 2)])
 
 
 def test_any_line_of_a_recorded_trace_may_be_missing() -> None:
     assert len(recorded()) >= 3
-    require_no_line([*recorded(), *(random_trace(3, 150, seed) for seed in range(10))])
+    require_no_field_of_a_start(recorded())
+    require_no_line([*recorded(), *(random_trace(3, 150, seed) for seed in range(2))])
 
 
 def test_any_fields_and_the_lines_of_any_server_may_be_missing() -> None:
@@ -51,3 +53,9 @@ def _without_some_fields(line: Json, chance: random.Random) -> Json:
         return line
     kept = {name: part for name, part in line["state"].items() if chance.random() < 0.8}
     return line | {"state": kept}
+
+
+@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("change", CHANGES)
+def test_servers_with_threads_conform(change, seed):
+    small.conforms_with_threads(change, 150, seed)

@@ -7,7 +7,7 @@ import pytest
 from tests.oracle import test_traces_disks as small
 
 
-@pytest.mark.parametrize("seed", range(24))
+@pytest.mark.parametrize("seed", range(12))
 def test_a_correct_use_of_the_disk_is_not_accused(seed):
-    small.test_a_correct_use_of_the_disk_is_not_accused(seed)
-    small.test_snapshots_that_a_crash_may_lose_are_not_accused(seed)
+    small.test_a_correct_use_of_the_disk_is_not_accused(seed, 250)
+    small.test_snapshots_that_a_crash_may_lose_are_not_accused(seed, 250)

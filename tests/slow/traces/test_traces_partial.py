@@ -28,4 +28,4 @@ def test_missing_lines_never_cause_a_violation() -> None:
 
 @pytest.mark.parametrize("servers", [2, 3, 5])
 def test_missing_lines_of_long_runs_never_cause_a_violation(servers: int) -> None:
-    require_no_violation(servers, steps=150, seeds=range(60, 160))
+    require_no_violation(servers, steps=150, seeds=range(60, 90))

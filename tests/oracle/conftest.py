@@ -1,0 +1,26 @@
+"""All tests of this folder run within `small_oracle`. Two fixtures undo a part of it."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.oracle.adapter.cluster import Adapter, Cluster
+from model_check.oracle.play import plan
+from model_check.raft.known_runs import recorded_runs
+from tests.oracle.small import small_oracle
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _small():
+    with small_oracle():
+        yield
+
+
+@pytest.fixture
+def real_processes(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", lambda adapter: Cluster(adapter))
+
+
+@pytest.fixture
+def all_recorded_runs(monkeypatch):
+    monkeypatch.setattr(plan, "recorded_runs", recorded_runs)

@@ -1,0 +1,56 @@
+"""What keeps the tests of the oracle small. The slow tests run without any of it."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.learn import escalation, exploration
+from model_check.oracle.play import campaign, plan
+from model_check.oracle.self_test import checks
+from model_check.raft.known_runs import recorded_runs
+from tests.support import in_process
+
+SAMPLE = (
+    "vote-not-persisted",
+    "entries-not-stored",
+    "truncate-without-conflict",
+    "conflict-keeps-old-entry",
+    "vote-not-recorded",
+)
+"""The runs of these mutants together expose the bugs of the toys."""
+
+
+@contextmanager
+def small_oracle():
+    """Adapters in Python run in this process, and ``--schedules mutants`` plays only `SAMPLE`.
+
+    Explorations and self-tests make one random run. No broken rule is escalated; see `escalating`.
+    """
+    random_runs = exploration._random_runs
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Adapter, "start", in_process.start)
+        patch.setattr(plan, "recorded_runs", lambda: {n: recorded_runs()[n] for n in SAMPLE})
+        patch.setattr(exploration, "_random_runs", lambda system, n: random_runs(system, min(n, 1)))
+        patch.setattr(checks, "RANDOM_RUNS", 1)
+        for module in (campaign, exploration):
+            patch.setattr(module, "escalation", lambda *_: None)
+        yield
+
+
+@contextmanager
+def escalating():
+    """Broken rules are escalated, but without heartbeats, which multiply the states."""
+    scripts = escalation._scripts
+
+    def without_heartbeats(*arguments):
+        return (replace(each, script=each.script[:-1]) for each in scripts(*arguments))
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(escalation, "_scripts", without_heartbeats)
+        for module in (campaign, exploration):
+            patch.setattr(module, "escalation", escalation.escalation)
+        yield
