@@ -13,7 +13,10 @@ from spec.rules.rule import Rule
 from tests.spec.test_proof_guards import ALONE, BASIC, PAIR, THREE, Bounds, disagreement
 from tests.support.guards import UNDEFINED
 
-WIDE = Bounds(terms=(1, 2), entries=(Entry(1, "a"), Entry(1, "b"), Entry(2, "a")))
+WIDE = Bounds(
+    terms=(1, 2), entries=(Entry(1, "a"), Entry(1, "b"), Entry(2, "a")), most_steps=50_000
+)
+"""`THREE` has all steps with one command; these are a sample with two."""
 
 
 @pytest.mark.parametrize("bounds", [ALONE, PAIR], ids=["one", "two"])

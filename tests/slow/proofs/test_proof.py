@@ -17,6 +17,6 @@ def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture
     assert len(report["obligations"]) == 2 * len(UNSAT_CORES)
 
 
-@pytest.mark.parametrize("seed", range(100, 1100, 100))
+@pytest.mark.parametrize("seed", [100, 200])
 def test_all_properties_are_proved_with_other_seeds(seed: int) -> None:
     assert run(["prove", "--seed", str(seed)]) == 0

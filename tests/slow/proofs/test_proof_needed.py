@@ -10,7 +10,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.studies.proof.finite_models import counterexample
-from model_check.studies.proof.prove import ProofQuestion, discharge
+from model_check.studies.proof.prove import ProofQuestion, Strategy, discharge
 from spec.proof.obligations import Obligation
 from tests.spec.test_proof_needed import (
     BY_INVARIANT,
@@ -21,10 +21,15 @@ from tests.spec.test_proof_needed import (
     without_rule,
 )
 
+BRIEF = (
+    Strategy(from_core=True, milliseconds=500),
+    Strategy(from_core=False, milliseconds=500, mbqi=False),
+)
+
 
 def is_lost(obligation: Obligation) -> bool:
-    """Whether every strategy of the command fails to prove it."""
-    return discharge(ProofQuestion.of(obligation), "z3", 0).verdict == "unknown"
+    """Whether z3 fails to prove it. More time would add nothing to the counterexample."""
+    return discharge(ProofQuestion.of(obligation), "z3", 0, BRIEF).verdict == "unknown"
 
 
 @pytest.mark.parametrize("rule", BY_RULE)

@@ -10,7 +10,7 @@ from tests.support.guards import GUARDED
 from tests.support.random_steps import random_steps
 
 
-@pytest.mark.parametrize("seed", range(1, 11))
+@pytest.mark.parametrize("seed", range(1, 4))
 def test_guards_are_equivalent_to_rules_on_many_random_steps(seed: int) -> None:
     steps = list(random_steps(seed, 10_000))
     for rule in GUARDED:

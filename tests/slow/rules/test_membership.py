@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from model_check.cli.membership import variant_rows
@@ -13,8 +11,9 @@ from raft_ref import NodeState
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 from spec.rules.rule import Rule
+from tests.support.paths import ROOT
 
-PAGE = Path(__file__).parents[2] / "docs/explanation/membership.md"
+PAGE = ROOT / "docs/explanation/membership.md"
 
 
 @pytest.mark.parametrize("rule", MEMBERSHIP_RULES, ids=lambda rule: rule.id)

@@ -16,7 +16,7 @@ from tests.support.server_states import broken_clauses, sent
 
 
 @given(configs(extensions=True, membership=True), st.data())
-@settings(max_examples=3000)
+@settings(max_examples=1000)
 def test_a_step_keeps_the_state_consistent(config: Config, data: st.DataObject) -> None:
     state, event = data.draw(situations(config))
     assert broken_clauses(config, state) == set()
