@@ -49,7 +49,7 @@ def test_an_untrusted_table_is_begun_again(path, identity, reason):
 
 
 def other_database(path):
-    execute(path, "CREATE TABLE identity (who TEXT); CREATE TABLE steps (how TEXT)")
+    execute(path, "CREATE TABLE identity (name, value); CREATE TABLE steps (how TEXT)")
 
 
 def damaged_database(path):

@@ -326,7 +326,7 @@ def test_failures_are_kept_in_the_table(tmp_path: Path) -> None:
         assert (result.adapter_calls > 0) == calls
 
 
-def test_a_table_is_refused_for_other_options_and_learnt_again_for_another_adapter(tmp_path: Path) -> None:
+def test_the_table_of_other_options_or_another_adapter_is_not_used(tmp_path: Path) -> None:
     table = tmp_path / "table"
     explore(TOY, SAFE, table=table)
     with pytest.raises(TableError, match="learnt with another options"):
