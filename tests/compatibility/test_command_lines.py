@@ -16,6 +16,7 @@ from model_check.cli.options import deadline_of
 from model_check.compat.command_lines import commands, forms
 from model_check.compat.command_lines.forms import OldOption
 from model_check.compat.command_lines.plugin import parse_plugin_options
+from model_check.compat.command_lines.reports import in_old_terms
 from model_check.compat.command_lines.table import OLD_FORMS
 from model_check.compat.command_lines.time_limit import SearchDeadline
 from model_check.compat.renamed_ids import RENAMED_INVARIANTS, RENAMED_MUTANTS
@@ -209,6 +210,11 @@ def test_renamed_ids_lead_to_distinct_present_ones():
     for renamed, known in ((RENAMED_MUTANTS, MUTANTS.keys()), (RENAMED_INVARIANTS, invariants)):
         assert len({*renamed.values()} & known) == len(renamed)
         assert known.isdisjoint(renamed)
+
+
+def test_an_old_form_calls_a_redundant_rule_by_its_old_word():
+    report = {"command": "rules necessary", "rules": [{"need": "redundant"}, {"need": "needed"}]}
+    assert in_old_terms(report)["rules"] == [{"need": "hygiene"}, {"need": "needed"}]
 
 
 def test_the_plugin_takes_its_old_values():

@@ -7,7 +7,6 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.compat.command_lines.reports import in_old_terms
 from model_check.compat.files.report_fields import add_deprecated_fields
 from spec import formats
 from tests.compatibility.record_files import RELEASES, opened
@@ -21,7 +20,6 @@ NOW_LADDERS = {"check ladder": "check", "conform ladder": "conform --schedules"}
 RENAMED_IN_2B9D725 = {
     ("prove", "$.obligations[]", "kind=splitting"),
     ("rules", "$.rules[].necessity", "need=hygiene"),
-    ("rules --necessary", "$.rules[]", "need=hygiene"),  # but still written for this spelling
 }
 """A field has one value, and that of 2b9d725 is released, too."""
 
@@ -35,14 +33,9 @@ def released(commit):
     return from_text((RELEASES / commit / "report_fields.txt").read_text())
 
 
-def old_name(command):
-    return in_old_terms({"command": command, "rules": []})["command"]
-
-
 @pytest.mark.parametrize("commit", COMMITS)
 def test_no_field_or_value_has_gone(commit):
-    kept = present() | {(old_name(command), *rest) for command, *rest in present()}
-    assert released(commit) - kept == (RENAMED_IN_2B9D725 if commit == "d06e224" else set())
+    assert released(commit) - present() == (RENAMED_IN_2B9D725 if commit == "d06e224" else set())
 
 
 @pytest.mark.parametrize(("ladder", "command"), NOW_LADDERS.items())

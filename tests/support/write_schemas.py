@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import inspect
 import json
+import re
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import is_dataclass
@@ -21,6 +22,7 @@ import msgspec
 from msgspec import UNSET, Meta, Struct
 from msgspec.inspect import DataclassType, StructType, multi_type_info
 
+from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
 from model_check.compat.files.report_fields import DEPRECATED_FIELDS
 from model_check.linearizability.format import AnyOperationLine
 from model_check.oracle.adapter.protocol import MESSAGE_FIELDS, AnyReply
@@ -185,6 +187,9 @@ def schema_text(name: str) -> str:
     for record in _records(multi_type_info((*members, *parts)), set()):
         _complete(definitions[record.__name__], record)
     _add_deprecated(definitions)
+    for part, definition in definitions.items():
+        _allow_old_values(definition, "command", OLD_COMMANDS)
+        _allow_old_values(definition, "need", OLD_NEEDS if part == "RuleNeedPart" else {})
     schema = {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": title,
@@ -230,6 +235,16 @@ def _complete(definition: dict[str, Any], record: type) -> None:
         definition["required"] = [name for name in properties if name not in omitted]
         for each in properties.values():
             each.pop("default", None)
+
+
+def _allow_old_values(definition: dict[str, Any], name: str, old: Mapping[str, str]) -> None:
+    """Let a field also have the values that the command lines of earlier releases write."""
+    present = definition.get("properties", {}).get(name, {})
+    if "enum" in present:
+        present["enum"] += [value for now, value in old.items() if now in present["enum"]]
+    if pattern := present.get("pattern"):
+        values = (f"^{value}$" for now, value in old.items() if re.search(pattern, now))
+        present["pattern"] = "|".join([pattern, *values])
 
 
 def _add_deprecated(definitions: dict[str, Any]) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-_COMMANDS = {
+OLD_COMMANDS = {
     "check replay": "check --replay",
     "conform play": "conform --schedules",
     "conform explore": "conform --explore",
@@ -15,16 +15,17 @@ _COMMANDS = {
     "vectors check": "vectors --check",
     "bench cluster": "bench --cluster",
 }
-"""The old values of the field ``command``."""
+"""The old values of the field ``command``, by the present ones."""
+OLD_NEEDS = {"redundant": "hygiene"}
+"""Likewise of the field ``need``, in the report of ``rules --necessary``."""
 
 
 def in_old_terms(report: dict[str, Any]) -> dict[str, Any]:
     """``report`` with the values that a script for the old command line reads."""
     command = report["command"]
-    old = report | {"command": _COMMANDS.get(command, command)}
+    old = report | {"command": OLD_COMMANDS.get(command, command)}
     if command == "rules necessary":
         old["rules"] = [
-            each | {"need": "hygiene"} if each["need"] == "redundant" else each
-            for each in report["rules"]
+            each | {"need": OLD_NEEDS.get(each["need"], each["need"])} for each in report["rules"]
         ]
     return old

@@ -1,4 +1,4 @@
-"""A small case of each old form is run. The exit codes and fields are those that d06e224 gives."""
+"""A small case of each old form is run. The exit codes and fields are those of d06e224."""
 
 import json
 import shlex
@@ -8,6 +8,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
+from jsonschema import Draft202012Validator
 
 from model_check.cli import prove, rules
 from model_check.cli.main import run
@@ -17,18 +18,26 @@ from model_check.raft.check import Setup
 from model_check.studies import bench, bench_engine
 from model_check.studies.cluster import bench as cluster_bench
 from raft_ref.examples import toy
+from spec import formats
 from tests.support.paths import TESTS
 
 TOY = shlex.join([sys.executable, toy.__file__])
 TRACE = shlex.quote(str(TESTS / "traces/raftos.ndjson"))
 HISTORY = shlex.quote(str(TESTS / "client_histories/stale_read.ndjson"))
 TWO = "--servers 2 --values 1 --workers 1"
+SCHEMAS = {
+    "check --replay": "replay_report",
+    "rules --sufficient": "claims_report",
+    "rules --necessary": "claims_report",
+    "bench --cluster": "bench_cluster_report",
+}
+"""Where the schema is not named after the command."""
 FEW_WALKS = "--schedules random --walks 20 --workers 1"
 
 
 @pytest.fixture
 def old(tmp_path, monkeypatch, capsys):
-    """Runs an old form, and gives its exit code and report."""
+    """Runs an old form, and gives its exit code and its report, which must be valid."""
     monkeypatch.chdir(tmp_path)
 
     def run_old(line):
@@ -37,7 +46,10 @@ def old(tmp_path, monkeypatch, capsys):
         code = run([command, "--json", "-", *rest])
         out, err = capsys.readouterr()
         assert err.count("raft-ref: deprecated: ") == 1
-        return code, json.loads(out)
+        report = json.loads(out)
+        schema = SCHEMAS.get(report["command"], f"{command}_report")
+        Draft202012Validator(formats.schema(schema)).validate(report)
+        return code, report
 
     return run_old
 
@@ -79,7 +91,7 @@ def test_a_counterexample_of_the_core_is_replayed(old):
 
 
 def test_the_refuted_profile_tolerates_nothing_and_a_schedule_is_json(old):
-    """d06e224 said that this implementation conforms."""
+    """The profile tolerated this bug."""
     options = "--profile pysyncobj --option bug=truncates --save-schedule run"
     bounds = f"{TWO} --max-log 2 --property ElectionSafety"
     code, report = old(f"conform --explore {bounds} {options} -- {TOY}")
