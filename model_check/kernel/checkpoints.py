@@ -207,7 +207,9 @@ def reporting(verb: str, path: Path) -> Iterator[None]:
 
 def _require_same(path: Path, saved: Mapping[str, object], now: Mapping[str, object]) -> None:
     """A checkpoint for other settings is kept: it is the command that is mistaken."""
-    changed = [name for name in {**saved, **now} if saved.get(name) != now.get(name)]
+    # Which code matters is for this version to say: an earlier one may have named more.
+    names = {name: None for name in saved if not name.startswith(OF_CODE)} | {**now}
+    changed = [name for name in names if saved.get(name) != now.get(name)]
     of_code = [name for name in changed if name.startswith(OF_CODE)]
     # Another version may have other settings.
     known = saved.keys() & now.keys() if of_code else changed

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -11,21 +10,21 @@ import raft_ref
 
 
 def code_identity(own: str | None) -> dict[str, str]:
-    """The version of this program, and a digest of each file of the core.
+    """A digest of each file of the core, apart from the one that only exports its names.
 
     ``own`` is the name of a core or mutant: see `model_check.raft.own_core`.
     """
     core = Path(raft_ref.__file__).parent
     paths = sorted([*core.glob("*.py"), *core.glob("extensions/*.py")])
+    paths.remove(core / "__init__.py")
     files = {path.relative_to(core.parent).as_posix(): path for path in paths}
     place = (own or "").rpartition(":")[0]
     if place.endswith(".py"):
         files[place] = Path(place)
     elif place and (module := find_spec(place)) is not None and module.origin is not None:
         files[place] = Path(module.origin)
-    digests = {
+    return {
         f"the digest of {name}": hashlib.sha256(path.read_bytes()).hexdigest()[:12]
         for name, path in files.items()
         if path.is_file()
     }
-    return {"the version of raft-ref": version("raft-ref"), **digests}

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.raft import identity
 
 SAVE = ["check", "--checkpoint", "saved", "--max-states", "5"]
 
@@ -68,16 +67,12 @@ def test_a_refusal_says_why(
     assert complaint in capsys.readouterr().err
 
 
-def test_a_changed_core_and_version_are_named(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_changed_core_is_named(capsys: pytest.CaptureFixture[str]) -> None:
     core = Path("saved_core.py")
     core.write_text("from raft_ref import step\n")
     assert run([*SAVE, "--core", f"{core}:step"]) == 4
     core.write_text("from raft_ref.node import step\n")
-    monkeypatch.setattr(identity, "version", lambda package: "99")
     assert run(["check", "--resume", "saved", "--max-states", "5"]) == 4
     note = " ".join(capsys.readouterr().out.split())
     assert "the search was started again" in note
     assert "the digest of saved_core.py was" in note
-    assert "the version of raft-ref was" in note

@@ -17,7 +17,7 @@ NOT_KEPT = {
     "default model_check.check:Means(engine) = None": "None chose the compiled engine, as now",
     "default model_check.check:Setup(properties) = ['ElectionSafety', 'LeaderAppendOnly', "
     "'LogMatching', 'LeaderCompleteness', 'StateMachineSafety', 'MonotonicTerm', "
-    "'VoteOncePerTerm', 'CommitStability']": "those added apply only with their extensions",
+    "'VoteOncePerTerm', 'CommitStability']": "by default, all properties are checked",
     "default model_check.strategies:messages(among) = [RequestVoteReply, AppendEntriesReply, "
     "RequestVote, AppendEntries]": _AMONG,
     "default model_check.strategies:messages_to(among) = [RequestVoteReply, AppendEntriesReply, "

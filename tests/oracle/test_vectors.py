@@ -21,7 +21,7 @@ from model_check.cli.main import run
 from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.vectors import format as vectors
 from model_check.oracle.vectors.bugs import BUGS, bugs_within, remembers
-from model_check.oracle.vectors.check import wrong_cases
+from model_check.oracle.vectors.check import check_suite, wrong_cases
 from model_check.oracle.vectors.reading import NoSuite, Written, read_suite
 from model_check.oracle.vectors.suite import Suite, make_suite
 from model_check.oracle.vectors.values import EventPart, NodeStatePart, OutputPart
@@ -341,7 +341,7 @@ def test_a_wrong_answer_is_reported_with_its_case(
         ((*CASE, "flags"), ["nobody"], "{id}: flags is not what this version would write"),
         ((*CASE, "rules"), [], "{id}: rules is not what this version would write"),
         (("counts", "cases"), 3, "counts is not what this version would write"),
-        (("generator", "version"), "0", "generator is not what this version would write"),
+        (("generator", "name"), "other", "generator is not what this version would write"),
     ],
 )
 def test_other_differences_are_reported(
@@ -486,3 +486,9 @@ def test_usage_errors(
 ) -> None:
     assert run(["vectors", *arguments]) == 2
     assert complaint in capsys.readouterr().err
+
+
+def test_another_version_of_the_generator_is_no_difference(copied: Path, tiny: Suite) -> None:
+    written = read_suite(write(tiny.as_of("99"), copied))
+    assert {file.generator.version for file in written.files.values()} == {"99"}
+    assert check_suite(written) == []

@@ -9,6 +9,7 @@ import msgspec
 
 from model_check.kernel.explore import Figures, ignore
 from model_check.oracle.vectors.format import (
+    STEP_FILE,
     Case,
     StepCase,
     TraceCase,
@@ -83,12 +84,14 @@ def check_suite(written: Written, on_progress: Callable[[Figures], None] = ignor
     """The faults of a suite.
 
     If the core answers all cases as they say, these are the differences from the suite that would
-    be written now within the same bounds.
+    be written now within the same bounds. It may name another version of raft-ref.
     """
     problems = list(wrong_cases(written))
     if problems:
         return problems
-    suite = make_suite(written.bounds, on_progress)
+    suite = make_suite(written.bounds, on_progress).as_of(
+        written.files[STEP_FILE].generator.version
+    )
     for name, due in suite.files.items():
         problems += _differences(name, written.files[name], due)
     for name, text in suite.texts.items():

@@ -61,6 +61,14 @@ class Suite:
         """The files with cases, by name."""
         return {STEP_FILE: self.steps, TRACE_FILE: self.traces}
 
+    def as_of(self, release: str) -> Suite:
+        """This suite, naming another version of raft-ref as its generator."""
+        generator = msgspec.structs.replace(self.steps.generator, version=release)
+        return Suite(
+            msgspec.structs.replace(self.steps, generator=generator),
+            msgspec.structs.replace(self.traces, generator=generator),
+        )
+
     @property
     def texts(self) -> dict[str, bytes]:
         """The text of each file by name: the cases, their schema, and the page for readers."""

@@ -149,6 +149,16 @@ def test_an_untrusted_checkpoint_starts_again_with_its_bounds(damage, note, monk
     assert has_note(RESUME.repeat(), note)
 
 
+@pytest.mark.usefixtures("_own_checkpoint")
+def test_the_version_that_2b9d725_put_into_checkpoints_does_not_count():
+    manifest = checkpoints.read_manifest(MANIFEST.parent)
+    subject = manifest.subject | {"the version of raft-ref": "0.1.0"}
+    MANIFEST.unlink()
+    with checkpoints.opened(checkpoints.Checkpoints(MANIFEST.parent), subject) as directory:
+        directory.commit(manifest.position, manifest.logs)
+    assert not has_note(RESUME.repeat(), "started again")
+
+
 @pytest.mark.parametrize("change", [(b'"format": 1', b'"format": 2'), (b"}", b""), (b"2", b"3")])
 def test_without_a_manifest_the_bounds_must_be_given_again(change, enter, capsys):
     enter("2b9d725")
