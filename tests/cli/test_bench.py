@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from functools import cache
 
 import pytest
 from jsonschema import Draft202012Validator
@@ -17,8 +18,8 @@ from spec import formats
 from tests.support.interrupts import interrupt
 
 TINY = (
-    BenchConfiguration("complete", Bounds(servers=2), "small", "small"),
-    BenchConfiguration("too large", Bounds(servers=2, restarts=True), "small", None),
+    BenchConfiguration("complete", Bounds(servers=2, max_log=0), "small", "small"),
+    BenchConfiguration("too large", Bounds(servers=2, max_log=0, restarts=True), "small", None),
     BenchConfiguration("for later", Bounds(servers=9, max_term=9), "large", "large"),
 )
 
@@ -26,30 +27,35 @@ TINY = (
 @pytest.fixture(autouse=True)
 def _tiny(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bench, "CONFIGURATIONS", TINY)
-    monkeypatch.setattr(bench, "REFERENCE_STATES", 100)
-    monkeypatch.setattr(bench_engine, "PROFILED", Setup(bounds=Bounds(servers=2)))
-    monkeypatch.setattr(bench_engine, "STATES", {"small": 80})
+    monkeypatch.setattr(bench, "REFERENCE_STATES", 20)
+    monkeypatch.setattr(bench_engine, "PROFILED", Setup(bounds=TINY[1].bounds))
+    monkeypatch.setattr(bench_engine, "STATES", {"small": 30})
+
+
+@cache
+def measured() -> list[bench.Measurement]:
+    return list(measure("small"))
 
 
 def test_every_configuration_is_explored_in_every_way() -> None:
-    measurements = list(measure("small"))
+    measurements = measured()
     assert [each.configuration for each in measurements] == 8 * ["complete"] + 8 * ["too large"]
-    assert {each.states for each in measurements[:5]} == {85}
-    assert {each.states for each in measurements[9:13]} == {285}
-    assert (measurements[8].states, measurements[8].complete) == (100, False)
+    assert {each.states for each in measurements[:5]} == {13}
+    assert {each.states for each in measurements[9:13]} == {37}
+    assert (measurements[8].states, measurements[8].complete) == (20, False)
     assert [each.speedup for each in measurements[::8]] == [1, 1]
     assert all((each.speedup or each.reduction or 0) > 0 for each in measurements)
 
 
 def test_reductions_are_measured_by_what_they_save() -> None:
-    *_, eager, forget, both = (each for each in measure("small") if each.complete)
+    *_, eager, forget, both = (each for each in measured() if each.complete)
     assert [(each.eager, each.forget) for each in (eager, forget, both)] == [
         (True, False),
         (False, True),
         (True, True),
     ]
     assert 1 < (eager.reduction or 0) < (both.reduction or 0)
-    assert both.states * (both.reduction or 0) == pytest.approx(285)
+    assert both.states * (both.reduction or 0) == pytest.approx(37)
 
 
 def test_fifo_is_measured_with_and_without_reduction(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -79,10 +85,16 @@ def test_explorations_that_differ_are_refused(monkeypatch: pytest.MonkeyPatch) -
         return replace(found, states=found.states + found.symmetry)
 
     monkeypatch.setattr(bench, "_explore", miscount)
-    with pytest.raises(MeasurementError, match=r"complete: the reference engine found \(85"):
+    with pytest.raises(MeasurementError, match=r"complete: the reference engine found \(13"):
         list(measure("small"))
 
 
+@pytest.fixture
+def _measured_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("model_check.cli.bench.measure", lambda *_: measured())
+
+
+@pytest.mark.usefixtures("_measured_once")
 def test_the_report(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["bench", "--size", "small", "--json", "-"]) == 0
     report = json.loads(capsys.readouterr().out)
@@ -90,6 +102,7 @@ def test_the_report(capsys: pytest.CaptureFixture[str]) -> None:
     assert len(report["measurements"]) == 16
 
 
+@pytest.mark.usefixtures("_measured_once")
 def test_the_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["bench", "--size", "small"]) == 0
     out = capsys.readouterr().out

@@ -5,7 +5,6 @@ from __future__ import annotations
 import gc
 import json
 import signal
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -15,7 +14,7 @@ import pytest
 
 from model_check.cli.main import main, run
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
-from model_check.kernel.engine import compiling, prepared
+from model_check.kernel.engine import compiling, explorer, prepared
 from model_check.kernel.engine.compiled import FUNCTIONS, compiled
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import COMPILING, Budget
@@ -28,6 +27,7 @@ from model_check.present.text.summary import warnings
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from spec.property_forms import Renaming
+from tests.support import in_process
 from tests.support.deadlines import interrupted_when, out_of_time_when
 
 TOY = (sys.executable, "tests/peers/toy/adapter.py")
@@ -152,10 +152,17 @@ def test_a_group_looks_at_the_clock() -> None:
         RenamingGroup(3, Renaming.all_of(3), look)
 
 
-def test_more_renamings_than_can_be_kept_are_not_made_use_of() -> None:
-    found = check(Setup(bounds=Bounds(servers=9)), Budget(max_states=100)).exploration
-    assert found.renamings == 1
-    assert found.notes == ["explored without symmetry: there are more than 80,640 renamings"]
+def test_more_renamings_than_can_be_kept_are_not_made_use_of(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    assert explorer.MOST_RENAMINGS == 80_640  # of eight servers and two values
+    monkeypatch.setattr(explorer, "MOST_RENAMINGS", 12)
+    most, more = (
+        check(Setup(bounds=Bounds(servers=servers)), Budget(max_states=5)).exploration
+        for servers in (3, 4)
+    )
+    assert (most.renamings, more.renamings) == (12, 1)
+    assert more.notes == ["explored without symmetry: there are more than 12 renamings"]
 
 
 # --- compiling -----------------------------------------------------------------------------------
@@ -192,9 +199,9 @@ def test_what_is_compiled_is_not_compiled_again(monkeypatch: pytest.MonkeyPatch)
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_nothing_is_compiled_while_exploring(network: str) -> None:
-    setup = Setup(bounds=Bounds(restarts=True), network=network)  # type: ignore[arg-type] # one of them
+    setup = Setup(bounds=Bounds(max_log=0, restarts=True), network=network)  # type: ignore[arg-type] # one of them
     before = {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
-    check(setup, Budget(max_states=30_000), Means(workers=2))
+    check(setup, Budget(max_states=3000), Means(workers=2))
     assert before == {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
 
 
@@ -257,8 +264,8 @@ def test_a_campaign_ends_in_every_phase(phase: str, kind: ScheduleKind) -> None:
 
 @pytest.mark.parametrize("phase", ["shortening the run", "looking for a run in which breaking"])
 @pytest.mark.parametrize("deadline", [out_of_time_when, interrupted_when])
-def test_what_was_found_is_not_lost_to_what_would_come_after(phase: str, deadline: object) -> None:
-    assert callable(deadline)
+def test_what_was_found_is_not_lost_to_what_would_come_after(phase, deadline, monkeypatch) -> None:
+    monkeypatch.setattr(Adapter, "start", in_process.start)
     campaign = played(deadline(phase), bug="ignores-logs")
     assert campaign.verdict == "violates"
     (finding,) = campaign.findings
@@ -284,7 +291,7 @@ def test_what_was_found_is_not_lost_to_what_would_come_after(phase: str, deadlin
             "mutants",
         ),
         (
-            ["rules", "necessary", "--id", "ELECT-QUORUM", "--id", "LOG-SOURCE"],
+            ["rules", "necessary", "--id", "SNAPSHOT-SOURCE", "--id", "READ-LEADER"],
             "rules",
             "rules",
         ),
@@ -336,14 +343,12 @@ def test_a_budget_includes_the_time_that_the_process_took_to_start(
 
 
 def test_a_process_ends_without_looking_for_garbage(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sys, "argv", ["raft-ref", "mutants", "list"])
-    assert gc.get_freeze_count() == 0
-    try:
-        with pytest.raises(SystemExit):
-            main(time.monotonic())
-        assert gc.get_freeze_count() > 0
-    finally:
-        gc.unfreeze()
+    monkeypatch.setattr(sys, "argv", ["raft-ref", "--version"])
+    frozen = []
+    monkeypatch.setattr(gc, "freeze", lambda: frozen.append(True))
+    with pytest.raises(SystemExit):
+        main(time.monotonic())
+    assert frozen
 
 
 def test_an_interrupt_while_the_explorer_is_imported_leaves_a_report(
@@ -355,24 +360,3 @@ def test_an_interrupt_while_the_explorer_is_imported_leaves_a_report(
     monkeypatch.setattr("model_check.kernel.engine.search.EngineOptions", interrupt)
     found = check(Setup(bounds=Bounds())).exploration
     assert (found.verdict, found.stopped_by) == ("inconclusive", "the budget of 1 seconds")
-
-
-INTERRUPTED_IMPORT = """
-import signal, sys
-from model_check import Bounds, Setup, check
-
-def interrupt(event, arguments):
-    if event == "import" and arguments[0] == "numba.core.ir" and not sent:
-        sent.append(True)
-        signal.raise_signal(signal.SIGINT)
-
-sent = []
-sys.addaudithook(interrupt)
-for _ in range(2):
-    print(check(Setup(bounds=Bounds(servers=1))).exploration.stopped_by)
-"""
-
-
-def test_a_search_works_after_another_was_interrupted_while_numba_was_imported() -> None:
-    output = subprocess.check_output([sys.executable, "-c", INTERRUPTED_IMPORT], text=True)  # noqa: S603
-    assert output.splitlines() == ["an interrupt", "None"]

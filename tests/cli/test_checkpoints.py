@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from pathlib import Path
 
 import pytest
@@ -17,8 +18,8 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def report_of(*arguments: str) -> dict[str, object]:
-    assert run(["check", *arguments, "--json", "report.json"]) != 2
+def report_of(code: int, *arguments: str) -> dict[str, object]:
+    assert run(["check", *arguments, "--json", "report.json"]) == code
     report = json.loads(Path("report.json").read_text())
     return {
         name: value
@@ -28,19 +29,24 @@ def report_of(*arguments: str) -> dict[str, object]:
 
 
 @pytest.mark.parametrize(
-    "arguments",
+    ("options", "code"),
     [
-        ["--servers", "2", "--rules", "--reduce", "--script", "timeout 1, request 1"],
-        ["--servers", "2", "--network", "fifo", "--max-in-flight", "1", "--only-timeout", "2"],
-        ["--servers", "2", "--search", "beam", "--width", "1", "--seed", "3", "--no-symmetry"],
-        ["--servers", "2", "--mutant", "truncate-without-conflict"],
+        ("--rules --reduce --script 'timeout 1, request 1'", 0),
+        ("--network fifo --max-in-flight 1 --only-timeout 2 --max-log 0", 0),
+        ("--search beam --width 1 --seed 3 --no-symmetry --max-log 0 --restarts", 4),
+        (
+            "--mutant truncate-without-conflict --max-log 2 --values 1 --only-timeout 1 "
+            "--property CommitStability",
+            1,
+        ),
     ],
 )
-def test_the_directory_is_enough_to_resume(arguments: list[str]) -> None:
+def test_the_directory_is_enough_to_resume(options: str, code: int) -> None:
+    arguments = ["--servers", "2", *shlex.split(options)]
     assert run([*SAVE, *arguments]) == 4
-    expected = report_of(*arguments)
-    assert report_of("--resume", "saved") == expected
-    assert report_of("--resume", "saved", *arguments) == expected
+    expected = report_of(code, *arguments)
+    assert report_of(code, "--resume", "saved") == expected
+    assert report_of(code, "--resume", "saved", *arguments) == expected
 
 
 @pytest.mark.parametrize(
@@ -62,7 +68,7 @@ def test_the_directory_is_enough_to_resume(arguments: list[str]) -> None:
 def test_a_refusal_says_why(
     arguments: str, complaint: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run([*SAVE, "--servers", "2"]) == 4
+    assert run([*SAVE, "--servers", "2", "--max-log", "0"]) == 4
     assert run(["check", *arguments.split()]) == 2
     assert complaint in capsys.readouterr().err
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
@@ -28,6 +28,7 @@ REPORTS = Draft202012Validator(formats.schema("linearizable_report"))
 
 
 @given(any_histories())
+@settings(max_examples=12)
 def test_what_is_written_is_read_as_it_was_and_is_what_the_schema_says(
     history: KeyValueHistory,
 ) -> None:

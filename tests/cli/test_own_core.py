@@ -75,7 +75,8 @@ def _in_it(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_core_without_a_rule_loses_what_was_committed(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    assert run([*shlex.split(CHECK_MINE)[1:], "--json", "report.json"]) == 1
+    script = ["--script", "timeout 1, request 1, timeout 2"]
+    assert run([*shlex.split(CHECK_MINE)[1:], *script, "--json", "report.json"]) == 1
     out = capsys.readouterr().out
     assert out.startswith("violated: LeaderCompleteness")
     assert "mine.py:is_up_to_date: in place of raft_ref.election.is_up_to_date" in out

@@ -118,6 +118,7 @@ TABLES: dict[str, Callable[[], Table]] = {
     "strange": strange,
     "counterexample": counterexample,
     "mutants list": lambda: mutants._list(MUTANTS.values()),
+    "some mutants": lambda: mutants._list([*MUTANTS.values()][::10]),
     "rules": lambda: rules._table(list(RULES)),
     "rules profiles": rules._profiles_table,
     "rules sufficient": lambda: sufficiency_table([EXPLORED]),
@@ -140,7 +141,7 @@ TABLES: dict[str, Callable[[], Table]] = {
 
 
 @pytest.mark.parametrize("width", [160, 80, 40, 20])
-@pytest.mark.parametrize("name", TABLES)
+@pytest.mark.parametrize("name", [each for each in TABLES if each != "mutants list"])
 def test_every_value_is_there_whatever_the_width(name: str, width: int) -> None:
     table = TABLES[name]()
     lines = shown(table, width)
@@ -174,7 +175,7 @@ def test_a_command_shows_them_so(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     monkeypatch.setenv("COLUMNS", str(width))
-    run(arguments)
+    assert run(arguments) == (arguments[0] == "check")
     lines = capsys.readouterr().out.splitlines()
     if arguments[0] == "check":  # the summary is lines, of any length
         lines = lines[lines.index("") + 1 :]

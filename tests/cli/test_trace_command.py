@@ -88,7 +88,7 @@ def test_an_inconclusive_trace(tmp_path: Path, capsys: pytest.CaptureFixture[str
 
 def file_of_each_server(directory: Path) -> list[str]:
     """A trace in which each server has written its own file."""
-    first, *lines = random_trace(3, 200, 5)
+    first, *lines = random_trace(3, 60, 5)
     paths = []
     for server in (1, 2, 3):
         lines_of_server = [line for line in lines if json.loads(line)["server"] == server]
@@ -99,10 +99,10 @@ def file_of_each_server(directory: Path) -> list[str]:
 
 
 def test_several_files(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    first = random_trace(3, 200, 5)[0]
+    first = random_trace(3, 60, 5)[0]
     paths = file_of_each_server(tmp_path)
     code, report = report_on(capsys, *paths)
-    assert (code, report["steps_allowed"]) == (0, 203)
+    assert (code, report["steps_allowed"]) == (0, 63)
     assert report["last_allowed"]["file"] in paths
     Path(paths[1]).write_bytes(b"".join([first.replace(b"[1,2,3]", b"[1,2,3,4]")]))
     assert run(["trace", *paths]) == 2
@@ -116,7 +116,7 @@ def test_a_directory_of_compressed_files(
         path.with_suffix(".ndjson.gz").write_bytes(gzip.compress(path.read_bytes()))
         path.unlink()
     code, report = report_on(capsys, str(tmp_path))
-    assert (code, report["steps_allowed"], len(report["files"])) == (0, 203, 3)
+    assert (code, report["steps_allowed"], len(report["files"])) == (0, 63, 3)
     next(tmp_path.iterdir()).write_bytes(b"{}\n")
     assert run(["trace", str(tmp_path)]) == 2
     assert "is not compressed with gzip, as its name says" in capsys.readouterr().err

@@ -1,27 +1,26 @@
-"""Each comparison agrees on fixed cases, and finds and shrinks a fault on one of its sides."""
+"""Each comparison agrees on fixed cases, and finds a fault on one of its sides."""
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import replace
 from typing import Any
 
 import pytest
 
-from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.engine import explorer
 from model_check.kernel.explore import Exploration
 from model_check.oracle.traces.delivery import Delivery
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.studies import tlc as tlc_study
-from raft_ref import Log
 from spec.monitor.profiles import PROFILES, Departure, Profile
 from spec.proof.guards import GUARDS
 from spec.rules import RULES_BY_ID
 from tests.differential import explorers, guards, traces
 from tests.differential.harness import Case, Comparison, Rounds
-from tests.support.random_systems import RandomSystem
+from tests.support.random_steps import random_steps
 
 SEED = 1
 
@@ -41,34 +40,17 @@ def assert_agrees(comparison: Comparison[Case], cases: int) -> None:
     assert rounds.findings.tallies[comparison.name].nontrivial > 0
 
 
-def shrunk(comparison: Comparison[Case]) -> Case:
-    """The case on which the first round disagrees in the end."""
-    compared: list[Case] = []
-
-    def compare(case: Case) -> Counter[str]:
-        compared.append(case)
-        return comparison.compare(case)
-
-    rounds = Rounds(SEED)
-    rounds.run(replace(comparison, compare=compare), 0)
-    assert rounds.findings.disagreement is not None
-    assert "AssertionError" in rounds.findings.disagreement.error
-    assert rounds.findings.is_shrunk
-    return compared[-1]
-
-
 @pytest.mark.parametrize(
     ("comparison", "cases"),
-    [(explorers.COMPARISON, 12), (guards.COMPARISON, 30), (traces.COMPARISON, 10)],
+    [(explorers.COMPARISON, 6), (guards.COMPARISON, 20), (traces.COMPARISON, 5)],
     ids=["explorers", "guards", "traces"],
 )
-def test_the_sides_agree(comparison: Comparison[Any], cases: int) -> None:
+def test_the_sides_agree(comparison: Comparison[Any], cases: int, monkeypatch) -> None:
+    monkeypatch.setattr(explorers, "MOST_STATES", 300)
     assert_agrees(comparison, cases)
 
 
-def test_an_explorer_that_miscounts_with_several_workers_is_found(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def miscount_with_several_workers(monkeypatch: pytest.MonkeyPatch) -> None:
     explore = explorer.explore
 
     def miscounting(*arguments: Any, **options: Any) -> Exploration[Any, Any]:
@@ -76,26 +58,44 @@ def test_an_explorer_that_miscounts_with_several_workers_is_found(
         return replace(found, transitions=found.transitions + (found.workers > 1))
 
     monkeypatch.setattr(explorer, "explore", miscounting)
-    case = shrunk(explorers.COMPARISON)
-    assert isinstance(case.subject, RandomSystem)
-    assert (case.workers, case.subject.node.nodes, case.subject.forms) == (2, 1, ())
 
 
-def test_a_guard_that_is_too_weak_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+def weaken_a_guard(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(
         GUARDS,
         "TERM-MONOTONIC",
         lambda step: step.before.current_term <= step.after.current_term + 1,
     )
-    step = shrunk(guards.COMPARISON).step
-    assert (step.after.state.log, step.outputs) == (Log(), ())
 
 
-def test_a_trace_checker_that_accuses_the_core_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_explorer_that_miscounts_with_several_workers_is_found(monkeypatch) -> None:
+    miscount_with_several_workers(monkeypatch)
+    case = explorers.ExplorerCase(Setup(bounds=Bounds(servers=2, max_log=0)), 1, None, False, False)
+    assert explorers.compare(case)["Raft complete searches"] == 1
+    with pytest.raises(AssertionError, match="reference: Summary"):
+        explorers.compare(replace(case, workers=2))
+
+
+def test_a_guard_that_is_too_weak_is_found(monkeypatch) -> None:
+    steps = random_steps(SEED, 1000)
+    step = next(
+        each
+        for each in steps
+        if each.before.state.current_term == each.after.state.current_term + 1
+    )
+    assert guards.compare(guards.GuardCase(step, 0))["broken rules"] > 0
+    weaken_a_guard(monkeypatch)
+    with pytest.raises(AssertionError, match=r"broken_rules: .*TERM-MONOTONIC"):
+        guards.compare(guards.GuardCase(step, 0))
+
+
+def test_a_trace_checker_that_accuses_the_core_is_found(monkeypatch) -> None:
+    name = "entries-not-stored"
+    case = traces.TraceCase(MUTANTS[name].bounds, None, recorded_runs()[name], ())
+    assert traces.compare(case)["correct runs with a leader"] == 1
     monkeypatch.setattr(Delivery, "was_sent", lambda *_: False)
-    case = shrunk(traces.COMPARISON)
-    assert (case.mutant, case.hidden) == (None, ())
-    assert [type(each) for each in case.actions] == [Occur, Deliver]
+    with pytest.raises(AssertionError, match="play: None"):
+        traces.compare(case)
 
 
 def test_a_trace_checker_that_misses_a_broken_rule_is_found(

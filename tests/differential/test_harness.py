@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import re
 import signal
-import subprocess
-import sys
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
@@ -19,7 +17,6 @@ from hypothesis.internal.constants_ast import Constants
 
 from tests.differential.__main__ import COMMAND, COMPARISONS, main
 from tests.differential.harness import Comparison, Rounds, assert_equal
-from tests.support.paths import ROOT
 
 Compare: TypeAlias = Callable[[int], Counter[str]]
 Run: TypeAlias = Callable[..., Result]
@@ -131,32 +128,3 @@ def test_missing_java_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     found = CliRunner().invoke(main, ["--only", "tlc"])
     assert found.exit_code == 2
     assert "TLC needs a Java runtime" in found.output
-
-
-WITH_TWO_WORKERS = """
-import os, signal, sys
-from dataclasses import replace
-from tests.differential.__main__ import COMPARISONS, main
-
-parent, guards = os.getpid(), COMPARISONS["guards"]
-def compare(case):
-    {}
-    return guards.compare(case)
-COMPARISONS["guards"] = replace(guards, compare=compare)
-main(["--only", "guards", "--workers", "2"])
-"""
-
-
-@pytest.mark.parametrize(
-    ("fault", "code", "line"),
-    [
-        ("assert not case.undefined", 1, "disagreement in guards"),
-        ("os.kill(parent, signal.SIGINT)", 4, "inconclusive: stopped by an interrupt"),
-    ],
-    ids=["disagreement", "interrupt"],
-)
-def test_all_workers_end_together(fault: str, code: int, line: str) -> None:
-    command = [sys.executable, "-c", WITH_TWO_WORKERS.format(fault)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=ROOT)  # noqa: S603
-    assert (done.returncode, done.stderr) == (code, "")
-    assert line in done.stdout

@@ -101,7 +101,7 @@ class ResetByPing(Counters):
 @pytest.mark.parametrize("nodes", [2, 3])
 def test_a_delivery_can_be_a_restart(nodes: int) -> None:
     network = cast("Network[Ping, tuple[Ping, ...]]", Fifo(capacity=2))
-    both_agree(counters(ResetByPing(nodes, limit=3), network=network))
+    both_agree(counters(ResetByPing(nodes, limit=5 - nodes), network=network))
 
 
 class Broadcasters(Counters):
@@ -256,7 +256,7 @@ def test_an_impure_step_is_refused(
 
 
 @given(random_systems(of=ImpureNodes))
-@settings(max_examples=60)
+@settings(max_examples=12)
 def test_impurity_is_detected_or_harmless(random_system: RandomSystem) -> None:
     node = replace(cast(ImpureNodes, random_system.node), levels=min(random_system.node.levels, 3))
 

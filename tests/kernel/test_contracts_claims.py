@@ -185,10 +185,10 @@ class PartialPair(NondeterministicPair):
 
 
 def test_outcomes_may_differ_only_in_a_fact() -> None:
-    found = compiled(counters(NondeterministicPair(), Labels()), symmetry=True)
+    found = compiled(counters(NondeterministicPair(limit=1), Labels()), symmetry=True)
     assert found.orbits < found.states
-    both_agree(counters(NondeterministicPair(), Labels()), symmetry=True)
-    refused_or_explored_without(PartialPair(), "a renaming changes how|different", Labels())
+    both_agree(counters(NondeterministicPair(limit=1), Labels()), symmetry=True)
+    refused_or_explored_without(PartialPair(limit=1), "a renaming changes how|different", Labels())
 
 
 # --- reductions --------------------------------------------------------------------------------

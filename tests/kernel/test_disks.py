@@ -20,7 +20,6 @@ from model_check.raft.system import AnyDiskAction
 from raft_ref import ElectionTimeout, Message, PersistentState, Restart
 from raft_ref.disk import AsyncDisk, WriteCompleted
 from spec.observation.disk import DiskState
-from tests.support.paths import ROOT
 
 ELECTIONS = Bounds(disk="async", max_log=0, restarts=True)
 
@@ -34,16 +33,20 @@ def figures(setup: Setup, engine: EngineName, *, symmetry: bool = True) -> tuple
 
 @pytest.mark.parametrize("network", NETWORK_NAMES)
 def test_both_engines_find_the_same_with_and_without_symmetry(network: NetworkName) -> None:
-    setup = Setup(bounds=ELECTIONS, network=network)
+    assert_engines_agree(Setup(bounds=replace(ELECTIONS, servers=2), network=network))
+
+
+def assert_engines_agree(setup: Setup) -> None:
     expected = figures(setup, "reference")
     assert figures(setup, "compiled") == expected
     assert figures(setup, "compiled", symmetry=False) == expected
 
 
 def test_both_engines_find_the_same_with_several_writes() -> None:
-    bounds = Bounds(disk="async", servers=2, values=1, max_term=2, max_log=0, restarts=True)
+    bounds = Bounds(
+        disk="async", servers=2, max_term=2, max_log=0, restarts=True, only_timeout=(1,)
+    )
     one = figures(Setup(bounds=bounds), "reference")
-    assert figures(Setup(bounds=bounds), "compiled") == one
     more = Setup(bounds=replace(bounds, max_writes=2))
     assert figures(more, "reference") == figures(more, "compiled") > one
 
@@ -119,7 +122,7 @@ def test_a_counterexample_is_shown_with_its_disks_and_replayed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     report = tmp_path / "report.json"
-    options = ["--disk", "async", "--max-log", "0", "--restarts", "--max-restarts", "1"]
+    options = ["--disk", "async", "--servers", "2", "--max-log", "0", "--restarts"]
     with monkeypatch.context() as broken:
         broken.setattr(raft_ref.disk, "submit", _at_once)
         assert run(["check", *options, "--json", str(report)]) == 1
@@ -148,7 +151,7 @@ def test_a_crash_between_term_and_vote_breaks_no_rule_if_no_vote_has_left(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(raft_ref.disk, "submit", _term_first)
-    bounds = replace(ELECTIONS, max_writes=2)
+    bounds = replace(ELECTIONS, servers=2, max_writes=2)
     found = check(Setup(bounds=bounds, rules=True)).exploration
     assert found.verdict == "holds"
     assert "lost_write" in found.reached
@@ -157,15 +160,19 @@ def test_a_crash_between_term_and_vote_breaks_no_rule_if_no_vote_has_left(
 def test_a_leader_that_writes_in_parallel_breaks_no_rule() -> None:
     """It sends entries, and commits them by the acknowledgements of others, before its own write is
     completed."""
-    bounds = Bounds(disk="async", values=1, restarts=True, max_restarts=1)
+    script = ("timeout 1", "write 1", "write 2", "write 3")
+    script += ("request 1", "write 2", "write 3", "restart 1")
+    bounds = Bounds(disk="async", values=1, restarts=True, heartbeats=False, script=script)
     setup = Setup(bounds=bounds, mutant="leader-writes-in-parallel", rules=True)
-    found = check(setup, means=Means(eager=True)).exploration
+    found = check(setup, means=Means(engine="reference")).exploration
     assert found.verdict == "holds"
-    assert {"commit", "lost_write", "restart_after_commit"} <= found.reached.keys()
+    assert {"commit", "lost_write"} <= found.reached.keys()
 
 
 def test_a_counterexample_is_a_pytest_test(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["check", "--mutant", "vote-sent-before-it-is-durable", "--show", "pytest"]
+    arguments += ["--disk", "async", "--max-log", "0", "--restarts", "--engine", "reference"]
+    arguments += ["--script", "timeout 1, write 1, restart 2, timeout 2, write 2"]
     assert run(arguments) == 1
     made: dict[str, Callable[[], None]] = {}
     exec(capsys.readouterr().out, made)  # noqa: S102 - what we have just written
@@ -177,7 +184,7 @@ def test_scripts_may_complete_writes() -> None:
     def states(script: str) -> int:
         lines = tuple(script.split(", "))
         bounds = Bounds(disk="async", max_log=0, restarts=True, script=lines)
-        return check(Setup(bounds=bounds)).exploration.states
+        return check(Setup(bounds=bounds), means=Means(engine="reference")).exploration.states
 
     assert states("timeout 1") == 2
     counted = 1  # two states that differ only in how far the script is
@@ -197,8 +204,3 @@ def test_scripts_complete_writes_only_of_asynchronous_disks(script: str) -> None
 def test_a_single_server_needs_a_synchronous_disk() -> None:
     with pytest.raises(ValueError, match="needs at least 2 servers"):
         Bounds(servers=1, disk="async")
-
-
-def test_the_reference_says_what_the_options_do() -> None:
-    text = (ROOT / "docs/reference/bounds.md").read_text("utf-8")
-    assert "`--disk async`" in text

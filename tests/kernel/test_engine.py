@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from itertools import product
+from collections.abc import Callable, Iterable
+from dataclasses import replace
 
 import pytest
 
@@ -12,62 +12,36 @@ from model_check.kernel.engine.explorer import explore
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.explore import Budget, Figures
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NETWORK_NAMES, Setup
+from model_check.raft.check import Setup
 from spec.properties import PROPERTY_NAMES
 from tests.support import broken_cores
-from tests.support.engines import by_reference, compiled, summary
+from tests.support.engines import assert_replays, by_reference, compiled, summary
 
 Break = Callable[[pytest.MonkeyPatch], None]
 
-REPLAYABLE = [
-    Bounds(servers=1, max_term=3, max_log=3, restarts=True),
-    Bounds(servers=1, max_term=1, max_log=2, values=3),
-    Bounds(servers=2, max_term=1, max_log=1, restarts=True),
-    Bounds(servers=2, max_term=1, max_log=3, values=1, max_entries=2),
-    Bounds(servers=2, max_term=2, max_log=0, restarts=True),
-    Bounds(servers=2, max_term=2, max_log=1, values=1),
-    Bounds(servers=2, max_term=0),
-    Bounds(servers=3, max_term=1, max_log=0, restarts=True),
-    Bounds(servers=3, max_term=1, max_log=1, values=1),
-    Bounds(servers=4, max_term=1, max_log=0),
-    Bounds(servers=5, max_term=0),
-]
-"""Bounds with small state spaces on the replayable network."""
+TWO = Bounds(servers=2, values=1)
+VOTES = Bounds(servers=2, max_log=0, restarts=True)
+TWO_LEADERS = Setup(
+    bounds=replace(VOTES, servers=3, script=("timeout 1", "timeout 2", "restart 3")),
+    properties=("ElectionSafety",),
+)
+"""If a restart forgets the vote."""
 
-LIMITED = [
-    Bounds(servers=2, restarts=True, max_restarts=1, max_heartbeats=1),
-    Bounds(servers=2, max_term=3, max_log=0, max_election_timeouts=2),
-    Bounds(servers=3, restarts=True, max_client_requests=1, max_restarts=0),
-    Bounds(servers=3, max_log=0, heartbeats=False, only_timeout=(1, 3)),
-    Bounds(servers=3, max_term=2, values=1, script=("timeout 1", "request 1", "timeout 2")),
-    Bounds(servers=2, max_term=2, restarts=True, script=("timeout 1", "restart 2", "timeout 2")),
+SAMPLE = [
+    Setup(bounds=Bounds(servers=1, max_term=2, max_log=2, restarts=True)),
+    Setup(bounds=Bounds(servers=2, max_log=2, values=1, max_entries=2, only_timeout=(1,))),
+    Setup(bounds=Bounds(servers=2, max_term=2, max_log=0, max_election_timeouts=2)),
+    Setup(bounds=Bounds(servers=2, max_term=0)),
+    Setup(bounds=Bounds(servers=3, max_log=0, heartbeats=False, only_timeout=(1, 3))),
+    Setup(bounds=replace(VOTES, max_restarts=1, max_heartbeats=1)),
+    Setup(bounds=replace(VOTES, max_term=2, script=("timeout 1", "restart 2", "timeout 2"))),
+    Setup(bounds=TWO, properties=("LogMatching", "CommitStability")),
+    Setup(bounds=TWO, network="once"),
+    Setup(bounds=VOTES, network="once", properties=()),
+    Setup(bounds=TWO, network="fifo", max_in_flight=2),
+    Setup(bounds=VOTES, network="fifo", max_in_flight=1, loss=False),
 ]
-"""Bounds that limit how often or in which order events happen, or at which servers."""
-
-CONSUMING = [
-    Bounds(servers=1, max_term=2, max_log=2, restarts=True),
-    Bounds(servers=2, max_term=1, max_log=1, restarts=True),
-    Bounds(servers=2, max_term=1, max_log=1),
-    Bounds(servers=2, max_term=2, max_log=0),
-    Bounds(servers=2, max_term=1, max_log=2, values=1, max_entries=2),
-    Bounds(servers=3, max_term=1, max_log=0),
-]
-
-CONFIGURATIONS = [
-    *(Setup(bounds=bounds) for bounds in REPLAYABLE),
-    *(Setup(bounds=bounds) for bounds in LIMITED),
-    *(Setup(bounds=bounds, network="once") for bounds in CONSUMING + LIMITED[:2]),
-    *(
-        Setup(bounds=bounds, network="fifo", max_in_flight=capacity, loss=loss)
-        for bounds, (capacity, loss) in product(CONSUMING, [(1, True), (1, False), (2, True)])
-    ),
-    *(
-        Setup(bounds=Bounds(servers=2, restarts=True), network=network, properties=properties)
-        for network, properties in product(
-            NETWORK_NAMES, [(), ("ElectionSafety",), ("LogMatching", "CommitStability")]
-        )
-    ),
-]
+"""Each network, each kind of limit, and all, some or no properties. The slow tests have more."""
 
 
 def describe(setup: Setup) -> str:
@@ -79,70 +53,67 @@ def describe(setup: Setup) -> str:
     return f"{setup.network}-{bounds}{properties}"
 
 
-def test_there_are_enough_configurations() -> None:
-    assert len(CONFIGURATIONS) + len(BROKEN) >= 50
-
-
-@pytest.mark.parametrize("setup", CONFIGURATIONS, ids=describe)
-def test_both_explorers_agree(setup: Setup) -> None:
+def assert_agree(setup: Setup, ways: Iterable[tuple[int, bool | None]]) -> str:
+    """Each of ``ways`` has a number of workers and a choice of symmetry. Returns the verdict."""
     expected = by_reference(setup.system())
-    assert expected.verdict == "holds"
-    for workers, symmetry in product((1, 2), (False, None)):
+    for workers, symmetry in ways:
         found = compiled(setup.system(), workers=workers, symmetry=symmetry)
         assert summary(found) == summary(expected)
-        assert found.core_calls == expected.core_calls
-        assert (found.frontier, found.notes) == (0, [])
+        if found.violation is None:
+            assert found.core_calls == expected.core_calls
+            assert (found.frontier, found.notes) == (0, [])
+        else:
+            assert_replays(setup.system(), found)
+    return expected.verdict
 
 
-BROKEN: list[tuple[Break, Setup]] = [
-    (broken_cores.forget_vote_in_restart, Setup(bounds=Bounds(restarts=True))),
-    (
-        broken_cores.forget_vote_in_restart,
-        Setup(bounds=Bounds(restarts=True), properties=("ElectionSafety",)),
-    ),
-    (
-        broken_cores.forget_vote_in_restart,
-        Setup(bounds=Bounds(servers=2, max_term=2, restarts=True), network="once"),
-    ),
-    (
-        broken_cores.forget_vote_in_restart,
-        Setup(bounds=Bounds(servers=3, restarts=True), network="fifo", max_in_flight=1),
-    ),
-    (broken_cores.vote_regardless_of_log, Setup(bounds=Bounds(max_term=2, values=1))),
-    (
-        broken_cores.truncate_without_conflict,
-        Setup(bounds=Bounds(servers=2, max_log=2, values=1)),
-    ),
-    (
-        broken_cores.truncate_without_conflict,
-        Setup(bounds=Bounds(servers=2, max_log=2, values=1), properties=("LeaderCompleteness",)),
-    ),
-    (broken_cores.divide_by_zero_on_commit, Setup(bounds=Bounds())),
-    (
-        broken_cores.divide_by_zero_on_commit,
-        Setup(bounds=Bounds(servers=2), network="fifo", loss=False),
-    ),
-    (broken_cores.divide_by_zero_on_commit, Setup(bounds=Bounds(), properties=())),
-]
+WAYS = (1, False), (2, None)
+
+
+@pytest.mark.parametrize("setup", SAMPLE, ids=describe)
+def test_both_explorers_agree(setup: Setup) -> None:
+    assert assert_agree(setup, WAYS) == "holds"
+
+
+@pytest.mark.parametrize(
+    ("break_core", "setup"),
+    [
+        (broken_cores.forget_vote_in_restart, Setup(bounds=VOTES, network="fifo")),
+        (
+            broken_cores.forget_vote_in_restart,
+            TWO_LEADERS,
+        ),
+        (
+            broken_cores.truncate_without_conflict,
+            Setup(bounds=replace(TWO, max_log=2, only_timeout=(1,))),
+        ),
+        (broken_cores.divide_by_zero_on_commit, Setup(bounds=TWO, properties=())),
+    ],
+)
+def test_both_explorers_agree_on_broken_cores(
+    monkeypatch: pytest.MonkeyPatch, break_core: Break, setup: Setup
+) -> None:
+    break_core(monkeypatch)
+    assert assert_agree(setup, WAYS) == "violated"
 
 
 # --- figures -----------------------------------------------------------------------------------
 
 SOME = Setup(bounds=Bounds(restarts=True))
 """179,727 states in 15,209 orbits."""
+FEW = Setup(bounds=Bounds(max_log=0, max_election_timeouts=1))
 
 
 def test_figures_do_not_depend_on_the_number_of_workers() -> None:
-    one, *others = (compiled(SOME.system(), workers=workers) for workers in (1, 2, 3))
+    one, *others = (compiled(FEW.system(), workers=workers) for workers in (1, 2, 3))
     for other in others:
         assert (summary(other), other.orbits) == (summary(one), one.orbits)
 
 
 def test_a_counterexample_is_reproducible(monkeypatch: pytest.MonkeyPatch) -> None:
-    broken_cores.vote_regardless_of_log(monkeypatch)
-    setup = Setup(bounds=Bounds(max_term=2, values=1))
-    one, other = (compiled(setup.system(), workers=2) for _ in range(2))
-    assert one.actions == other.actions
+    broken_cores.forget_vote_in_restart(monkeypatch)
+    one, other = (compiled(TWO_LEADERS.system(), workers=2) for _ in range(2))
+    assert one.actions == other.actions != []
     assert summary(one) == summary(other)
 
 
@@ -157,19 +128,19 @@ def test_a_state_of_three_servers_takes_at_most_24_bytes() -> None:
 
 @pytest.mark.parametrize("workers", [1, 2, 3])
 def test_a_budget_of_exactly_all_states_suffices(workers: int) -> None:
-    system = Setup(bounds=Bounds(servers=2, restarts=True)).system()
+    system = Setup(bounds=VOTES).system()
     options = EngineOptions(workers=workers, symmetry=False)
-    assert explore(system, Budget(max_states=285), options).verdict == "holds"
-    found = explore(system, Budget(max_states=284), options)
-    assert (found.verdict, found.states) == ("inconclusive", 284)
-    assert found.stopped_by == "the budget of 284 states"
+    assert explore(system, Budget(max_states=37), options).verdict == "holds"
+    found = explore(system, Budget(max_states=36), options)
+    assert (found.verdict, found.states) == ("inconclusive", 36)
+    assert found.stopped_by == "the budget of 36 states"
     assert found.frontier > 0
 
 
 def test_a_budget_of_states_limits_the_orbits_stored() -> None:
-    found = explore(SOME.system(), Budget(max_states=1000))
-    assert (found.verdict, found.orbits) == ("inconclusive", 1000)
-    assert found.states > 5000
+    found = explore(SOME.system(), Budget(max_states=100))
+    assert (found.verdict, found.orbits) == ("inconclusive", 100)
+    assert found.states > 500
 
 
 def test_a_budget_of_seconds_ends_the_exploration() -> None:

@@ -13,12 +13,13 @@ from model_check.kernel.engine.beam import chosen
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Means, Setup, check
-from model_check.raft.mutants import MUTANTS
-from spec.properties import FIGURE_3
 
-TWO_TERMS = Setup(bounds=Bounds(max_term=2, values=1, max_election_timeouts=2))
-BUG = MUTANTS["conflict-leaves-tail"]
-WITH_BUG = Setup(bounds=BUG.bounds, properties=FIGURE_3, mutant=BUG.id)
+ELECTIONS = Setup(bounds=Bounds(max_log=0))
+WITH_BUG = Setup(
+    bounds=Bounds(max_log=0, restarts=True),
+    properties=("ElectionSafety",),
+    mutant="vote-not-persisted",
+)
 
 
 def by_beam(setup: Setup, width: int, seed: int = 0) -> CheckResult:
@@ -34,15 +35,15 @@ def test_a_few_rows_of_each_group_are_chosen() -> None:
 
 
 def test_a_wide_beam_search_is_complete() -> None:
-    whole = check(TWO_TERMS, means=Means(eager=True)).exploration
-    found = by_beam(TWO_TERMS, width=10**6).exploration
+    whole = check(ELECTIONS, means=Means(eager=True)).exploration
+    found = by_beam(ELECTIONS, width=10**6).exploration
     assert found.verdict == "holds"
     assert (found.states, found.transitions) == (whole.states, whole.transitions)
     assert found.depth == whole.depth
 
 
 def test_a_narrow_beam_search_reports_the_states_it_skipped() -> None:
-    found = by_beam(TWO_TERMS, width=2).exploration
+    found = by_beam(ELECTIONS, width=2).exploration
     assert found.verdict == "inconclusive"
     assert found.stopped_by is not None
     assert "the width of the beam, which skipped" in found.stopped_by
@@ -50,18 +51,18 @@ def test_a_narrow_beam_search_reports_the_states_it_skipped() -> None:
 
 
 def test_a_beam_search_finds_a_bug_with_few_states() -> None:
-    result = by_beam(WITH_BUG, width=4)
+    result = by_beam(WITH_BUG, width=6)
     found = result.exploration
     assert found.violation is not None
-    assert found.violation.property == "LogMatching"
+    assert found.violation.property == "ElectionSafety"
     assert (found.stopped_by, found.is_shortest) == (None, False)
-    assert found.orbits < 200_000
+    assert found.orbits < check(WITH_BUG, means=Means(eager=True)).exploration.orbits
     assert result.counterexample is not None
     assert len(result.counterexample.moments) == found.depth
 
 
 def test_the_seed_determines_the_result() -> None:
-    once, again, other = (by_beam(TWO_TERMS, 3, seed).exploration for seed in (7, 7, 8))
+    once, again, other = (by_beam(ELECTIONS, 1, seed).exploration for seed in (7, 7, 8))
     assert (once.states, once.transitions) == (again.states, again.transitions)
     assert once.states != other.states
 
@@ -73,7 +74,7 @@ def test_an_invalid_width_or_seed_is_refused(wrong: dict[str, int]) -> None:
 
 
 def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["check", "--max-term", "2", "--values", "1", "--eager", "--search", "beam"]
+    arguments = ["check", "--max-log", "0", "--eager", "--search", "beam"]
     report = tmp_path / "report.json"
     assert run([*arguments, "--width", "2", "--seed", "5", "--json", str(report)]) == 4
     assert "a beam of width 2, seed 5" in capsys.readouterr().out
@@ -119,7 +120,7 @@ def test_a_script_restricts_the_environment(
     reached = {name for name, least in report["reached"].items() if least is not None}
     assert {"election", "commit"} <= reached
     assert "split_vote" not in reached
-    assert run(["check", *script]) == 0
+    assert run(["check", *script, "--servers", "2"]) == 0
     assert "nothing but timeout 2, request 2, in this order" in capsys.readouterr().out
 
 

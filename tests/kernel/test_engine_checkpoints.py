@@ -47,6 +47,7 @@ AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Any]
 TWO = EngineOptions(workers=2)
 SMALL = toy(Twins(count=2, limit=3), NeverFarApart())
 RAFT = Setup(bounds=Bounds(servers=2, restarts=True))
+VOTES = Setup(bounds=Bounds(servers=2, max_log=0, restarts=True))
 
 
 @pytest.fixture(autouse=True)
@@ -66,6 +67,11 @@ def result(found: Exploration[Any, Any]) -> Exploration[Any, Any]:
     return replace(found, seconds=0, memory_bytes=0, workers=0, notes=notes)
 
 
+class NeverTwoApart(NeverFarApart):
+    def violation(self, node: int, view: int, other: int, other_view: int) -> str | None:
+        return "two apart" if abs(view - other_view) >= 2 else None
+
+
 CASES: dict[str, tuple[AnySystem, EngineOptions]] = {
     "reduced": (RAFT.system(), replace(TWO, eager=True, forget=True)),
     "beam": (RAFT.system(), replace(TWO, beam=Beam(width=1), symmetry=False)),
@@ -76,14 +82,24 @@ CASES: dict[str, tuple[AnySystem, EngineOptions]] = {
     "fifo": (replace(RAFT, network="fifo", max_in_flight=1).system(), TWO),
     "labelled": (pointers(Pointers(6)), TWO),
 }
-LARGE = ("once", "fifo", "labelled")
+SMALL_CASES = {
+    "reduced": (VOTES.system(), CASES["reduced"][1]),
+    "beam": (VOTES.system(), CASES["beam"][1]),
+    "fifo": (replace(VOTES, network="fifo", max_in_flight=1).system(), TWO),
+    "violated": (toy(Twins(count=2, limit=2), NeverTwoApart()), TWO),
+    "global": CASES["global"],
+    "asymmetric": CASES["asymmetric"],
+}
 
 
-@pytest.mark.parametrize("name", [each for each in CASES if each not in LARGE])
+@pytest.mark.parametrize("name", ["reduced", "beam", "violated", "global", "asymmetric"])
 def test_a_search_that_is_killed_while_it_saves_is_resumed(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    kill_and_resume(*CASES[name], tmp_path, monkeypatch, resumes=name != "asymmetric")
+    if name != "global":  # fewer checkpoints
+        monkeypatch.setattr(search, "BATCH", 64)
+    every = 1 if name == "global" else 4  # one case meets every moment of saving
+    kill_and_resume(*SMALL_CASES[name], tmp_path, monkeypatch, name != "asymmetric", every)
 
 
 def kill_and_resume(
@@ -92,6 +108,7 @@ def kill_and_resume(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     resumes: bool = True,
+    every: int = 1,
 ) -> None:
     live, copies = tmp_path / "live", list[Path]()
 
@@ -103,7 +120,8 @@ def kill_and_resume(
         patch.setattr(os, "fsync", copy)
         assert result(explore(system, UNLIMITED, saving(live, options, 0))) == result(expected)
     # A checkpoint waits for the disk six times, so this stride meets each of them.
-    for path in [*copies[2 :: 6 * (len(copies) // 36) + 1], copies[-7], copies[-1]]:
+    spread = copies[2 :: 6 * (len(copies) // 36) + 1][::every]
+    for path in [*spread, copies[-7], copies[-1]]:
         for log in path.glob("*.bin"):
             log.write_bytes(log.read_bytes() + b"torn write")
         found = explore(system, UNLIMITED, saving(path, options))
@@ -217,3 +235,12 @@ def test_spilling_stops_before_the_disk_is_full_and_leaves_no_files(
     found = explore(SMALL, Budget(spill=tmp_path))
     assert (found.verdict, found.stopped_by) == ("inconclusive", f"the free space in {tmp_path}")
     assert not list(tmp_path.iterdir())
+
+
+def test_a_search_whose_only_renaming_is_the_identity_is_resumed(tmp_path: Path) -> None:
+    system = Setup(bounds=Bounds(servers=1, values=1, restarts=True)).system()
+    assert len([*system.node.renamings()]) == 1
+    assert explore(system, Budget(max_states=3), saving(tmp_path)).verdict == "inconclusive"
+    assert read_manifest(tmp_path).position is not None
+    found = explore(system, UNLIMITED, saving(tmp_path))
+    assert result(found) == result(explore(system, UNLIMITED, TWO))

@@ -34,7 +34,7 @@ from tests.support.random_systems import (
     RandomSystem,
     random_systems,
 )
-from tests.support.toys import NeverAtTen, NeverAtThree, Reminder, SelfReminding
+from tests.support.toys import NeverAtTen, Reminder, SelfReminding
 
 SMALL_ENOUGH = Budget(max_states=3000)
 
@@ -60,8 +60,12 @@ GROWING_INBOXES = RandomSystem(
 
 @given(random_systems(), st.integers(1, 3))
 @example(GROWING_INBOXES, 2)
-@settings(max_examples=150)
+@settings(max_examples=15)
 def test_both_explorers_agree_on_random_systems(random_system: RandomSystem, workers: int) -> None:
+    assert_agree(random_system, workers)
+
+
+def assert_agree(random_system: RandomSystem, workers: int) -> None:
     system = random_system.system()
     expected = by_reference(system, SMALL_ENOUGH)
     assume(expected.verdict != "inconclusive")
@@ -92,9 +96,10 @@ def reminder_system(
     return System(SelfReminding(nodes), SELF_NETWORKS[network], monitor)
 
 
-@pytest.mark.parametrize("properties", [(), (NeverAtTen(),), (NeverAtThree(),)], ids=named)
-@pytest.mark.parametrize("network", SELF_NETWORKS)
-@pytest.mark.parametrize("nodes", [1, 2, 3])
+@pytest.mark.parametrize("properties", [(), (NeverAtTen(),)], ids=named)
+@pytest.mark.parametrize(
+    ("nodes", "network"), [(1, "once"), (2, "replayable"), (2, "fifo"), (3, "fifo without loss")]
+)
 def test_messages_of_a_node_to_itself(
     nodes: int, network: str, properties: tuple[Property, ...]
 ) -> None:

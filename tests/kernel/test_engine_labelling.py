@@ -52,7 +52,7 @@ def pointers(node: Pointers) -> ToySystem:
     return toy(node, milestone=Milestone("moved", "a node chose", lambda step: True))
 
 
-@pytest.mark.parametrize(("nodes", "unlabelled"), [(6, 130), (7, 343)])
+@pytest.mark.parametrize(("nodes", "unlabelled"), [(6, 130)])
 def test_functions_are_counted_up_to_isomorphism(nodes: int, unlabelled: int) -> None:
     found = compiled(pointers(Pointers(nodes)), symmetry=True, workers=2)
     assert (found.states, found.orbits) == (nodes**nodes, unlabelled)
@@ -98,7 +98,7 @@ def test_an_asymmetric_system_is_refused(
         compiled(system, symmetry=True)
 
 
-@pytest.mark.parametrize("setup", SETUPS[::2])
+@pytest.mark.parametrize("setup", [SETUPS[2], *SETUPS[4:]])
 def test_labelling_finds_the_same_orbits_as_tables(
     setup: Setup, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
+from functools import cache
+from typing import Any
 
 import pytest
 
@@ -10,7 +12,7 @@ from model_check.kernel.actions import Action, Occur
 from model_check.kernel.counterexample import replay, shorten
 from model_check.kernel.engine.explorer import explore
 from model_check.kernel.engine.search import EngineOptions
-from model_check.kernel.explore import UNLIMITED, UnsoundReductionError
+from model_check.kernel.explore import UNLIMITED, Exploration, UnsoundReductionError
 from model_check.kernel.monitor import Memory
 from model_check.kernel.system import State
 from model_check.raft.bounds import Bounds
@@ -23,22 +25,25 @@ from tests.support.toys import Counters, FewTicks, NeverBothAtTwo, Ping, counter
 
 Break = Callable[[pytest.MonkeyPatch], None]
 
+REFERENCE = Means(engine="reference")
 PLAIN = Means(engine="compiled")
 EAGER = Means(engine="compiled", eager=True)
 FORGET = Means(engine="compiled", forget=True)
 BOTH = Means(engine="compiled", eager=True, forget=True)
 REDUCED = {"eager": EAGER, "forget": FORGET, "both": BOTH}
 
+ENTRY = Bounds(values=1, only_timeout=(1,))
 BOUNDS = [
     Bounds(servers=1, max_term=2, max_log=2, restarts=True),
-    Bounds(servers=2, max_term=2, max_log=1, restarts=True),
-    Bounds(servers=2, max_term=1, max_log=3, max_entries=2),
-    Bounds(servers=2, max_term=3, max_log=1, values=1),
-    Bounds(servers=3, max_term=1, max_log=1, restarts=True),
-    Bounds(servers=3, max_term=2, max_log=0),
-    Bounds(servers=3, max_term=1, max_log=2, values=1),
-    Bounds(servers=4, max_term=1, max_log=0),
+    Bounds(servers=2, max_term=2, max_log=0, restarts=True, only_timeout=(1,)),
+    ENTRY,
 ]
+
+
+@cache
+def explored(bounds: Bounds, means: Means) -> Exploration[Any, Any]:
+    """Only for the correct core."""
+    return check(Setup(bounds=bounds), UNLIMITED, means).exploration
 
 
 @pytest.mark.parametrize("reduction", REDUCED)
@@ -46,8 +51,7 @@ BOUNDS = [
 def test_a_reduced_state_space_has_the_same_verdict_and_local_steps(
     bounds: Bounds, reduction: str
 ) -> None:
-    plain = check(Setup(bounds=bounds), UNLIMITED, PLAIN).exploration
-    found = check(Setup(bounds=bounds), UNLIMITED, REDUCED[reduction]).exploration
+    plain, found = explored(bounds, PLAIN), explored(bounds, REDUCED[reduction])
     assert plain.verdict == found.verdict == "holds"
     assert plain.reached.keys() - {"stale_message"} == found.reached.keys() - {"stale_message"}
     # Every local step of any server occurs in both spaces; only combinations of them are missing.
@@ -59,30 +63,18 @@ def test_a_reduced_state_space_has_the_same_verdict_and_local_steps(
     assert found.orbits <= plain.orbits
 
 
-@pytest.mark.parametrize(("reduction", "times"), [("eager", 18), ("forget", 24), ("both", 30)])
+@pytest.mark.parametrize(("reduction", "times"), [("eager", 6), ("forget", 10), ("both", 11)])
 def test_reductions_save_states(reduction: str, times: int) -> None:
-    setup = Setup(bounds=Bounds(restarts=True))
-    plain = check(setup, UNLIMITED, PLAIN).exploration
-    found = check(setup, UNLIMITED, REDUCED[reduction]).exploration
-    assert times * found.states < plain.states
+    assert times * explored(ENTRY, REDUCED[reduction]).states < explored(ENTRY, PLAIN).states
 
 
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        Bounds(servers=1, max_term=2, max_log=2, restarts=True),
-        Bounds(servers=2, restarts=True),
-        Bounds(servers=2, max_term=2, max_log=0, restarts=True),
-        Bounds(servers=3, max_log=0),
-    ],
-    ids=str,
-)
+@pytest.mark.parametrize("bounds", [*BOUNDS[:2], Bounds(servers=2, values=1)], ids=str)
 def test_states_that_differ_in_dead_messages_are_stored_once(
     bounds: Bounds,
 ) -> None:
     system = Setup(bounds=bounds).system()
     images = {without_dead_messages(system, state) for state in all_states(system)}
-    assert check(Setup(bounds=bounds), UNLIMITED, FORGET).exploration.states == len(images)
+    assert explored(bounds, FORGET).states == len(images)
 
 
 def without_dead_messages(
@@ -133,9 +125,11 @@ def test_a_wrong_claim_is_detected(node: FullCounters, complaint: str) -> None:
 
 BROKEN: list[tuple[Break, Bounds]] = [
     (broken_cores.forget_vote_in_restart, Bounds(restarts=True)),
-    (broken_cores.vote_regardless_of_log, Bounds(max_term=2, values=1)),
-    (broken_cores.truncate_without_conflict, Bounds(servers=2, max_log=2, values=1)),
-    (broken_cores.divide_by_zero_on_commit, Bounds()),
+    (
+        broken_cores.truncate_without_conflict,
+        Bounds(servers=2, max_log=2, values=1, only_timeout=(1,)),
+    ),
+    (broken_cores.divide_by_zero_on_commit, Bounds(servers=2, values=1, only_timeout=(1,))),
 ]
 
 
@@ -146,7 +140,7 @@ def test_a_reduced_state_space_has_the_same_violation(
 ) -> None:
     break_core(monkeypatch)
     setup = Setup(bounds=bounds)
-    plain, found = (check(setup, UNLIMITED, means) for means in (PLAIN, REDUCED[reduction]))
+    plain, found = (check(setup, UNLIMITED, means) for means in (REFERENCE, REDUCED[reduction]))
     assert violated(found) == violated(plain)
     assert found.exploration.notes == [
         "the run to the violation needs each of its actions, but may not be the shortest"

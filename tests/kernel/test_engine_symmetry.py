@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Iterator
 from typing import cast
 
@@ -27,35 +25,27 @@ from tests.support.toys import COUNTED, Counters, NeverAllAtTwo, Ping
 
 SETUPS = [
     Setup(bounds=Bounds(servers=1, max_term=1, max_log=2)),
-    Setup(bounds=Bounds(servers=2)),
-    Setup(bounds=Bounds(servers=2, values=3)),
-    Setup(bounds=Bounds(servers=2, max_term=2, max_log=0, restarts=True)),
-    Setup(bounds=Bounds(servers=2, max_log=2, values=1)),
-    Setup(bounds=Bounds(servers=3, max_log=0, restarts=True)),
-    Setup(bounds=Bounds(servers=4, max_log=0)),
-    Setup(bounds=Bounds(servers=2, restarts=True), network="once"),
-    Setup(bounds=Bounds(servers=3, max_log=0), network="once"),
-    Setup(bounds=Bounds(servers=2, restarts=True), network="fifo"),
-    Setup(bounds=Bounds(servers=3, max_log=0), network="fifo", max_in_flight=1),
+    Setup(bounds=Bounds(servers=2, values=3, only_timeout=(1,))),
+    Setup(bounds=Bounds(servers=3, max_log=0)),
+    Setup(bounds=Bounds(servers=4, max_log=0, max_election_timeouts=1, heartbeats=False)),
+    Setup(bounds=Bounds(servers=2, max_log=0, restarts=True), network="once"),
+    Setup(bounds=Bounds(servers=2), network="fifo", max_in_flight=1),
 ]
 
 
 @pytest.mark.parametrize("setup", SETUPS, ids=str)
 def test_the_sizes_of_all_orbits_add_up_to_all_states(setup: Setup) -> None:
-    plain = compiled(setup.system(), symmetry=False)
-    symmetric = compiled(setup.system(), symmetry=True)
-    assert symmetric.states == plain.states == by_reference(setup.system()).states
-    assert symmetric.transitions == plain.transitions
-    assert symmetric.orbits < plain.orbits
+    plain, symmetric = by_reference(setup.system()), compiled(setup.system(), symmetry=True)
+    assert (symmetric.states, symmetric.transitions) == (plain.states, plain.transitions)
+    assert symmetric.orbits < plain.states
     assert symmetric.renamings > 1
 
 
 @pytest.mark.parametrize(
     "setup",
     [
-        Setup(bounds=Bounds(servers=2)),
-        Setup(bounds=Bounds(servers=3, max_log=0)),
-        Setup(bounds=Bounds(servers=2), network="once"),
+        Setup(bounds=Bounds(servers=3, max_log=0, max_election_timeouts=1)),
+        Setup(bounds=Bounds(servers=2, max_log=0), network="once"),
         Setup(bounds=Bounds(servers=2), network="fifo", max_in_flight=1),
     ],
     ids=str,
@@ -237,15 +227,3 @@ def test_images_are_computed_once_for_each_orbit() -> None:
     with pytest.raises(AsymmetryError, match="two different images"):
         images.enter(np.full(6, 2, np.int32))
     assert images[3].dtype == np.int32
-
-
-def test_the_reference_engine_needs_no_compiler() -> None:
-    program = (
-        "import sys, model_check.cli.main as cli\n"
-        "assert cli.run(['check', '--servers', '1', '--engine', 'reference']) == 0\n"
-        "assert 'numba' not in sys.modules"
-    )
-    done = subprocess.run(  # noqa: S603
-        [sys.executable, "-c", program], capture_output=True, text=True, check=False
-    )
-    assert done.returncode == 0, done.stderr

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -17,7 +18,8 @@ from model_check.kernel.explore import UNLIMITED
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import NETWORK_NAMES, NetworkName, Setup
 from model_check.raft.mutants import MUTANTS
-from tests.kernel.test_engine_checkpoints import CASES, result
+from tests.kernel.test_engine_checkpoints import SMALL_CASES, result
+from tests.support.caught_within import script_of
 from tests.support.engines import first_shortest_run
 
 
@@ -27,7 +29,7 @@ def test_the_counterexample_is_the_first_shortest_run(
 ) -> None:
     monkeypatch.setattr(search, "BATCH", 4)
     monkeypatch.setattr(search, "BATCHES_BACK", 2)
-    bounds = Bounds(max_log=0)
+    bounds = Bounds(max_log=0, max_election_timeouts=2, heartbeats=False)
     system = Setup(bounds=bounds, network=network, mutant="vote-forgets-voted-for").system()
     expected = first_shortest_run(system)
     assert expected
@@ -41,7 +43,8 @@ def test_the_counterexample_is_the_first_shortest_run(
 
 def test_eager_steps_keep_the_counterexample_if_each_level_is_one_batch() -> None:
     bug = MUTANTS["leader-truncates-on-rejection"]
-    system = Setup(bounds=bug.bounds, mutant=bug.id, properties=tuple(bug.violable)).system()
+    bounds = replace(bug.bounds, script=script_of(bug.id))
+    system = Setup(bounds=bounds, mutant=bug.id, properties=tuple(bug.violable)).system()
     one, three = (explore(system, UNLIMITED, EngineOptions(workers=n, eager=True)) for n in (1, 3))
     assert one.actions == three.actions != []
 
@@ -63,6 +66,6 @@ def test_a_replica_can_replace_the_tables(name: str, monkeypatch: pytest.MonkeyP
             assert {*map(tuple, before)}.isdisjoint(map(tuple, self.misses))
             return results
 
-    system, options = CASES[name]
+    system, options = SMALL_CASES[name]
     found = explore(system, UNLIMITED, options, start_workers=Replicated)
     assert result(found) == result(explore(system, UNLIMITED, options))

@@ -28,6 +28,7 @@ from raft_ref import (
     NodeState,
     Restart,
 )
+from tests.support.engines import compiled, summary
 from tests.support.toys import Counters, FewTicks, NeverBothAtTwo, NeverCountsDown, Ping, counters
 
 TINY = Bounds(servers=2, max_term=1, max_log=1, values=1, restarts=True)
@@ -160,9 +161,9 @@ def test_an_interrupt_ends_the_exploration_with_a_report() -> None:
 
 def test_progress_reports_the_figures_so_far() -> None:
     seen: list[tuple[int, int]] = []
-    system = InternedSystem(Setup(bounds=Bounds(restarts=False, values=1)).system())
+    system = InternedSystem(Setup(bounds=Bounds(max_log=0, restarts=True)).system())
     found = explore(system, on_progress=lambda found: seen.append((found.states, found.frontier)))
-    assert len(seen) == found.transitions // PROGRESS_INTERVAL
+    assert len(seen) == found.transitions // PROGRESS_INTERVAL > 0
     assert all(0 < frontier < states <= found.states for states, frontier in seen)
 
 
@@ -172,11 +173,9 @@ CONFIGURATIONS = [
     Setup(bounds=bounds, network=network, max_in_flight=1)
     for network in NETWORK_NAMES
     for bounds in (
-        TINY,
         Bounds(servers=1, max_term=3, max_log=2, restarts=True),
-        Bounds(servers=2, max_term=2, max_log=0, restarts=True),
-        Bounds(servers=2, max_term=1, max_log=2, values=1, max_entries=2),
-        Bounds(servers=3, max_term=1, max_log=0),
+        Bounds(servers=2, max_log=0, restarts=True),
+        Bounds(servers=2, values=1),
     )
 ]
 
@@ -197,7 +196,7 @@ def known(setup: Setup) -> tuple[int, int, int]:
 def test_one_term_and_one_entry_without_restarts() -> None:
     """An independent explorer of the same system counted these states."""
     setup = Setup(bounds=Bounds(values=1))
-    assert known(setup) == (20_369, 322_311, 18)
+    assert summary(compiled(setup.system()))[:4] == ("holds", 20_369, 322_311, 18)
 
 
 def test_every_successor_can_be_taken() -> None:

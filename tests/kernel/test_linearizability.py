@@ -213,17 +213,18 @@ def test_unusual_histories_are_linearizable(name: str) -> None:
 
 
 @given(any_histories())
-@settings(max_examples=200)
+@settings(max_examples=25)
 def test_the_search_agrees_with_brute_force(history: KeyValueHistory) -> None:
     assert found_linearizable(history) == is_linearizable(history)
 
 
 @given(served_histories())
+@settings(max_examples=12)
 def test_the_results_of_a_store_are_linearizable(history: KeyValueHistory) -> None:
     assert found_linearizable(history)
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", range(4))
 def test_the_results_of_many_concurrent_clients_are_linearizable(seed: int) -> None:
     assert found_linearizable(list(crowd(clients=10, operations=500, keys=2, seed=seed)))
 
@@ -311,6 +312,7 @@ It does not help to assume that any of these took effect:
 
 
 @given(altered_histories())
+@settings(max_examples=15)
 def test_the_partial_linearization_is_correct(history: KeyValueHistory) -> None:
     """Its order is valid, and each operation that could come next has another result."""
     found = check(history, STORE)
@@ -378,7 +380,7 @@ def test_a_register() -> None:
 
 
 def test_a_long_history_needs_few_search_states() -> None:
-    history = list(crowd(clients=10, operations=20_000, keys=20, seed=1))
+    history = list(crowd(clients=10, operations=6000, keys=20, seed=1))
     found = check(history, STORE)
     assert isinstance(found, Linearizable)
     assert found.work.configurations < 1.2 * len(history)

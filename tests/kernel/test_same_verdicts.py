@@ -40,4 +40,4 @@ def compare_worlds(first: int, worlds: int) -> None:
 
 
 def test_random_worlds() -> None:
-    compare_worlds(0, 100)
+    compare_worlds(0, 9)

@@ -18,7 +18,9 @@ from model_check.cli.main import run
 from model_check.cli.options import DurationOption
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.bounds import Bounds
+from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.studies.ladder.climb import (
     OUT_OF_TIME,
@@ -34,6 +36,7 @@ from model_check.studies.ladder.measure import measure_matrix
 from model_check.studies.ladder.rungs import RUNGS, Rung, SubjectKind
 from spec import formats
 from spec.monitor.profiles import Profile
+from tests.support import in_process
 from tests.support.paths import PEERS, SUPPORT
 
 PLAIN = ladder("core", 1)[:3]
@@ -134,12 +137,39 @@ def test_other_texts_are_no_durations(text: str) -> None:
 
 @pytest.fixture
 def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]:
-    """Lets commands run only the rungs with these names, in an empty directory."""
+    """Lets commands run only the rungs with these names, in an empty directory.
+
+    A keyword gives the rung of its name a script, which leaves it few states.
+    """
     monkeypatch.chdir(tmp_path)
     prepare(Deadline())
-    return lambda *names: monkeypatch.setattr(
-        "model_check.cli.ladder.ladder", lambda kind, *_: [rung_named(kind, each) for each in names]
-    )
+
+    def choose(*names: str, **scripts: str) -> None:
+        def rungs(kind: SubjectKind, *_: object) -> list[Rung]:
+            chosen = [rung_named(kind, each) for each in names]
+            for name, script in scripts.items():
+                rung = rung_named(kind, name)
+                bounds = replace(rung.bounds, script=tuple(script.split(", ")))
+                chosen.append(replace(rung, bounds=bounds))
+            return chosen
+
+        monkeypatch.setattr("model_check.cli.ladder.ladder", rungs)
+
+    return choose
+
+
+@pytest.fixture
+def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    runs = {each: recorded_runs()[each] for each in ("entries-not-stored", "conflict-leaves-tail")}
+    monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.REPETITIONS", 2)
+    monkeypatch.setattr("model_check.oracle.schedules.episodes.EPISODES", 4)
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+
+
+COMMIT = "timeout 1, request 1, heartbeat 1"
+TWO_CANDIDATES = "timeout 1, timeout 2"
 
 
 FILES = ("--json", "report.json", "--junit", "junit.xml", "--workers", "1")
@@ -154,7 +184,7 @@ def written(schema: str) -> tuple[Any, ElementTree.Element]:
 def test_the_core_holds_with_its_detection_power(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    only("restarts", "order")
+    only(restarts=f"{COMMIT}, restart 2", order=COMMIT)
     assert run(["check", *FILES]) == 0
     (report, suite), shown = written("check_report"), capsys.readouterr()
     assert f"a run like this finds {len(report['detection']['found'])}; not those of" in shown.out
@@ -165,7 +195,7 @@ def test_the_core_holds_with_its_detection_power(
 
 
 def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None:
-    only("votes")
+    only(votes=TWO_CANDIDATES)
     arguments = ["check", "--mutant", "vote-forgets-voted-for", "--budget", "2m", *FILES]
     assert run(arguments) == 1
     report, suite = written("check_report")
@@ -207,7 +237,7 @@ def test_a_core_that_changes_members_on_apply_is_not_judged_on_append() -> None:
 def test_a_harmless_departure_is_a_note(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    only("restarts", "votes")
+    only(restarts=COMMIT, votes=TWO_CANDIDATES)
     arguments = ["check", "--mutant", "candidate-clears-its-vote", "--budget", "2m", *FILES]
     assert run(arguments) == 0
     assert "with departures from VOTE-ONCE" in capsys.readouterr().out.splitlines()[0]
@@ -218,17 +248,18 @@ def test_a_harmless_departure_is_a_note(
 
 
 def test_a_finding_of_the_core_has_a_shortest_run_and_is_saved(only: Callable[..., None]) -> None:
-    only("four-servers")
+    only(**{"four-servers": "timeout 1"})
     options = ["--mutant", "quorum-is-half", "--stop-at-first", "--save-schedule", "run.txt"]
     assert run(["check", *FILES, *options]) == 1
     assert written("check_report")[0]["findings"][0]["shortest"]
     assert run(["schedule", "run.txt", "--mutant", "quorum-is-half"]) == 1
 
 
+@pytest.mark.usefixtures("_few_runs_in_process")
 def test_conforms_carries_its_detection_power_everywhere(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    only("known-runs", "known-runs-of-five", "restarts")
+    only("known-runs", "known-runs-of-five", restarts=COMMIT)
     assert run(["conform", *FILES, "--html", "page.html", "--", sys.executable, str(TOY)]) == 0
     power = written("conform_report")[0]["detection"]
     texts = [
@@ -241,6 +272,7 @@ def test_conforms_carries_its_detection_power_everywhere(
     assert "vote-sent-before-it-is-durable" in power["missed"]
 
 
+@pytest.mark.usefixtures("_few_runs_in_process")
 def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) -> None:
     only("episodes")
     options = ["--option", "bug=ignores-logs", "--stop-at-first"]
@@ -250,8 +282,9 @@ def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) 
     assert finding["depth"] <= 40
 
 
+@pytest.mark.usefixtures("_few_runs_in_process")
 def test_an_adapter_that_delivers_nothing_is_inconclusive(only: Callable[..., None]) -> None:
-    only("known-runs", "restarts")
+    only("known-runs", restarts=COMMIT)
     assert (
         run(
             [

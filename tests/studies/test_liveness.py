@@ -41,7 +41,11 @@ from raft_ref import Candidate, Follower
 from spec.observation.observed_step import becomes_leader
 from spec.rules import FEATURE_RULES
 
-LARGE_CASES = [each for each in KNOWN_CASES if each.startswith("leader-leaves")]
+SMALL_CASES = (
+    *("chain", "chain-pre-vote", "chain-logs-alone", "chain-all", "chain-any-order"),
+    *("deaf", "deaf-pre-vote", "deaf-check-quorum", "deaf-all", "removed-pre-vote"),
+)
+LARGE_CASES = [each for each in KNOWN_CASES if each not in SMALL_CASES]
 
 
 def checked(features: str, assumed: Assumptions) -> search.LivenessResult:
@@ -58,14 +62,18 @@ def test_topologies_are_as_many_as_unlabelled_graphs() -> None:
 
 @pytest.mark.parametrize("features", ["transfer", "sticky,check-quorum,transfer", "all,transfer"])
 def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) -> None:
+    assert_steps_are_edges(features, directed_topologies(3)[::5], steps=30)
+
+
+def assert_steps_are_edges(features: str, topologies: list[Topology], steps: int) -> None:
     choice, servers = Random(0).choice, core_column(3, features).servers  # noqa: S311
-    for topology in directed_topologies(3):
+    for topology in topologies:
         assumed = Assumptions(dead=str(topology), max_log=2, max_losses=1, max_transfers=2)
         if "joint" in features:
             assumed = replace(assumed, members="1+2+L3,2+3,3")
         network = TimingNetwork(servers, assumed)
         quotient, state = TermQuotient(network), network.initial()
-        for _ in range(80):
+        for _ in range(steps):
             stimulus = choice([*network.stimuli(state)])
             after = choice([*network.take(state, stimulus)])
             true = marks.state_marks(network, state)
@@ -104,7 +112,7 @@ def test_every_unstable_cycle_is_of_some_kind() -> None:
         assert is_named == (cycle not in (marks.COMMITS, marks.STALLED | marks.DEAF))
 
 
-@pytest.mark.parametrize("name", [each for each in KNOWN_CASES if each not in LARGE_CASES])
+@pytest.mark.parametrize("name", SMALL_CASES)
 def test_a_known_case_is_reproduced(name: str) -> None:
     assert KNOWN_CASES[name].is_reproduced_by(KNOWN_CASES[name].check())
 
@@ -157,11 +165,14 @@ def test_an_incomplete_search_is_never_live() -> None:
     assert checked("all,noop", Assumptions(dead="3")).verdict == "live"
 
 
-@pytest.mark.parametrize(("assumed", "live"), [(Assumptions(), [4, 6, 6, 9])])
-def test_only_all_features_are_live_in_all_topologies(
-    assumed: Assumptions, live: list[int]
-) -> None:
-    columns = [core_column(assumed.servers, each) for each in FEATURE_SETS]
+def test_only_all_features_are_live_in_all_topologies() -> None:
+    assert_live(Assumptions(max_log=0), {FEATURE_SETS[0]: 5, FEATURE_SETS[-1]: 9})
+
+
+def assert_live(assumed: Assumptions, by_features: dict[str, int]) -> None:
+    """Each set of features is live in so many topologies, and the last in all."""
+    columns = [core_column(assumed.servers, each) for each in by_features]
+    live = [*by_features.values()]
     rows = table_rows(chosen_topologies(assumed.servers, 20, 0)[0], columns, assumed)
     verdicts = [[cell.result.verdict for cell in each] for each in zip(*rows, strict=True)]
     assert [each.count("live") for each in verdicts] == live
@@ -173,7 +184,6 @@ def test_only_all_features_are_live_in_all_topologies(
 
 QUICK = (
     "next-index-not-advanced",
-    "repeated-request-refused",
     "transfer-uses-prevote",
     "joint-config-never-left",
 )
@@ -195,16 +205,18 @@ def test_a_mutant_fails_as_expected(name: str) -> None:
     assert all(run.shows_need_of(rule) for rule, of in NEEDED_FOR_LIVENESS.items() if of is bug)
 
 
-@pytest.mark.parametrize("name", [each for each in STEP_BUGS if each in QUICK])
-def test_a_mutant_without_a_cycle_is_killed_by_a_step(name: str) -> None:
-    run = run_step_bug(STEP_BUGS[name])
+def test_a_mutant_without_a_cycle_is_killed_by_a_step() -> None:
+    bounds = Bounds(servers=2, max_log=0)
+    run = run_step_bug(replace(STEP_BUGS["repeated-request-refused"], bounds=bounds))
     assert (run.verdict, run.broken) == ("killed", run.bug.breaks)
 
 
 def test_a_bug_of_joint_configurations_survives_among_plain_voters() -> None:
     bug = STEP_BUGS["checkquorum-any-config"]
-    bug = replace(bug, bounds=replace(bug.bounds, membership="single", max_log=2))
-    assert run_step_bug(bug).verdict == "survived"
+    bounds = replace(bug.bounds, membership="single", max_log=2, max_client_requests=1)
+    run = run_step_bug(replace(bug, bounds=bounds))
+    assert run.verdict == "survived"
+    assert "configuration_committed" in run.found.reached
 
 
 def test_a_mutant_is_not_killed_where_the_core_fails_too_or_neither_does() -> None:

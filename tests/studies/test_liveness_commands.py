@@ -12,7 +12,9 @@ import pytest
 
 from docs.site.links import broken_links
 from model_check.cli.main import run
+from model_check.oracle.adapter.cluster import Adapter
 from spec import formats
+from tests.support import in_process
 from tests.support.paths import ROOT
 
 Captured = pytest.CaptureFixture[str]
@@ -31,8 +33,8 @@ def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, A
     [
         ("liveness --dead 1-3 --features all", 0),
         ("liveness --servers 1", 0),
-        ("liveness --dead 1-3 --max-log 0", 1),
-        ("liveness --servers 2 --dead none --members 1+2,1", 1),
+        ("liveness --dead 1-3 --max-log 0 --features none", 1),
+        ("liveness --servers 2 --dead none --members 1+2,1 --features single", 1),
         ("liveness --servers 2 --dead none --members 1,2 --features all,joint", 0),
         ("liveness --servers 2 --dead none --members 1+2,1 --max-log 0", 4),  # no commit, no change
         ("liveness --max-states 3", 4),
@@ -41,7 +43,7 @@ def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, A
         ("liveness known --budget 1e-9", 4),
         ("mutants liveness --id next-index-not-advanced", 0),
         ("mutants liveness --budget 1e-9", 4),
-        ("rules necessary --id TRANSFER-TARGET", 0),
+        ("rules necessary --id CONTACT-VOTE", 0),
         ("liveness dead-ends --max-term 1", 0),
         ("liveness dead-ends --max-term 1 --sticky --mutant lease-check-without-known-leader", 1),
         ("liveness dead-ends --max-edges 5", 4),
@@ -118,7 +120,8 @@ def kinds(found: dict[str, Any]) -> list[list[str]]:
     return [[each["kind"] for each in cell["failures"]] for cell in found["cells"]]
 
 
-def test_the_toy_has_the_livelock_of_figure_2(capsys: Captured) -> None:
+def test_the_toy_has_the_livelock_of_figure_2(capsys: Captured, monkeypatch) -> None:
+    monkeypatch.setattr(Adapter, "start", in_process.start)
     toy = sys.executable, str(ROOT / "tests/peers/toy/adapter.py")
     code, found = report(capsys, "conform liveness --dead none --dead 1-3 --max-log 0", *toy)
     assert (code, kinds(found)) == (1, [[], ["livelock"]])

@@ -2,24 +2,35 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 import pytest
 
 from model_check.cli.main import run
 from model_check.studies.membership import CASES, VariantCase
+from model_check.studies.necessity import RuleRun, SearchScope, find_need
+from spec.rules import RULES_BY_ID
 
 
+@cache
+def needed() -> RuleRun:
+    scope = SearchScope(servers=2, max_term=1, values=2, restarts=False)
+    return find_need(RULES_BY_ID["LOG-SOURCE"], searches=(scope,))
+
+
+@pytest.mark.parametrize("is_needed", [True, False])
 def test_the_command_fails_if_a_search_contradicts_what_is_known(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    is_needed: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(
-        "model_check.cli.membership.CASES",
-        [each for each in CASES if each.variant == CASES[0].variant],
-    )
-    command = ["rules", "membership", "--id", "MEMBERS-CANDIDATE"]
-    assert run(command) == 0
-    assert "ElectionSafety" in capsys.readouterr().out
-    monkeypatch.setattr(VariantCase, "is_needed", False)
-    assert run([*command, "--json", "-"]) == 1
+    """The slow tests search each case. Here, a shorter search stands in for that."""
+    case = CASES[0]
+    monkeypatch.setattr("model_check.cli.membership.CASES", [case])
+    monkeypatch.setattr("model_check.studies.membership.find_need", lambda *_: needed())
+    monkeypatch.setattr(VariantCase, "is_needed", is_needed)
+    command = ["rules", "membership", "--id", case.rule.id]
+    assert run(command) == (0 if is_needed else 1)
+    assert "LogMatching" in capsys.readouterr().out
+    assert run([*command, "--json", "-"]) == (0 if is_needed else 1)
     assert '"need": "needed"' in capsys.readouterr().out
 
 
@@ -43,5 +54,6 @@ def test_usage_errors(options: str, error: str, capsys: pytest.CaptureFixture[st
 def test_bounds_without_room_for_a_change_get_a_warning(
     entries: str, warns: bool, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run(["check", "--membership", "single", "--servers", "2", "--max-log", entries]) == 0
+    small = "--servers 2 --values 1 --only-timeout 1 --no-heartbeats --engine reference"
+    assert run(["check", "--membership", "single", *small.split(), "--max-log", entries]) == 0
     assert ("never committed a change" in capsys.readouterr().out) == warns

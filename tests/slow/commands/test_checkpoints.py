@@ -31,4 +31,4 @@ def test_a_process_is_killed_again_and_again() -> None:
             child.kill()
         assert expanded() >= goal
         arguments = ["--resume", "saved", *bounds[-2:]]
-    assert report_of(*arguments) == report_of(*bounds)
+    assert report_of(4, *arguments) == report_of(4, *bounds)

@@ -4,18 +4,22 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from model_check.kernel.engine.explorer import explore
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED
+from spec.property_forms import Property
+from tests.kernel import test_engine_generic as small
 from tests.kernel.test_engine_generic import SMALL_ENOUGH
 from tests.support.engines import (
     assert_replays,
     by_reference,
     compiled,
     first_shortest_run,
+    named,
     summary,
 )
 from tests.support.random_systems import (
@@ -25,6 +29,22 @@ from tests.support.random_systems import (
     SymmetricNodes,
     random_systems,
 )
+from tests.support.toys import NeverAtTen, NeverAtThree
+
+
+@given(random_systems(), st.integers(1, 3))
+@settings(max_examples=150)
+def test_both_explorers_agree_on_random_systems(random_system: RandomSystem, workers: int) -> None:
+    small.assert_agree(random_system, workers)
+
+
+@pytest.mark.parametrize("properties", [(), (NeverAtTen(),), (NeverAtThree(),)], ids=named)
+@pytest.mark.parametrize("network", small.SELF_NETWORKS)
+@pytest.mark.parametrize("nodes", [1, 2, 3])
+def test_messages_of_a_node_to_itself(
+    nodes: int, network: str, properties: tuple[Property, ...]
+) -> None:
+    small.test_messages_of_a_node_to_itself(nodes, network, properties)
 
 
 @given(random_systems(of=SymmetricNodes), st.integers(1, 2))

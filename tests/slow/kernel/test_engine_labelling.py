@@ -38,6 +38,7 @@ def test_labelling_agrees_with_the_reference(random_system: RandomSystem) -> Non
 
 
 LARGER = [
+    Setup(bounds=Bounds(servers=4, max_log=0)),
     Setup(bounds=Bounds(restarts=True)),
     Setup(bounds=Bounds(), network="fifo", max_in_flight=1),
     Setup(bounds=Bounds(servers=5, max_log=0, restarts=True)),
@@ -49,3 +50,7 @@ def test_labelling_finds_the_same_orbits_as_tables(
     setup: Setup, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     small.test_labelling_finds_the_same_orbits_as_tables(setup, monkeypatch)
+
+
+def test_functions_of_seven_nodes_are_counted_up_to_isomorphism() -> None:
+    small.test_functions_are_counted_up_to_isomorphism(7, 343)

@@ -10,9 +10,11 @@ from model_check.raft.bounds import Effective
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.dead_ends import find_dead_ends
+from model_check.raft.liveness.topology import directed_topologies
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.studies.liveness.mutants import LIVENESS_BUGS
-from model_check.studies.liveness.step_bugs import STEP_BUGS
+from model_check.studies.liveness.step_bugs import STEP_BUGS, run_step_bug
+from model_check.studies.liveness.table import FEATURE_SETS
 from tests.studies import test_liveness as small
 from tests.studies.test_liveness import LARGE_CASES, OF_FEATURES, QUICK, TWO, checked
 
@@ -43,8 +45,11 @@ def test_a_leader_that_leaves_is_a_dead_end_only_on_apply(
     assert find_dead_ends(setup).verdict == verdict
 
 
-def test_every_step_of_a_joint_change_is_an_edge_of_the_quotient() -> None:
-    small.test_every_step_with_true_terms_is_an_edge_of_the_quotient("transfer,joint")
+@pytest.mark.parametrize(
+    "features", ["transfer", "sticky,check-quorum,transfer", "all,transfer", "transfer,joint"]
+)
+def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) -> None:
+    small.assert_steps_are_edges(features, directed_topologies(3), steps=80)
 
 
 @pytest.mark.parametrize("name", LARGE_CASES)
@@ -55,6 +60,7 @@ def test_a_known_case_is_reproduced(name: str) -> None:
 @pytest.mark.parametrize(
     ("assumed", "live"),
     [
+        (Assumptions(), [4, 6, 6, 9]),
         (Assumptions(order="any"), [4, 6, 6, 9]),
         (Assumptions(servers=4), [5, 7, 7, 19]),
         (Assumptions(servers=4, order="any"), [5, 7, 7, 19]),
@@ -65,7 +71,7 @@ def test_a_known_case_is_reproduced(name: str) -> None:
 def test_only_all_features_are_live_in_all_topologies(
     assumed: Assumptions, live: list[int]
 ) -> None:
-    small.test_only_all_features_are_live_in_all_topologies(assumed, live)
+    small.assert_live(assumed, dict(zip(FEATURE_SETS, live, strict=True)))
 
 
 @pytest.mark.parametrize("name", [each for each in LIVENESS_BUGS if each not in QUICK])
@@ -73,9 +79,10 @@ def test_a_mutant_fails_as_expected(name: str) -> None:
     small.test_a_mutant_fails_as_expected(name)
 
 
-@pytest.mark.parametrize("name", [each for each in STEP_BUGS if each not in QUICK])
+@pytest.mark.parametrize("name", STEP_BUGS)
 def test_a_mutant_without_a_cycle_is_killed_by_a_step(name: str) -> None:
-    small.test_a_mutant_without_a_cycle_is_killed_by_a_step(name)
+    run = run_step_bug(STEP_BUGS[name])
+    assert (run.verdict, run.broken) == ("killed", run.bug.breaks)
 
 
 def test_a_mutant_has_a_dead_end_with_two_entries_and_the_core_has_none() -> None:
