@@ -140,4 +140,6 @@ def _group(
             raise AsymmetryError("a global property may depend on the names of nodes")
         if len(renamings) > MOST_RENAMINGS:
             raise AsymmetryError(f"there are more than {MOST_RENAMINGS:,} renamings")
-        return RenamingGroup(system.node.count, renamings, deadline.check)
+        group = RenamingGroup(system.node.count, renamings, deadline.check)
+    # The identity alone is no symmetry. A search is resumed without it, so it must begin so, too.
+    return group if len(group) > 1 else RenamingGroup(system.node.count)
