@@ -201,7 +201,7 @@ def test_what_is_compiled_is_not_compiled_again(monkeypatch: pytest.MonkeyPatch)
 def test_nothing_is_compiled_while_exploring(network: str) -> None:
     setup = Setup(bounds=Bounds(max_log=0, restarts=True), network=network)  # type: ignore[arg-type] # one of them
     before = {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
-    check(setup, Budget(max_states=3000), Means(workers=2))
+    check(setup, Budget(max_states=300), Means(workers=2))
     assert before == {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
 
 

@@ -31,7 +31,7 @@ def report_of(code: int, *arguments: str) -> dict[str, object]:
 @pytest.mark.parametrize(
     ("options", "code"),
     [
-        ("--rules --reduce --script 'timeout 1, request 1'", 0),
+        ("--rules --reduce --script 'timeout 1, heartbeat 1' --max-log 0", 0),
         ("--network fifo --max-in-flight 1 --only-timeout 2 --max-log 0", 0),
         ("--search beam --width 1 --seed 3 --no-symmetry --max-log 0 --restarts", 4),
         (

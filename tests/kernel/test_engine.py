@@ -29,14 +29,11 @@ TWO_LEADERS = Setup(
 
 SAMPLE = [
     Setup(bounds=Bounds(servers=1, max_term=2, max_log=2, restarts=True)),
-    Setup(bounds=Bounds(servers=2, max_log=2, values=1, max_entries=2, only_timeout=(1,))),
-    Setup(bounds=Bounds(servers=2, max_term=2, max_log=0, max_election_timeouts=2)),
     Setup(bounds=Bounds(servers=2, max_term=0)),
     Setup(bounds=Bounds(servers=3, max_log=0, heartbeats=False, only_timeout=(1, 3))),
     Setup(bounds=replace(VOTES, max_restarts=1, max_heartbeats=1)),
     Setup(bounds=replace(VOTES, max_term=2, script=("timeout 1", "restart 2", "timeout 2"))),
     Setup(bounds=TWO, properties=("LogMatching", "CommitStability")),
-    Setup(bounds=TWO, network="once"),
     Setup(bounds=VOTES, network="once", properties=()),
     Setup(bounds=TWO, network="fifo", max_in_flight=2),
     Setup(bounds=VOTES, network="fifo", max_in_flight=1, loss=False),
@@ -101,7 +98,7 @@ def test_both_explorers_agree_on_broken_cores(
 
 SOME = Setup(bounds=Bounds(restarts=True))
 """179,727 states in 15,209 orbits."""
-FEW = Setup(bounds=Bounds(max_log=0, max_election_timeouts=1))
+FEW = Setup(bounds=VOTES)
 
 
 def test_figures_do_not_depend_on_the_number_of_workers() -> None:

@@ -14,7 +14,7 @@ from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Means, Setup, check
 
-ELECTIONS = Setup(bounds=Bounds(max_log=0))
+ELECTIONS = Setup(bounds=Bounds(max_log=0, heartbeats=False))
 WITH_BUG = Setup(
     bounds=Bounds(max_log=0, restarts=True),
     properties=("ElectionSafety",),

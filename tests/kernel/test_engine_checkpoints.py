@@ -7,6 +7,7 @@ import os
 import shutil
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 from itertools import count
 from pathlib import Path
 from stat import S_ISREG
@@ -65,6 +66,11 @@ def saving(path: Path, options: EngineOptions = TWO, every: float = 1e9) -> Engi
 def result(found: Exploration[Any, Any]) -> Exploration[Any, Any]:
     notes = [note for note in found.notes if not note.startswith("the checkpoint has")]
     return replace(found, seconds=0, memory_bytes=0, workers=0, notes=notes)
+
+
+@cache
+def undisturbed() -> Exploration[Any, Any]:
+    return result(explore(SMALL, UNLIMITED, TWO))
 
 
 class NeverTwoApart(NeverFarApart):
@@ -134,7 +140,7 @@ def test_a_search_may_be_stopped_anywhere_again_and_again(tmp_path: Path) -> Non
     deadlines = (Deadline(ticks, clock=count().__next__) for ticks in count(1, 13))
     parts = (explore(SMALL, Budget(deadline=each), saving(tmp_path)) for each in deadlines)
     found = next(part for part in parts if part.stopped_by is None)
-    assert result(found) == result(explore(SMALL, UNLIMITED, TWO))
+    assert result(found) == undisturbed()
 
 
 @pytest.fixture
@@ -147,7 +153,7 @@ def saved(tmp_path: Path) -> Path:
 @pytest.mark.parametrize("workers", [1, 3])
 def test_workers_and_storage_may_change(saved: Path, workers: int) -> None:
     found = explore(SMALL, Budget(spill=saved), saving(saved, EngineOptions(workers=workers)))
-    assert result(found) == result(explore(SMALL, UNLIMITED, TWO))
+    assert result(found) == undisturbed()
 
 
 class Silent(Twins):
@@ -204,7 +210,7 @@ def test_a_full_disk_leaves_the_checkpoint_before(saved: Path) -> None:
     options = saving(saved, every=0)
     with pytest.MonkeyPatch.context() as patch, pytest.raises(CheckpointError, match="full"):
         explore(SMALL, UNLIMITED, options, on_progress=lambda _: patch.setattr(os, "fsync", fail))
-    assert result(explore(SMALL, UNLIMITED, options)) == result(explore(SMALL, UNLIMITED, TWO))
+    assert result(explore(SMALL, UNLIMITED, options)) == undisturbed()
 
 
 def test_a_checkpoint_is_on_the_disk_before_it_replaces_the_one_before(

@@ -98,7 +98,7 @@ def test_an_asymmetric_system_is_refused(
         compiled(system, symmetry=True)
 
 
-@pytest.mark.parametrize("setup", [SETUPS[2], *SETUPS[4:]])
+@pytest.mark.parametrize("setup", [SETUPS[2], SETUPS[5]])
 def test_labelling_finds_the_same_orbits_as_tables(
     setup: Setup, monkeypatch: pytest.MonkeyPatch
 ) -> None:

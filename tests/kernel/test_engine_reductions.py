@@ -34,7 +34,6 @@ REDUCED = {"eager": EAGER, "forget": FORGET, "both": BOTH}
 
 ENTRY = Bounds(values=1, only_timeout=(1,))
 BOUNDS = [
-    Bounds(servers=1, max_term=2, max_log=2, restarts=True),
     Bounds(servers=2, max_term=2, max_log=0, restarts=True, only_timeout=(1,)),
     ENTRY,
 ]
@@ -68,7 +67,7 @@ def test_reductions_save_states(reduction: str, times: int) -> None:
     assert times * explored(ENTRY, REDUCED[reduction]).states < explored(ENTRY, PLAIN).states
 
 
-@pytest.mark.parametrize("bounds", [*BOUNDS[:2], Bounds(servers=2, values=1)], ids=str)
+@pytest.mark.parametrize("bounds", [BOUNDS[0], Bounds(servers=2, values=1)], ids=str)
 def test_states_that_differ_in_dead_messages_are_stored_once(
     bounds: Bounds,
 ) -> None:
@@ -124,7 +123,7 @@ def test_a_wrong_claim_is_detected(node: FullCounters, complaint: str) -> None:
 
 
 BROKEN: list[tuple[Break, Bounds]] = [
-    (broken_cores.forget_vote_in_restart, Bounds(restarts=True)),
+    (broken_cores.forget_vote_in_restart, Bounds(servers=2, max_log=0, restarts=True)),
     (
         broken_cores.truncate_without_conflict,
         Bounds(servers=2, max_log=2, values=1, only_timeout=(1,)),

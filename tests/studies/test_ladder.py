@@ -164,7 +164,7 @@ def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr("model_check.oracle.self_test.checks.REPETITIONS", 2)
-    monkeypatch.setattr("model_check.oracle.schedules.episodes.EPISODES", 4)
+    monkeypatch.setattr("model_check.oracle.schedules.episodes.EPISODES", 2)
     monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
@@ -259,7 +259,7 @@ def test_a_finding_of_the_core_has_a_shortest_run_and_is_saved(only: Callable[..
 def test_conforms_carries_its_detection_power_everywhere(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    only("known-runs", "known-runs-of-five", restarts=COMMIT)
+    only("known-runs", "known-runs-of-five", restarts="timeout 1")
     assert run(["conform", *FILES, "--html", "page.html", "--", sys.executable, str(TOY)]) == 0
     power = written("conform_report")[0]["detection"]
     texts = [

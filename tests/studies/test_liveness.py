@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial, reduce
 from itertools import combinations
@@ -45,7 +46,7 @@ SMALL_CASES = (
     *("chain", "chain-pre-vote", "chain-logs-alone", "chain-all", "chain-any-order"),
     *("deaf", "deaf-pre-vote", "deaf-check-quorum", "deaf-all", "removed-pre-vote"),
 )
-LARGE_CASES = [each for each in KNOWN_CASES if each not in SMALL_CASES]
+"""The slow checks run ``raft-ref liveness known``, which has all."""
 
 
 def checked(features: str, assumed: Assumptions) -> search.LivenessResult:
@@ -165,19 +166,18 @@ def test_an_incomplete_search_is_never_live() -> None:
     assert checked("all,noop", Assumptions(dead="3")).verdict == "live"
 
 
-def test_only_all_features_are_live_in_all_topologies() -> None:
-    assert_live(Assumptions(max_log=0), {FEATURE_SETS[0]: 5, FEATURE_SETS[-1]: 9})
+@pytest.mark.parametrize(("features", "live"), [(FEATURE_SETS[0], 5), (FEATURE_SETS[-1], 9)])
+def test_only_all_features_are_live_in_all_topologies(features: str, live: int) -> None:
+    assert live_in(Assumptions(max_log=0), [features]) == ([live], 9)
 
 
-def assert_live(assumed: Assumptions, by_features: dict[str, int]) -> None:
-    """Each set of features is live in so many topologies, and the last in all."""
-    columns = [core_column(assumed.servers, each) for each in by_features]
-    live = [*by_features.values()]
+def live_in(assumed: Assumptions, features: Sequence[str]) -> tuple[list[int], int]:
+    """In how many topologies each set of features is live, and how many there are."""
+    columns = [core_column(assumed.servers, each) for each in features]
     rows = table_rows(chosen_topologies(assumed.servers, 20, 0)[0], columns, assumed)
     verdicts = [[cell.result.verdict for cell in each] for each in zip(*rows, strict=True)]
-    assert [each.count("live") for each in verdicts] == live
-    assert live[-1] == len(rows)
     assert not any("inconclusive" in each for each in verdicts)
+    return [each.count("live") for each in verdicts], len(rows)
 
 
 # --- mutants and rules ---------------------------------------------------------------------------

@@ -107,7 +107,11 @@ def test_the_list_of_rules_says_what_liveness_needs(capsys: Captured) -> None:
 
 
 def test_each_failure_of_a_table_has_a_page(tmp_path: Path) -> None:
-    assert run(["liveness", "--dead", "1-3", "--max-log", "0", "--html", str(tmp_path)]) == 1
+    features = "--features", "none", "--features", "all"
+    assert (
+        run(["liveness", "--dead", "1-3", "--max-log", "0", "--html", str(tmp_path), *features])
+        == 1
+    )
     assert broken_links(tmp_path) == []
     (page,) = tmp_path.glob("case-*.html")
     assert "a cycle of 6" in page.read_text("utf-8")

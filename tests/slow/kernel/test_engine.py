@@ -114,9 +114,12 @@ def test_both_explorers_agree_on_broken_cores(
     ("network", "bounds"),
     [
         ("replayable", Bounds(max_term=1, max_log=1, restarts=True)),
-        ("replayable", Bounds(max_term=1, max_log=2, values=1)),
-        ("replayable", Bounds(max_term=2, max_log=0)),
-        ("replayable", Bounds(servers=4, max_term=1, max_log=0, restarts=True)),
+        ("replayable", Bounds(max_term=1, max_log=2, values=1, only_timeout=(1,))),
+        ("replayable", Bounds(max_term=2, max_log=0, max_election_timeouts=2)),
+        (
+            "replayable",
+            Bounds(servers=4, max_term=1, max_log=0, restarts=True, only_timeout=(1, 2)),
+        ),
         ("once", Bounds(max_term=1, max_log=0, restarts=True)),
         ("fifo", Bounds(max_term=1, max_log=1, restarts=True)),
     ],

@@ -27,6 +27,7 @@ from raft_ref import (
     step,
 )
 from tests.kernel.test_explore import TINY, known
+from tests.support.engines import compiled, summary
 
 
 def naive_states(bounds: Bounds) -> int:
@@ -96,7 +97,7 @@ def test_one_term_and_one_entry_with_restarts(
 def test_two_terms_without_entries() -> None:
     """An independent explorer of the same system counted these states."""
     setup = Setup(bounds=Bounds(max_term=2, max_log=0))
-    assert known(setup)[0] == 1_279_461
+    assert summary(compiled(setup.system()))[:2] == ("holds", 1_279_461)
 
 
 def test_the_network_once_without_the_known_leader(
@@ -109,4 +110,4 @@ def test_the_network_once_without_the_known_leader(
 
     monkeypatch.setattr(replication, "follow", follow)
     setup = Setup(bounds=Bounds(values=1), network="once")
-    assert known(setup) == (1_884_451, 15_798_390, 26)
+    assert summary(compiled(setup.system()))[:4] == ("holds", 1_884_451, 15_798_390, 26)

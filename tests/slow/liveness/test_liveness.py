@@ -16,7 +16,7 @@ from model_check.studies.liveness.mutants import LIVENESS_BUGS
 from model_check.studies.liveness.step_bugs import STEP_BUGS, run_step_bug
 from model_check.studies.liveness.table import FEATURE_SETS
 from tests.studies import test_liveness as small
-from tests.studies.test_liveness import LARGE_CASES, OF_FEATURES, QUICK, TWO, checked
+from tests.studies.test_liveness import OF_FEATURES, QUICK, TWO, checked
 
 
 @pytest.mark.parametrize("variant", ["single", "joint", "single,on-apply", "joint,on-apply"])
@@ -52,11 +52,6 @@ def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) ->
     small.assert_steps_are_edges(features, directed_topologies(3), steps=80)
 
 
-@pytest.mark.parametrize("name", LARGE_CASES)
-def test_a_known_case_is_reproduced(name: str) -> None:
-    small.test_a_known_case_is_reproduced(name)
-
-
 @pytest.mark.parametrize(
     ("assumed", "live"),
     [
@@ -71,7 +66,7 @@ def test_a_known_case_is_reproduced(name: str) -> None:
 def test_only_all_features_are_live_in_all_topologies(
     assumed: Assumptions, live: list[int]
 ) -> None:
-    small.assert_live(assumed, dict(zip(FEATURE_SETS, live, strict=True)))
+    assert small.live_in(assumed, FEATURE_SETS) == (live, live[-1])
 
 
 @pytest.mark.parametrize("name", [each for each in LIVENESS_BUGS if each not in QUICK])

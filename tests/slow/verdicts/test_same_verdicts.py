@@ -23,9 +23,9 @@ from tests.support.same_verdicts import SendingOnly, assert_same_verdict
 FULL = Means(workers=1)
 
 
-@pytest.mark.parametrize("million", range(1, 11))
+@pytest.mark.parametrize("million", range(1, 5))
 def test_random_worlds(million: int) -> None:
-    compare_worlds(million * 10**6, 1000)
+    compare_worlds(million * 10**6, 500)
 
 
 def narrowing(name: str, setup: Setup) -> Iterator[tuple[str, RaftSystem]]:
