@@ -480,7 +480,7 @@ def test_a_usage_error_is_one_line(
     [
         (b"", "not JSON"),
         (b"{", "not JSON"),
-        (DEEP, "not JSON: maximum recursion depth exceeded"),
+        (DEEP, "not JSON: "),  # how deep the parser gets depends on the version of Python
         (b"\xff", "not UTF-8"),
         (b"[]", "Expected `object`, got `array`"),
         (b"{}", "missing required field"),
