@@ -158,12 +158,12 @@ def demo_command(*, directory: Path | None) -> int:
 
     Exit codes: 0 the traces conform, 1 they do not, 2 the cluster could not run.
     """
-    made = (
+    with (
+        complaining(),
         tempfile.TemporaryDirectory(prefix="raft-ref-")
         if directory is None
-        else nullcontext(str(directory))
-    )
-    with complaining(), made as name:
+        else nullcontext(str(directory)) as name,
+    ):
         from model_check.cli.cluster_demo import play
 
         return 0 if play(Path(name)) else 1

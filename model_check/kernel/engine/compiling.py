@@ -7,9 +7,8 @@ exploration, and by growing tables that have room enough.
 
 from __future__ import annotations
 
-import fcntl
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import TypeVar, cast
 
@@ -58,7 +57,10 @@ def compile_everything() -> None:
 def _locked() -> Iterator[None]:
     directory().mkdir(parents=True, exist_ok=True)
     with (directory() / "raft-ref.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+        with suppress(ImportError):  # on Windows, two processes may both compile
+            import fcntl
+
+            fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
