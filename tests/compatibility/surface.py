@@ -80,7 +80,9 @@ PUBLIC = [
     "model_check.raft.system:Bounds",
     "model_check.raft.mutants",
     "model_check.raft.strategies",
-    # in d06e224
+]
+"""Modules that are public as a whole, or with these names."""
+FORMERLY_PUBLIC = [
     "raft_ref.cluster.client:Client,ClientError",
     "raft_ref.cluster.processes",
     "spec.forms",
@@ -95,7 +97,7 @@ PUBLIC = [
     "model_check.engine.explorer:explore,Options",
     "model_check.raft:Bounds",
 ]
-"""Modules that are public as a whole, or with these names, in the releases that have their file."""
+"""The same in d06e224."""
 
 
 @cache
@@ -271,7 +273,7 @@ def _defined(module):
 
 
 def _public_names():
-    for entry in PUBLIC:
+    for entry in (*PUBLIC, *FORMERLY_PUBLIC):
         module, _, listed = entry.partition(":")
         if module in _files():
             names = vars(import_module(module))
