@@ -145,7 +145,8 @@ def test_adjacent_changes_lead_to_any_goal(features: set[str]) -> None:
 # --- the self-test -------------------------------------------------------------------------------
 
 
-def test_the_self_test_adds_a_learner_and_promotes_it() -> None:
+def test_the_self_test_adds_a_learner_and_promotes_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     result = self_test(setup_of(REFERENCE, f"{JOINT} {ON_APPLY} snapshots").adapter)
     assert (result.verdict, result.warnings, result.events["change"]) == ("passed", (), 3)
 

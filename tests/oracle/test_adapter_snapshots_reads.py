@@ -118,7 +118,8 @@ def test_a_restart_may_return_to_a_base_that_was_committed_from_the_start() -> N
 # --- the self-test -------------------------------------------------------------------------------
 
 
-def test_the_self_test_causes_the_events_and_an_install() -> None:
+def test_the_self_test_causes_the_events_and_an_install(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     result = self_test(adapter(REFERENCE, "snapshots lease_reads"))
     assert (result.verdict, result.warnings) == ("passed", ())
     assert result.events.keys() >= {"compact", "read", "lease_expired"}

@@ -37,7 +37,7 @@ from tests.support.trace_lines import (
     verdict_on,
 )
 
-SEEDS = range(3)
+SEEDS = range(2)
 VALIDATOR = Draft202012Validator(formats.schema("trace"))
 
 

@@ -181,6 +181,10 @@ def test_servers_of_ovsdb_join_and_leave() -> None:
     assert outcome(lines) == "conforms"
     changes = [each for each in lines if each.get("event") == "change"]
     assert [len(each["members"]["voters"]) for each in changes] == [4, 3, 4, 3]
+
+
+def test_two_servers_of_ovsdb_cannot_join_at_once() -> None:
+    lines = [json.loads(each) for each in recorded("ovsdb")]
     tampered = json.dumps(lines).replace('["a", "b", "c", "d"]', '["a", "b", "c", "d", "e"]')
     assert outcome(json.loads(tampered)) == "MEMBERS-ADJACENT"
 

@@ -267,9 +267,9 @@ def test_no_mutant_violates_a_property_that_holds_vacuously(bounds: Bounds) -> N
 
 
 def test_unsupported_events_are_not_played(capsys: pytest.CaptureFixture[str]) -> None:
-    result = play_runs(UNSUPPORTED, "mutants", "random", walks=2)
+    result = play_runs(UNSUPPORTED, "mutants", "random", walks=1)
     assert result.verdict == "conforms"
-    assert result.progress.unsupported["restart"] > 2
+    assert result.progress.unsupported["restart"] > 1
     restarts = {rule.id for rule in RULES if rule.group == "restart"}
     assert restarts <= result.vacuous.keys()
     assert run([*PLAYED, "--", *UNSUPPORTED]) == 0

@@ -22,6 +22,7 @@ from types import SimpleNamespace
 import raft_ref.adapter
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterProcess, Unanswered
+from model_check.studies import mutant_adapter
 
 PROGRAMS = {
     *("adapter.py", "careless_adapter.py", "faulty.py", "feature_bugs.py", "vacuous.py"),
@@ -42,6 +43,8 @@ def start(adapter: Adapter) -> Cluster:
 def _program(command):
     """The Python file that ``command`` runs, and its arguments."""
     match command:
+        case mutant_adapter.COMMAND:
+            return Path(mutant_adapter.__file__), []
         case [sys.executable, "-m", module, *arguments]:
             return Path(find_spec(module).origin), arguments
         case [sys.executable, file, *arguments]:
