@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from itertools import product
+from itertools import combinations, product
 from typing import Any
 
 import pytest
@@ -29,6 +29,7 @@ from raft_ref import (
 )
 from raft_ref.members import members
 from raft_ref.types import role_name
+from tests.support.examples import for_all
 
 
 def as_dict(log: Log) -> dict[Index, Entry]:
@@ -38,46 +39,51 @@ def as_dict(log: Log) -> dict[Index, Entry]:
 
 # --- Log ---------------------------------------------------------------------------------------
 
-POSITIONS = st.integers(0, 12)
+LOGS = logs()
+POSITIONS = range(13)
 
 
-@given(logs(), POSITIONS)
-def test_a_log_finds_the_entries_it_holds_and_no_others(log: Log, index: Index) -> None:
-    assert log.entry_at(index) == as_dict(log).get(index)
+@for_all(LOGS)
+def test_a_log_finds_the_entries_it_holds_and_no_others(log: Log) -> None:
+    for index in POSITIONS:
+        assert log.entry_at(index) == as_dict(log).get(index)
 
 
-@given(logs(), POSITIONS)
-def test_a_log_knows_the_terms_of_its_entries_and_of_its_base(log: Log, index: Index) -> None:
+@for_all(LOGS)
+def test_a_log_knows_the_terms_of_its_entries_and_of_its_base(log: Log) -> None:
     terms = {log.snapshot_index: log.snapshot_term} | {
         index: entry.term for index, entry in as_dict(log).items()
     }
-    assert log.term_at(index) == terms.get(index)
+    for index in POSITIONS:
+        assert log.term_at(index) == terms.get(index)
 
 
-@given(logs())
+@for_all(LOGS)
 def test_a_log_ends_with_its_last_entry_or_its_base(log: Log) -> None:
     assert log.last_index == max(as_dict(log), default=log.snapshot_index)
     assert log.last_term == log.term_at(log.last_index)
 
 
-@given(logs(), POSITIONS, POSITIONS)
-def test_between_returns_the_entries_of_a_range(log: Log, after: Index, until: Index) -> None:
-    expected = [entry for index, entry in as_dict(log).items() if after < index <= until]
-    assert list(log.between(after, until)) == expected
+@for_all(LOGS)
+def test_between_returns_the_entries_of_a_range(log: Log) -> None:
+    for after, until in product(POSITIONS, repeat=2):
+        expected = [entry for index, entry in as_dict(log).items() if after < index <= until]
+        assert list(log.between(after, until)) == expected
 
 
-@given(logs(), st.lists(entries(), max_size=3))
+@for_all(LOGS, st.lists(entries(), max_size=3))
 def test_append_adds_only_at_the_end(log: Log, added: list[Entry]) -> None:
     longer = log.append(*added)
     assert longer.entries == (*log.entries, *added)
     assert (longer.snapshot_index, longer.snapshot_term) == (log.snapshot_index, log.snapshot_term)
 
 
-@given(logs(), POSITIONS)
-def test_truncation_removes_from_the_index_on_and_keeps_the_base(log: Log, index: Index) -> None:
-    kept = log.truncate_from(index)
-    assert as_dict(kept) == {at: entry for at, entry in as_dict(log).items() if at < index}
-    assert (kept.snapshot_index, kept.snapshot_term) == (log.snapshot_index, log.snapshot_term)
+@for_all(LOGS)
+def test_truncation_removes_from_the_index_on_and_keeps_the_base(log: Log) -> None:
+    for index in POSITIONS:
+        kept = log.truncate_from(index)
+        assert as_dict(kept) == {at: entry for at, entry in as_dict(log).items() if at < index}
+        assert (kept.snapshot_index, kept.snapshot_term) == (log.snapshot_index, log.snapshot_term)
 
 
 def test_an_empty_log_ends_at_index_0_in_term_0() -> None:
@@ -168,25 +174,33 @@ def test_roles_have_the_names_that_adapters_and_traces_use() -> None:
 # --- Config ------------------------------------------------------------------------------------
 
 
-@given(configs())
+CONFIGS = configs()
+
+
+def subsets(servers: frozenset[int]) -> list[frozenset[int]]:
+    sizes = range(len(servers) + 1)
+    return [frozenset(each) for size in sizes for each in combinations(sorted(servers), size)]
+
+
+@for_all(CONFIGS)
 def test_peers_are_the_other_servers_in_order(config: Config) -> None:
     assert list(config.peers) == [
         server for server in sorted(config.servers) if server != config.id
     ]
 
 
-@given(configs(), st.frozensets(st.integers(0, 12)))
-def test_a_majority_has_more_servers_than_it_lacks(config: Config, some: frozenset[int]) -> None:
-    inside, missing = config.servers & some, config.servers - some
-    assert members(config, NodeState()).is_quorum(some) == (len(inside) > len(missing))
-
-
-@given(configs(), st.frozensets(st.integers(0, 12)), st.frozensets(st.integers(0, 12)))
-def test_any_two_majorities_overlap(
-    config: Config, one: frozenset[int], other: frozenset[int]
-) -> None:
+@for_all(CONFIGS)
+def test_a_majority_has_more_servers_than_it_lacks(config: Config) -> None:
     known = members(config, NodeState())
-    if known.is_quorum(one) and known.is_quorum(other):
+    for some in subsets(config.servers | {12}):
+        inside, missing = config.servers & some, config.servers - some
+        assert known.is_quorum(some) == (len(inside) > len(missing))
+
+
+@for_all(CONFIGS)
+def test_any_two_majorities_overlap(config: Config) -> None:
+    quorums = filter(members(config, NodeState()).is_quorum, subsets(config.servers | {12}))
+    for one, other in combinations(quorums, 2):
         assert one & other & config.servers
 
 

@@ -210,8 +210,8 @@ def mixed(state: NodeState, other: NodeState, hidden: frozenset[str]) -> NodeSta
 @pytest.mark.parametrize(
     "scope",
     [
-        Scope(servers=2, max_term=2, max_log=0, restarts=False, candidates=(1, 2)),
-        Scope(servers=2, max_term=1, values=2, candidates=(1,)),
+        Scope(servers=2, max_term=2, max_log=0, candidates=(1, 2)),
+        Scope(servers=2, max_term=1, values=2, restarts=False, candidates=(1,)),
     ],
 )
 def test_both_explorers_find_as_much(scope: Scope) -> None:

@@ -46,8 +46,14 @@ BY_GROUP = {
 """For each group of rules, a bug that breaks one of them and is found quickly."""
 
 SEARCHED = [*BY_GROUP.values(), "votes-counted-as-follower"]
-"""These and a control. tests/slow/mutants searches for all others, and
+"""These and a control. tests/slow/mutants searches for all mutants, and
 tests/oracle/test_campaign.py replays the kept run of each."""
+
+
+SCRIPTS = {
+    "entries-not-stored": ("timeout 1", "request 1", "timeout 2"),
+}
+"""For those with large bounds: the timeouts and requests that the search is limited to."""
 
 
 def is_as_expected(run: MutantRun) -> bool:
@@ -60,8 +66,8 @@ def is_as_expected(run: MutantRun) -> bool:
     return run.verdict == run.mutant.kind and run.tripped == run.mutant.expected
 
 
-def assert_expected_verdict(name: str) -> None:
-    found = run_mutant(MUTANTS[name])
+def assert_expected_verdict(each: Mutant) -> None:
+    found = run_mutant(each)
     said = (found.verdict, found.killed_by, found.tripped, found.first_breach)
     assert is_as_expected(found), said
     run_ = found.result.counterexample
@@ -69,7 +75,7 @@ def assert_expected_verdict(name: str) -> None:
         assert run_ is not None
         assert run_.violation == found.result.exploration.violation
     # The site shows the kept run. Which of several runs a search finds may depend on timing.
-    new, kept = found_page(found), kept_page(MUTANTS[name])
+    new, kept = found_page(found), kept_page(each)
     assert (kept.verdict, kept.is_auxiliary) == (new.verdict, new.is_auxiliary)
     if kept.run is not None and kept.is_shortest:
         assert new.is_shortest
@@ -78,7 +84,10 @@ def assert_expected_verdict(name: str) -> None:
 
 @pytest.mark.parametrize("name", SEARCHED)
 def test_the_checker_gives_the_expected_verdict(name: str) -> None:
-    assert_expected_verdict(name)
+    each = MUTANTS[name]
+    if name in SCRIPTS:
+        each = replace(each, bounds=replace(each.bounds, script=SCRIPTS[name]))
+    assert_expected_verdict(each)
 
 
 def test_a_bug_is_searched_for_in_each_group_of_rules_that_some_bug_breaks() -> None:
@@ -352,7 +361,7 @@ def test_eager_sends_are_off_where_they_are_not_supported(
     elsewhere: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     arguments = ["check", "--mutant", "applied-before-committed", "--json", "-"]
-    arguments += ["--servers", "2", "--max-term", "1"]
+    arguments += ["--servers", "2", "--max-term", "1", "--max-log", "0"]
     for options, is_reduced in (([], True), (elsewhere, False)):
         assert run([*arguments, *options]) == 0
         assert json.loads(capsys.readouterr().out)["reduced"] is is_reduced

@@ -9,7 +9,10 @@ from itertools import islice
 
 import pytest
 
-from spec.observation.observed_step import ObservedStep
+from raft_ref import Log, NodeState, PersistentState, Receive, RequestVote
+from raft_ref.types import Members
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.guards import GUARDS, Guard
 from spec.proof.logic.formulas import And, Expr, Not, Or
 from spec.proof.step import SymbolicStep
@@ -19,12 +22,10 @@ from spec.rules.rule import Rule
 from tests.support.guards import GUARDED, UNDEFINED, finite
 from tests.support.random_steps import random_steps
 
-STEPS = 5000
-
 
 @cache
 def usual_steps() -> tuple[ObservedStep, ...]:
-    return tuple(random_steps(0, STEPS))
+    return tuple(random_steps(0, 2500))
 
 
 def disagreement(rule: Rule, guard: Guard, steps: Iterable[ObservedStep]) -> ObservedStep | None:
@@ -40,14 +41,33 @@ INTRICATE = ("MESSAGE-WELL-FORMED", "SNAPSHOT-TRUTHFUL", "TERM-ADOPT")
 """Rules with cases that few steps show."""
 
 
+def vote_with_compacted_log(last_log_term: int) -> ObservedStep:
+    """A step that is too rare among the random ones."""
+    before, after = (NodeState(PersistentState(3, vote, Log((), 1, 2))) for vote in (None, 2))
+    request = RequestVote(
+        source=2, destination=1, term=3, last_log_index=1, last_log_term=last_log_term
+    )
+    return observe(
+        MonitorState(1, Members.all_voting({1, 2, 3}), before), Receive(request), after, ()
+    )
+
+
+@cache
+def sample_for(rule: Rule) -> tuple[ObservedStep, ...]:
+    """Some breaches of a rule, and some other steps."""
+    usual = usual_steps()
+    if rule.id in INTRICATE:
+        return usual
+    broken = islice((step for step in usual if rule.predicate(step) is not None), 50)
+    return (*map(vote_with_compacted_log, (1, 2, 3)), *usual[:200], *broken)
+
+
 @pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: Rule) -> None:
-    """On some breaches and some other steps. tests/slow/proofs takes many more."""
-    usual = usual_steps()
-    broken = [*islice((step for step in usual if rule.predicate(step) is not None), 50)]
-    assert len(broken) > 10
-    assert sum(rule.predicate(step) is None for step in usual[:200]) > 10
-    steps = usual if rule.id in INTRICATE else (*usual[:200], *broken)
+    """tests/slow/proofs takes many more."""
+    steps = sample_for(rule)
+    obeyed = sum(rule.predicate(step) is None for step in steps)
+    assert 10 < obeyed < len(steps) - 10
     assert disagreement(rule, GUARDS[rule.id], steps) is None
 
 
@@ -64,14 +84,15 @@ def test_a_guard_that_forbids_what_raft_needs_is_found() -> None:
         ),
     }
     for rule_id, guard in too_strong.items():
-        assert disagreement(RULES_BY_ID[rule_id], guard, usual_steps()) is not None
+        rule = RULES_BY_ID[rule_id]
+        assert disagreement(rule, guard, sample_for(rule)) is not None
 
 
 def test_the_definitions_of_a_step_hold_of_every_step() -> None:
     def definitions(step: SymbolicStep) -> Expr:
         return step.definitions
 
-    for number, step in enumerate(usual_steps()[:2000]):
+    for number, step in enumerate(usual_steps()):
         assert finite(definitions, step.after.members.voters, number // 2 % len(UNDEFINED)).obeys(
             step
         )
@@ -92,4 +113,5 @@ def test_a_guard_that_looks_at_discarded_entries_is_found(rule_id: str) -> None:
         before, after = (replace(each, log=each.log.whole) for each in (step.before, step.after))
         return GUARDS[rule_id](replace(step, before=before, after=after))
 
-    assert disagreement(RULES_BY_ID[rule_id], on_whole_logs, usual_steps()) is not None
+    rule = RULES_BY_ID[rule_id]
+    assert disagreement(rule, on_whole_logs, sample_for(rule)) is not None

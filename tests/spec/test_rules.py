@@ -349,7 +349,12 @@ BOUNDS = {
         values=1, snapshots=True, script=("timeout 1", "request 1", "compact 1", "heartbeat 1")
     ),
     "read": replace(ONE_LEADER, reads="index"),
-    "lease_read": replace(ONE_LEADER, reads="lease"),
+    "lease_read": Bounds(
+        servers=2,
+        values=1,
+        reads="lease",
+        script=("timeout 1", "request 1", "heartbeat 1", "read 1"),
+    ),
 }
 """By a milestone that they must reach."""
 
@@ -412,6 +417,7 @@ def test_a_rule_that_is_stricter_than_raft_is_broken_by_the_core(rule_id: str) -
     rule = replace(RULES_BY_ID[rule_id], predicate=STRICTER[rule_id])
     disk: DiskKind = "async" if rule.group == "disk" else "sync"
     bounds = Bounds(
+        servers=3 if rule.group in ("election", "commit", "message") else 2,
         values=1,
         only_timeout=(1,),
         restarts=rule.group == "restart",

@@ -10,12 +10,12 @@ from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import WORKERS_OF_BEAM, run_mutant
 from model_check.raft.mutants import MUTANTS
 from spec.properties import PROPERTY_NAMES
-from tests.spec.test_mutants import OF_FEATURES, SEARCHED, assert_expected_verdict
+from tests.spec.test_mutants import OF_FEATURES, assert_expected_verdict
 
 
-@pytest.mark.parametrize("name", [name for name in MUTANTS if name not in SEARCHED])
+@pytest.mark.parametrize("name", MUTANTS)
 def test_the_checker_gives_the_expected_verdict(name: str) -> None:
-    assert_expected_verdict(name)
+    assert_expected_verdict(MUTANTS[name])
 
 
 ALONE = {
