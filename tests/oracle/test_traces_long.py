@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+from collections import Counter
 
 import pytest
 
@@ -57,10 +58,11 @@ def test_steps_messages_and_entries_leave_the_memory(monkeypatch: pytest.MonkeyP
     kinds, alive = {TraceStep, AppendEntries, Entry, shared_log.Chain}, []
 
     def count(checked: int) -> None:
-        if checked in (100, 200):
+        if checked in (100, 300):
             gc.collect()
-            alive.append(sum(type(each) in kinds for each in gc.get_objects()))
+            alive.append(Counter(type(each) for each in gc.get_objects() if type(each) in kinds))
 
-    trace = read_native(placed(random_trace(3, 200, 1, CALM)))
+    trace = read_native(placed(random_trace(3, 300, 1, CALM)))
     assert judge_trace(trace, on_progress=count).verdict == "conforms"
-    assert alive[1] < alive[0] + 20
+    early, late = alive
+    assert [kind for kind in kinds if late[kind] > early[kind] + 10] == []
