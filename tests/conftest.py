@@ -46,6 +46,9 @@ os.environ.pop("COLUMNS", None)
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
 
+# Searches allocate many objects, and hardly any cycles.
+gc.set_threshold(50_000)
+
 _COMPILE = """
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.prepared import prepare

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import ast
+import re
 import sys
 from collections import Counter
 from collections.abc import Iterator
-from functools import cache
 from pathlib import Path
 
 from tests.support.paths import ROOT
@@ -14,28 +14,18 @@ from tests.support.paths import ROOT
 PACKAGES = ("raft_ref", "spec", "model_check")
 
 
-@cache
-def modules() -> dict[Path, ast.Module]:
-    files = (path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
-    return {path: ast.parse(path.read_text("utf-8")) for path in sorted(files)}
+def files() -> list[Path]:
+    return sorted(path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
 
 
-def defined(tree: ast.Module) -> Iterator[str]:
-    """Classes and type aliases. Type variables are the letters of a formula, new in each module."""
-    for node in tree.body:
-        match node:
-            case ast.ClassDef(name=name):
-                yield name
-            case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation):
-                if ast.unparse(annotation) == "TypeAlias":
-                    yield name
-            case _:
-                pass
+DEFINED = re.compile(r"^(?:class (?=\w)|(?=\w+: TypeAlias))(\w+)", re.MULTILINE)
+"""A class or type alias. Type variables are the letters of a formula, new in each module."""
 
 
 def test_every_class_and_alias_has_a_name_of_its_own() -> None:
-    present = (tree for path, tree in modules().items() if path.name != "sequential_models.py")
-    names = Counter(name for tree in present for name in defined(tree))
+    present = (path for path in files() if path.name != "sequential_models.py")
+    names = Counter(name for path in present for name in DEFINED.findall(path.read_text("utf-8")))
+    assert {"Config", "Message"} <= names.keys()
     assert [name for name, count in names.items() if count > 1] == []
 
 
@@ -52,8 +42,9 @@ def imported(tree: ast.Module) -> Iterator[str]:
 
 def test_the_core_and_the_specification_need_the_standard_library_alone() -> None:
     """So they run where no package can be installed, such as in a browser."""
-    for path, tree in modules().items():
+    for path in files():
         package, *rest = path.relative_to(ROOT).parts
         if package == "spec" or (package == "raft_ref" and rest[0] not in ("cluster", "entry")):
+            tree = ast.parse(path.read_text("utf-8"))
             others = set(imported(tree)) - {"raft_ref", "spec"} - sys.stdlib_module_names
             assert others == set(), path

@@ -206,7 +206,8 @@ def test_every_recorded_killer_is_run_by_the_command_of_the_readme(
     assert [each for each in killers if each.startswith(("tests/slow", "tests/integration"))] == []
     config = request.config
     if config.args_source is pytest.Config.ArgsSource.TESTPATHS and not config.option.keyword:
-        assert killers - {item.nodeid for item in request.session.items} == set()
+        ids = {item.nodeid for item in request.session.items}
+        assert killers - ids - {each.partition("[")[0] for each in ids} == set()
 
 
 @pytest.mark.parametrize("package", PACKAGES)

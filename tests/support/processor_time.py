@@ -2,12 +2,14 @@
 
 If `LIMIT` is set in the environment, a test fails whose call, or whose fixtures, take more seconds
 of processor time than that, with the processes that it has waited for. ``.ci/run`` sets it. Without
-it nothing is timed, so a slow machine passes the same tests.
+it nothing is timed. On a slow machine, the limit grows in proportion.
 """
 
 from __future__ import annotations
 
 import os
+import time
+import timeit
 from collections.abc import Generator
 from contextlib import contextmanager
 
@@ -15,15 +17,35 @@ import pytest
 
 LIMIT = "RAFT_REF_TEST_SECONDS"
 
+_WORK, _TIMES, _USUAL_SECONDS = "{i: str(i) for i in range(1000)}", 1000, 0.08
+
+
+def _slowness() -> float:
+    """How many times slower than usual this machine is now; at least 1."""
+    return max(1, timeit.timeit(_WORK, number=_TIMES, timer=time.process_time) / _USUAL_SECONDS)
+
 
 @contextmanager
 def _limited() -> Generator[None]:
+    limit = float(os.environ.get(LIMIT, "inf"))
     before = sum(os.times()[:4])
     yield
     seconds = sum(os.times()[:4]) - before
-    if (limit := os.environ.get(LIMIT)) and seconds > float(limit):
-        words = f"took {seconds:.1f} s of processor time, more than {limit}; make the test smaller"
+    if seconds > limit and seconds > limit * _slowness():
+        words = f"took {seconds:.1f} s of processor time, over {limit:g}; make the test smaller"
         pytest.fail(words, pytrace=False)
+
+
+def pytest_collection_finish() -> None:
+    """Load the engine and fill the caches of hypothesis, which no test should be charged for."""
+    if LIMIT in os.environ:
+        from hypothesis import find, strategies
+
+        from model_check.raft.bounds import Bounds
+        from model_check.raft.check import Setup, check
+
+        check(Setup(bounds=Bounds(servers=2)))
+        find(strategies.text(), bool)
 
 
 @pytest.hookimpl(wrapper=True)
