@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import runpy
 import subprocess
 import sys
 from pathlib import Path
@@ -106,12 +107,16 @@ def run_pytest_on(text: str, directory: Path) -> tuple[int, str]:
 
 
 def test_the_pytest_file_it_shows_fails_with_the_finding(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    _, test, _ = command([*BUGGY, "--show", "pytest", "--", *TOY], capsys)
-    code, out = run_pytest_on(test, tmp_path)
-    assert (code, "1 failed" in out) == (1, True)
-    assert "violates: VoteOncePerTerm" in out
+    """The test is called directly; the next one runs pytest on such a file."""
+    _, text, _ = command([*BUGGY, "--show", "pytest", "--", *TOY], capfd)
+    (tmp_path / "test_it.py").write_text(text)
+    test = runpy.run_path(str(tmp_path / "test_it.py"))["test_vote_once_per_term"]
+    monkeypatch.setenv("PATH", os.defpath)
+    with pytest.raises(AssertionError):
+        test(tmp_path)
+    assert "violates: VoteOncePerTerm" in capfd.readouterr().out
 
 
 STAND_IN = """#!/bin/sh
