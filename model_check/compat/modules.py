@@ -307,4 +307,6 @@ MOVED: dict[str, Homes] = {
         "model_check.present.text.campaign: * account_of_trial=text_of_campaign"
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
+    # --- after 2b9d725 ---
+    "model_check.oracle.learn.table": "model_check.oracle.learn.table_file: TABLE_VERSION",
 }

@@ -40,6 +40,23 @@ def with_members(**members: object) -> Adaptation:
     return change
 
 
+def on_override(name: str, react: Callable[[], None]) -> Adaptation:
+    """Present code no longer calls the method ``name``. ``react`` makes it do so again, and is
+    called for each subclass that overrides it; so other programs lose no time."""
+
+    def change(kind: type) -> type:
+        def init_subclass(cls: type, /, **kwargs: object) -> None:
+            super(kind, cls).__init_subclass__(**kwargs)  # type: ignore[arg-type]
+            if getattr(cls, name) is not getattr(kind, name):
+                warn(f"overriding {kind.__name__}.{name}", None)
+                react()
+
+        with_members(__init_subclass__=classmethod(init_subclass))(kind)
+        return kind
+
+    return change
+
+
 def of_method(name: str, change: Adaptation) -> Adaptation:
     """A method of a class has changed."""
     return lambda kind: with_members(**{name: change(getattr(kind, name))})(kind)

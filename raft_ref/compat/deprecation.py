@@ -25,14 +25,20 @@ _INTERMEDIARIES = (
 """The modules that stand between a program and its use of an old form."""
 
 
-def warn(old: str, present: str | None) -> None:
-    """Warn the calling program that ``old`` is deprecated, and name the ``present`` form."""
-    frame: FrameType | None = sys._getframe()
+def calling_program() -> tuple[FrameType | None, int]:
+    """The frame of the program that uses an old form, and its ``stacklevel`` for the caller."""
+    frame: FrameType | None = sys._getframe(1)
     level = 1
     while frame and f"{frame.f_globals.get('__name__')}.".startswith(_INTERMEDIARIES):
         # `warnings` does not count the frames of the import system.
         level += "importlib._bootstrap" not in frame.f_code.co_filename
         frame = frame.f_back
+    return frame, level
+
+
+def warn(old: str, present: str | None) -> None:
+    """Warn the calling program that ``old`` is deprecated, and name the ``present`` form."""
+    _, level = calling_program()
     advice = f"use {present}" if present else "it is kept only for programs of earlier releases"
     warnings.warn(f"{old} is deprecated: {advice}", DeprecationWarning, stacklevel=level)
 

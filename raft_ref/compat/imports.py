@@ -16,12 +16,13 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec
+from opcode import opname
 from types import CodeType, ModuleType
 from typing import Any
 
 from raft_ref.compat import moves
 from raft_ref.compat.changes import Adaptation
-from raft_ref.compat.deprecation import warn
+from raft_ref.compat.deprecation import calling_program, warn
 
 _CHANGED: dict[str, dict[str, Adaptation]] = {}
 """By module and name."""
@@ -58,10 +59,37 @@ def also_a_module(old: str) -> Adaptation:
 
 
 class _Importable(ModuleType):
-    """A module that is pickled by its name, as cloudpickle does with a plain one."""
+    """A module that gives its old names, too, to ``from module import *``.
+
+    It is pickled by its name, as cloudpickle does with a plain one.
+    """
+
+    @property
+    def __all__(self) -> list[str]:
+        listed: list[str] | None = vars(self).get("__all__")
+        bound = _importing_all() if self.__name__ in moves.MOVED else None
+        if bound is None:
+            if listed is None:
+                raise AttributeError("__all__")
+            return listed
+        # The program may be a present one, whose own names no old one must replace.
+        old = [n for n in moves.names_of(self.__name__) if n not in bound and hasattr(self, n)]
+        return [*(listed or (name for name in vars(self) if name[0] != "_")), *old]
+
+    @__all__.setter
+    def __all__(self, listed: list[str]) -> None:
+        vars(self)["__all__"] = listed
 
     def __reduce__(self) -> tuple[Callable[[str], ModuleType], tuple[str]]:
         return import_module, (self.__name__,)
+
+
+def _importing_all() -> Mapping[str, object] | None:
+    """The names of the calling program, if it is executing ``from module import *``; else None."""
+    frame, _ = calling_program()
+    instruction = frame and opname[frame.f_code.co_code[frame.f_lasti]]
+    is_star = instruction in ("IMPORT_STAR", "CALL_INTRINSIC_1")  # the second since Python 3.12
+    return frame.f_locals if frame and is_star else None
 
 
 class _Package(_Importable):
@@ -69,6 +97,9 @@ class _Package(_Importable):
 
     def __setattr__(self, name: str, value: object) -> None:
         if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
+            if _is_leftover(value):
+                value.__class__, value.__path__ = _StandIn, []
+                _Finder.exec_module(value)
             if not isinstance(value, _StandIn):
                 _adapt(value)
             elif name in vars(self).get("__all__", ()):
@@ -100,14 +131,20 @@ def _adapt(module: ModuleType) -> None:
                 _adapt(each)
     elif package in moves.MOVED and any(own in home.names for home in moves.homes_of(package)):
         module.__class__ = _AlsoAFunction
-    for defined, change in _CHANGED.get(name, {}).items():
-        if defined in names and getattr(names[defined], "__module__", name) == name:
-            present, names[defined] = names[defined], change(names[defined])
-            exported = vars(sys.modules[package])  # which may have imported it before now
-            if exported.get(defined) is present:
-                exported[defined] = names[defined]
+    elif name in moves.MOVED:
+        module.__class__ = _Importable
+    _apply_changes(name, names)
     if name in moves.MOVED:
         names["__getattr__"] = partial(_old_name, name, otherwise=names.get("__getattr__"))
+
+
+def _apply_changes(module: str, names: dict[str, Any]) -> None:
+    for defined, change in _CHANGED.get(module, {}).items():
+        if defined in names and getattr(names[defined], "__module__", module) == module:
+            present, names[defined] = names[defined], change(names[defined])
+            exported = vars(sys.modules[module.rpartition(".")[0]])  # it may have imported it
+            if exported.get(defined) is present:
+                exported[defined] = names[defined]
 
 
 def _old_name(module: str, name: str, otherwise: Callable[[str], object] | None = None) -> object:
@@ -123,7 +160,8 @@ def _old_name(module: str, name: str, otherwise: Callable[[str], object] | None 
         except LookupError:
             pass
         else:
-            warn(submodule, None if ".compat." in present else present)
+            if _importing_all() is None:  # which does not tell whether the name will be used
+                warn(submodule, None if ".compat." in present else present)
             return value
     if otherwise is not None:
         return otherwise(name)
@@ -149,11 +187,37 @@ def _is_old_module(name: str) -> bool:
     return name in moves.MOVED or bool(moves.present_modules(name))
 
 
+def _is_leftover(module: ModuleType) -> bool:
+    """Whether Python has made a package of the folder of an old one, which an updated clone keeps
+    for its bytecode."""
+    is_folder = type(module) is ModuleType and hasattr(module, "__path__")
+    return is_folder and not vars(module).get("__file__") and _is_old_module(module.__name__)
+
+
 class _StandIn(_Importable):
     """An old package, or an old module whose names were spread or renamed."""
 
+    @property  # type: ignore[misc]
+    def __all__(self) -> list[str]:
+        return dir(self)
+
     def __getattr__(self, name: str) -> object:
-        return dir(self) if name == "__all__" else _old_name(self.__name__, name)
+        return _old_name(self.__name__, name)
+
+    def __setattr__(self, name: str, value: object) -> None:
+        super().__setattr__(name, value)
+        self._mirror(name, value)
+
+    def __delattr__(self, name: str) -> None:
+        super().__delattr__(name)
+        if moves.find(self.__name__, name):
+            self._mirror(name, _resolve(self.__name__, name)[1])
+
+    def _mirror(self, name: str, value: object) -> None:
+        """Let a patch reach the programs that get the function of this name (`also_a_module`)."""
+        package, _, own = self.__name__.rpartition(".")
+        if name[0] != "_" and own in vars(sys.modules[package]).get("__all__", ()):
+            setattr(getattr(sys.modules[package], own), name, value)
 
     def __dir__(self) -> list[str]:
         return list(moves.names_of(self.__name__))

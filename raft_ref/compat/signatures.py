@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from raft_ref.compat.changes import (
     Adaptation,
     all_of,
+    on_override,
     other_call,
     renamed_fields,
     renamed_keywords,
@@ -31,6 +32,12 @@ def _is_majority(self: Config, servers: frozenset[NodeId]) -> bool:
     from raft_ref.types import Members
 
     return Members.all_voting(self.servers).is_quorum(servers)
+
+
+def _ask_for_majorities() -> None:
+    from raft_ref.compat.majorities import ask_configs
+
+    ask_configs()
 
 
 @deprecated("has_majority(config, leader, index)", "has_majority(config, state, leader, index)")
@@ -70,7 +77,9 @@ def sends_to_all(config: Config, state: NodeState, leader: Leader) -> tuple[Send
 
 CHANGED: dict[str, Adaptation] = {
     # --- after d06e224 ---
-    "raft_ref.config:Config": with_members(is_majority=_is_majority),
+    "raft_ref.config:Config": all_of(
+        with_members(is_majority=_is_majority), on_override("is_majority", _ask_for_majorities)
+    ),
     "raft_ref.types:Entry": all_of(renamed_fields(command="payload"), total_ordering),
     "raft_ref.types:Log": total_ordering,
     "raft_ref.commit:has_majority": other_call(

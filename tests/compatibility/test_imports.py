@@ -5,6 +5,7 @@ import sys
 import warnings
 from importlib import import_module
 from types import ModuleType
+from unittest import mock
 
 import pytest
 
@@ -86,6 +87,33 @@ def test_all_names_of_an_old_module_can_be_imported_at_once():
 
 
 @pytest.mark.parametrize(
+    ("module", "old", "present"),
+    [
+        ("raft_ref.types", "Config", "Entry"),
+        ("raft_ref.cluster.simulation", "Scale", "SimulationScale"),
+        ("model_check.linearizability.models", "Register", "Model"),
+    ],
+)
+def test_a_star_import_gives_the_names_that_a_module_has_lost(module, old, present):
+    names, messages = run(f"from {module} import *")
+    assert {old, present} <= names.keys()
+    assert messages == [], "a present program may do the same"
+    assert old not in getattr(sys.modules[module], "__all__", ())
+    names, _ = run(f"{old} = {present} = 'own'\nfrom {module} import *")
+    assert names[old] == "own"
+    assert names[present] != "own"
+
+
+def test_a_patch_of_an_old_module_reaches_the_function_of_its_name():
+    function = model_check.check
+    with old_forms_allowed():
+        with mock.patch("model_check.check.check", return_value="patched"):
+            names, _ = run("import model_check.check\nresult = model_check.check.check()")
+        assert names["result"] == "patched"
+        assert model_check.check.check is sys.modules["model_check.check"].check is function
+
+
+@pytest.mark.parametrize(
     ("program", "error"),
     [
         ("import model_check.nothing", ModuleNotFoundError),
@@ -146,6 +174,7 @@ def moving(tmp_path, monkeypatch):
     for folder in ("moving", "moving/third"):
         (tmp_path / folder).mkdir()
         (tmp_path / folder / "__init__.py").touch()
+    (tmp_path / "moving/third/__init__.py").write_text("EXPORTED = 3")
     (tmp_path / "moving/third/inner.py").write_text("def new(value):\n    return value")
     (tmp_path / "moving/first/__pycache__").mkdir(parents=True)  # as git leaves it
     monkeypatch.syspath_prepend(tmp_path)
@@ -173,3 +202,10 @@ def test_a_module_that_moves_again_needs_one_more_row():
         module = import_module("moving.second.inner")
     assert type(module) is ModuleType
     assert module is sys.modules["moving.third.inner"]
+
+
+@pytest.mark.usefixtures("moving")
+def test_the_folder_that_an_old_package_has_left_does_not_hide_it():
+    names, messages = run("from moving.first import *")
+    assert names["EXPORTED"] == 3
+    assert messages[0] == "the module moving.first is deprecated: use moving.third"
