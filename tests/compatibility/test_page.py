@@ -36,6 +36,13 @@ def test_the_public_names_are_those_of_the_surface_and_each_imports():
     assert entries == set(surface.PUBLIC)
 
 
+def test_every_package_that_exports_names_is_public():
+    packages = {name for name, path in surface._files().items() if path.name == "__init__.py"}
+    exporting = {name for name in packages if hasattr(import_module(name), "__all__")}
+    defining = {name for name in packages if name.startswith("spec") and [*surface._defined(name)]}
+    assert {"raft_ref", "spec.rules"} <= exporting | defining <= set(surface.PUBLIC)
+
+
 def test_every_release_is_listed_with_its_version():
     *earlier, present = rows("release")
     assert f"version {present[1]}" in surface.package_lines()
