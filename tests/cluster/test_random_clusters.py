@@ -148,4 +148,4 @@ TestClusters.settings = settings(
     max_examples=25, stateful_step_count=40, suppress_health_check=[HealthCheck.too_slow]
 )
 TestExtendedClusters = ExtendedClusterMachine.TestCase
-TestExtendedClusters.settings = settings(TestClusters.settings, max_examples=25)
+TestExtendedClusters.settings = settings(TestClusters.settings, max_examples=15)

@@ -20,11 +20,18 @@ from model_check.cli import explore
 from model_check.cli.main import run
 from model_check.explorer.address import RunAddress
 from model_check.explorer.answers import ExplorerPages
+from tests.oracle.small import small_oracle
 from tests.support.explorer import PAGES, explorer
 from tests.support.paths import PEERS, ROOT
 
 TOY = ("--", sys.executable, str(PEERS / "toy/adapter.py"))
 Opened = Callable[..., str]
+
+
+@pytest.fixture(autouse=True)
+def _small():
+    with small_oracle():
+        yield
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""What keeps the tests of the oracle small. The slow tests run without any of it."""
+"""Settings that keep the tests of the oracle small. The slow tests run without any of it."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ import pytest
 
 LIMIT = "RAFT_REF_TEST_SECONDS"
 
-_WORK, _TIMES, _USUAL_SECONDS = "{i: str(i) for i in range(1000)}", 1000, 0.08
+_WORK, _TIMES, _USUAL_SECONDS = "{i: str(i) for i in range(1000)}", 1000, 0.09
 
 
 def _slowness() -> float:
