@@ -330,5 +330,6 @@ def test_there_are_examples_to_run() -> None:
     first, *others = examples(README)
     assert isinstance(first, Shown)
     assert first.command == "raft-ref check --restarts"
-    assert any(isinstance(each, Shown) and each.change for each in others)
+    assert any("--mutant mine.py" in each.command for each in others if isinstance(each, Shown))
+    assert any(isinstance(each, Shown) and each.change for page in DOCS for each in examples(page))
     assert sum(len(list(examples(page))) for page in DOCS) >= 25

@@ -9,8 +9,6 @@ from playwright.sync_api import Browser, Page, expect
 
 from tests.support.explorer import explorer, step_through_figure_8
 
-pytestmark = pytest.mark.browser
-
 
 @pytest.fixture(scope="module")
 def url() -> Iterator[str]:
