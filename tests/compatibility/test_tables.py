@@ -82,3 +82,13 @@ def test_a_table_for_other_options_is_refused(path, identity):
         pytest.raises(TableError, match="another options"),
     ):
         file.rows()
+
+
+def test_a_table_that_another_process_has_locked_is_not_emptied(path, identity):
+    before = path.read_bytes()
+    with closing(sqlite3.connect(path)) as other, closing(TableFile(path, identity)) as file:
+        other.execute("BEGIN IMMEDIATE")
+        file._connection.execute("PRAGMA busy_timeout = 0")
+        with pytest.raises(TableError, match="database is locked"):
+            file.begin_again()
+    assert path.read_bytes() == before

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import sqlite3
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import closing
 from dataclasses import replace
 from threading import Event
 
@@ -239,3 +241,19 @@ def test_no_further_step_is_asked_for_after_the_deadline(monkeypatch: pytest.Mon
         has_passed.set()
         late._pool.shutdown()  # waits for the worker
     assert asked == [1]
+
+
+def test_no_step_of_a_damaged_table_is_used(tmp_path) -> None:
+    def learnt(learner: Learner) -> int:
+        initial = enumerate(learner.table.initial, start=1)
+        learner.learn((node, state, ElectionTimeout()) for node, state in initial)
+        return learner.calls
+
+    toy, path = adapter(TOY, ""), tmp_path / "table"
+    with Learner(toy, 1, path) as first:
+        assert learnt(first) == 3
+    with closing(sqlite3.connect(path)) as connection, connection:
+        connection.execute("UPDATE steps SET reply = x'00' WHERE id = 3")
+    with Learner(toy, 1, path) as second:
+        assert learnt(second) == 3
+        assert "is damaged" in second.table.notes[0]
