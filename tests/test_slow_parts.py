@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from raft_ref.entry import OURS
 from tests.mutation.packages import PACKAGES
 from tests.support.paths import ROOT
 
@@ -25,6 +26,15 @@ def test_every_folder_of_slow_tests_is_a_part_and_every_part_does_something():
 def test_every_source_of_a_part_exists():
     sources = {source for part in PARTS.values() for source in part.sources}
     assert [source for source in sources if not any(ROOT.glob(source))] == []
+
+
+def test_every_module_is_a_source_of_some_part():
+    """Except the code for earlier releases, all of whose tests run on each commit."""
+    sources = [source for part in PARTS.values() for source in part.sources]
+    paths = (path for package in OURS for path in (ROOT / package).rglob("[!_]*.py"))
+    files = [path.relative_to(ROOT).as_posix() for path in paths]
+    left = (file for file in files if not any(SLOW["_is_below"](file, each) for each in sources))
+    assert [file for file in left if "/compat/" not in file] == []
 
 
 def test_every_package_with_a_mutation_score_is_in_one_part():
