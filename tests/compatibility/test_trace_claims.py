@@ -49,7 +49,7 @@ def test_a_message_must_have_been_sent_unless_sends_are_unobserved(judge):
 @pytest.mark.parametrize("lines", [UNELECTED, VOTE_UNASKED])
 def test_all_steps_are_shown_whole(judge, header, lines):
     assert judge([header, *lines])["verdict"] == "violates"
-    assert judge([header, *lines], options=["--incomplete"])["verdict"] != "violates"
+    assert judge([header, *lines], options=["--incomplete"])["verdict"] == "inconclusive"
 
 
 def test_applied_entries_may_be_left_out(judge):

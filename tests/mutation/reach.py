@@ -81,7 +81,7 @@ class Reach:
 
 
 def measure(workspace: Workspace, directory: Path, workers: int) -> None:
-    """Run the fast tests under coverage.py, and write the result into the new ``directory``.
+    """Run the tests in `MEASURED` under coverage.py; write the result into a new ``directory``.
 
     Raises:
         CannotMeasure: if no test was run.

@@ -59,7 +59,7 @@ def test_an_adapter_of_d06e224_gets_only_its_requests(enter):
     enter("d06e224")
     Path("adapter").write_text("#!/bin/sh\ntee requests.$$ | python3 adapter.py.txt\n")
     line = "conform play --schedules partitions --walks 5 --workers 1 -- ./adapter"
-    assert run(line.split()) in (0, 4)  # so few walks may commit nothing
+    assert run(line.split()) == 0
     texts = (path.read_text().rpartition("\n")[0] for path in Path().glob("requests.*"))
     requests = [json.loads(line) for text in texts for line in text.splitlines()]
     found = {(each["type"], frozenset(each) - {"type", "msg_id"}) for each in requests}

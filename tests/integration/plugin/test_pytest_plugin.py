@@ -102,7 +102,7 @@ def test_a_suite_without_traces_for_the_number_of_servers_is_refused(
 ) -> None:
     some = ["--raft-adapter", TOY, "--raft-vectors", suite, "--raft-servers", "7"]
     code, out = pytest_in(tmp_path, *some)
-    assert code != 0
+    assert code == pytest.ExitCode.USAGE_ERROR
     assert f"--raft-vectors: {suite} has no trace of 7 servers" in out
 
 
@@ -139,7 +139,8 @@ def test_a_trace_that_exposes_a_bug_fails(suite: str, tmp_path: Path) -> None:
 )
 def test_invalid_options_are_reported(arguments: list[str], complaint: str, tmp_path: Path) -> None:
     code, out = pytest_in(tmp_path, *arguments, "--raft-schedules", "random", "--raft-walks", "1")
-    assert code != 0
+    is_usage = not complaint.startswith("adapter-failed")
+    assert code == (pytest.ExitCode.USAGE_ERROR if is_usage else pytest.ExitCode.TESTS_FAILED)
     assert complaint in out
 
 

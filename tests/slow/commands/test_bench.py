@@ -1,4 +1,4 @@
-"""`raft-ref bench`: what it measures must be equal; how fast it is is nobody's business here."""
+"""`raft-ref bench`: all explorers must find the same figures. Their speed is not tested."""
 
 from __future__ import annotations
 

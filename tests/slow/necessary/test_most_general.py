@@ -1,4 +1,4 @@
-"""The most general server does everything that the rules allow, and nothing else."""
+"""The most general server does exactly what the rules allow, and shows which rules are needed."""
 
 from __future__ import annotations
 

@@ -54,9 +54,11 @@ def test_pysyncobj_gets_the_same_report(words: str, version: str, code: int, bui
     assert report_of(f"{words} --engine ray", *more) == (code, report_of(words, *more)[1])
 
 
-@pytest.mark.parametrize("words", ["check --max-term 3", "mutants", "liveness --servers 5"])
+@pytest.mark.parametrize(
+    "words", ["check --max-term 3", "mutants", "liveness --servers 5 --features all --order any"]
+)
 def test_a_budget_of_time_ends_a_command(words: str) -> None:
-    assert report_of(f"{words} --engine ray --workers 1 --budget 10")[0] in (1, 4)
+    assert report_of(f"{words} --engine ray --workers 1 --budget 10")[0] == 4
 
 
 @pytest.mark.parametrize("seconds", [2, 3, 4, 5, 6])

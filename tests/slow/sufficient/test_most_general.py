@@ -1,4 +1,4 @@
-"""The most general server does everything that the rules allow, and nothing else."""
+"""The rules are enough: the most general server keeps every property."""
 
 from __future__ import annotations
 

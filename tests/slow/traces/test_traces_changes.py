@@ -23,5 +23,11 @@ def test_random_runs_of_the_core_are_not_accused(seed, logger):
 def test_hashicorp_needs_each_of_its_departures():
     trace, profile = read(placed(small.recorded("hashicorp"))), PROFILES["hashicorp"]
     assert judge_trace(trace, profile).verdict == "conforms"
-    for only in profile.safety_departures:
-        assert judge_trace(trace, replace(profile, departures=(only,))).verdict != "conforms"
+    with_only = {
+        only.id: judge_trace(trace, replace(profile, departures=(only,))).verdict
+        for only in profile.safety_departures
+    }
+    assert with_only == {
+        "commits-a-change-by-the-old-quorum": "inconclusive",
+        "nonvoter-keeps-its-vote": "violates",
+    }
