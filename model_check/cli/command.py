@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from contextlib import contextmanager
 from importlib import import_module
+from typing import Any
 
 import click
 
@@ -78,8 +80,33 @@ class ImportedCommands(MutableMapping[str, click.Command]):
         return len(self._found)
 
 
+class PipeClosed(Exception):
+    """The reader of the output has gone, as in ``raft-ref check | head``."""
+
+
+@contextmanager
+def _noticing_closed_pipes() -> Iterator[None]:
+    """At a closed pipe, click and rich would exit with 1, which means "violated"."""
+    try:
+        yield
+    except (BrokenPipeError, SystemExit) as error:
+        if any(isinstance(each, BrokenPipeError) for each in (error, error.__context__)):
+            raise PipeClosed from None
+        raise
+
+
 class Commands(click.Group):
     """Commands by name, which may have two words, such as ``check replay``."""
+
+    @_noticing_closed_pipes()
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Parse the options, some of which print."""
+        return super().parse_args(ctx, args)
+
+    @_noticing_closed_pipes()
+    def invoke(self, ctx: click.Context) -> Any:
+        """Run the command that was named."""
+        return super().invoke(ctx)
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]

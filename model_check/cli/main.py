@@ -28,7 +28,7 @@ from typing import NoReturn
 
 import click
 
-from model_check.cli.command import Commands, ImportedCommands
+from model_check.cli.command import Commands, ImportedCommands, PipeClosed
 from model_check.kernel.checkpoints import CheckpointError
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.deadline import OutOfTime
@@ -128,7 +128,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         words = f"inconclusive: stopped by {reason}" if is_late else "interrupted"
         complain(f"raft-ref: {words}", "inconclusive")
         return EXIT_INCONCLUSIVE
-    except BrokenPipeError:  # as in `raft-ref check | head`
+    except (BrokenPipeError, PipeClosed):
         _silence_stdout()
         return EXIT_INCONCLUSIVE
     except ContractError as error:  # such as a modified core that reads the clock

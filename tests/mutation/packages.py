@@ -16,6 +16,7 @@ _OWNERS: dict[str, str | None] = {
     "model_check/raft/mutants": None,  # wrong on purpose
     "model_check/raft/strategies": None,  # inputs of tests
     "spec": "properties",
+    "spec/compat": None,  # tables of old names
     "spec/monitor": "monitor",
     "spec/observation": "monitor",
     "spec/rules": "rules",

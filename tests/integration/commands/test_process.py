@@ -2,9 +2,22 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from pathlib import Path
+
+import pytest
+
+
+@pytest.mark.parametrize("words", ["check --servers 1 --engine reference", "rules", "--help"])
+def test_a_closed_pipe_is_no_violation(words: str) -> None:
+    reader, writer = os.pipe()
+    os.close(reader)
+    command = [sys.executable, "-m", "model_check", *words.split()]
+    with os.fdopen(writer) as pipe:
+        done = subprocess.run(command, stdout=pipe, stderr=subprocess.PIPE, check=False)  # noqa: S603
+    assert (done.returncode, done.stderr) == (4, b"")
 
 
 def test_a_full_disk_is_told_in_a_line() -> None:

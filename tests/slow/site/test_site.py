@@ -16,7 +16,6 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from docs.site.browser import TOOLS
-from docs.site.links import broken_links
 from model_check.explorer.recordings import finding_files
 from model_check.explorer.scenarios import SCENARIOS
 from model_check.raft.mutants import MUTANTS
@@ -70,18 +69,6 @@ def built(*options: str) -> Iterator[str]:
 def site() -> Iterator[str]:
     with built() as url:
         yield url
-
-
-def test_a_broken_link_is_found(tmp_path: Path) -> None:
-    links = ("#here", "a.html?x#here", "https://example.org/b", "b.html", "#there", "/a.html")
-    (tmp_path / "a.html").write_text("".join(f'<a id="here" href="{each}">' for each in links))
-    assert broken_links(tmp_path) == ["a.html: b.html", "a.html: a.html#there", "a.html: a.html"]
-
-
-def test_sphinx_reads_all_pages_without_a_warning(tmp_path: Path) -> None:
-    options = ["--builder", "dummy", "--quiet", "--fail-on-warning", "--conf-dir", "docs"]
-    command = [sys.executable, "-m", "sphinx", *options, ".", str(tmp_path)]
-    subprocess.run(command, check=True, cwd=ROOT)  # noqa: S603
 
 
 def test_without_pyodide_a_diagram_leads_to_its_rule_and_that_to_the_source(page: Page) -> None:

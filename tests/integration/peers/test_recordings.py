@@ -1,0 +1,22 @@
+"""Whole recordings of other implementations."""
+
+from dataclasses import replace
+
+from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.native.reader import read
+from spec.monitor.profiles import PROFILES
+from tests.oracle.test_traces_changes import recorded
+from tests.support.recorded_runs import placed
+
+
+def test_hashicorp_needs_each_of_its_departures():
+    trace, profile = read(placed(recorded("hashicorp"))), PROFILES["hashicorp"]
+    assert judge_trace(trace, profile).verdict == "conforms"
+    with_only = {
+        only.id: judge_trace(trace, replace(profile, departures=(only,))).verdict
+        for only in profile.safety_departures
+    }
+    assert with_only == {
+        "commits-a-change-by-the-old-quorum": "inconclusive",
+        "nonvoter-keeps-its-vote": "violates",
+    }
