@@ -1,4 +1,4 @@
-"""Schedules as text: read, played, and written."""
+"""The large cases of `tests.oracle.test_schedules`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``raft-ref bench cluster`` measures everything. The tests do not depend on the speed."""
+"""The large cases of `tests.integration.cluster.test_bench`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The commands of ``raft-ref cluster``: their output and their exit codes."""
+"""The large cases of `tests.integration.cluster.test_cli`."""
 
 from __future__ import annotations
 

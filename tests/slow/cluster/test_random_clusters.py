@@ -1,9 +1,4 @@
-"""Long random runs of whole clusters; every property is checked after every step.
-
-The explorer checks all states, but only within small bounds. Here, hypothesis drives clusters of 1
-to 7 servers far beyond these bounds: many terms, long logs, crashes, partitions, and lost, repeated
-and reordered messages. A failing run is shrunk, and printed as a program that repeats it.
-"""
+"""The large cases of `tests.cluster.test_random_clusters`."""
 
 from __future__ import annotations
 

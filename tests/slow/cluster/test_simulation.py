@@ -1,4 +1,4 @@
-"""The cluster under a simulated clock, network and disk."""
+"""The large cases of `tests.cluster.test_simulation`."""
 
 from __future__ import annotations
 

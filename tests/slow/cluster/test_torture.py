@@ -1,4 +1,4 @@
-"""``raft-ref cluster torture``: its plan, its proxies, and its checks."""
+"""The large cases of `tests.integration.cluster.test_torture`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A budget of time is kept whatever is going on, and what was found by then is told."""
+"""The large cases of `tests.cli.test_budgets`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``raft-ref check --checkpoint`` and ``--resume``."""
+"""The large cases of `tests.cli.test_checkpoints`."""
 
 from __future__ import annotations
 

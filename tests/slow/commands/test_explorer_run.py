@@ -1,4 +1,4 @@
-"""Runs in the explorer: taken on the core or a mutant, checked, compared, and searched."""
+"""The large cases of `tests.explorer.test_run`."""
 
 from __future__ import annotations
 

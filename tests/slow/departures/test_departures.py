@@ -1,4 +1,4 @@
-"""Departures in a file: read, locked, and judged by exploration."""
+"""The large cases of `tests.spec.test_departures`."""
 
 from __future__ import annotations
 

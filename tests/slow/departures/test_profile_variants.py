@@ -1,4 +1,4 @@
-"""Profiles and changing members: each is used only with the variant that it was explored with."""
+"""The large cases of `tests.spec.test_profile_variants`."""
 
 from __future__ import annotations
 

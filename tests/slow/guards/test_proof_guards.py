@@ -1,4 +1,4 @@
-"""Guards are equivalent to rules: they allow the same steps."""
+"""The large cases of `tests.spec.test_proof_guards`."""
 
 from __future__ import annotations
 

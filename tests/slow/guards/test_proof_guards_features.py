@@ -1,4 +1,4 @@
-"""Guards are equivalent to rules on steps with snapshots and reads, too."""
+"""The large cases of `tests.spec.test_proof_guards_features`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Wrong claims of a node, about symmetry or for reductions, are detected."""
+"""The large cases of `tests.kernel.test_contracts_claims`."""
 
 from __future__ import annotations
 

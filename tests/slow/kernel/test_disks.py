@@ -1,4 +1,4 @@
-"""The closed system with asynchronous disks."""
+"""The large cases of `tests.kernel.test_disks`."""
 
 from __future__ import annotations
 

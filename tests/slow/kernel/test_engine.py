@@ -1,4 +1,4 @@
-"""The compiled explorer agrees with the reference explorer on Raft, both correct and broken."""
+"""The large cases of `tests.kernel.test_engine`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A search that is stopped and resumed finds what an undisturbed one finds."""
+"""The large cases of `tests.kernel.test_engine_checkpoints`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Both explorers agree on systems that are not Raft, many of them random."""
+"""The large cases of `tests.kernel.test_engine_generic`."""
 
 from __future__ import annotations
 

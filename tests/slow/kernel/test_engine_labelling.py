@@ -1,4 +1,4 @@
-"""Symmetry reduction with large groups: generators and canonical labelling."""
+"""The large cases of `tests.kernel.test_engine_labelling`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The reference explorer: its figures, its budgets and its counterexamples."""
+"""The large cases of `tests.kernel.test_explore`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The linearizability checker: on known anomalies, and compared with brute force."""
+"""The large cases of `tests.kernel.test_linearizability`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Ladders: their verdicts, their budget, and the measurements behind their detection power."""
+"""The large cases of `tests.studies.test_ladder`."""
 
 from __future__ import annotations
 

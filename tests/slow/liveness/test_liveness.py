@@ -1,4 +1,4 @@
-"""Liveness of the core: the quotient loses no run, and every lasso is a true, fair, bad run."""
+"""The large cases of `tests.studies.test_liveness`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The commands about liveness: exit codes, reports, pages, and adapters."""
+"""The large cases of `tests.studies.test_liveness_commands`."""
 
 from __future__ import annotations
 

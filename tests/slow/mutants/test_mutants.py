@@ -1,4 +1,4 @@
-"""The checker finds every bug of the catalogue, and reports none in the controls."""
+"""The large cases of `tests.spec.test_mutants`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The bugs of membership changes: their page, their tests for pytest, and the fix of 2015."""
+"""The large cases of `tests.spec.test_mutants_membership`."""
 
 from __future__ import annotations
 

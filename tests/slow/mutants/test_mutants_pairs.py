@@ -1,7 +1,4 @@
-"""Pairs of extensions: the core holds with both, within bounds that show the bugs which need both.
-
-The searches are declared in the tables of ``docs/reference/pairs.md``.
-"""
+"""The large cases of `tests.spec.test_mutants_pairs`."""
 
 from __future__ import annotations
 

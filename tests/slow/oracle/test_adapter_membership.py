@@ -1,4 +1,4 @@
-"""Membership changes behind adapters."""
+"""The large cases of `tests.oracle.test_adapter_membership`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Snapshots, reads and leases behind adapters."""
+"""The large cases of `tests.oracle.test_adapter_snapshots_reads`."""
 
 from __future__ import annotations
 

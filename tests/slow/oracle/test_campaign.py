@@ -1,4 +1,4 @@
-"""Campaigns on implementations: the core, a toy with bugs, adapters that misbehave."""
+"""The large cases of `tests.oracle.test_campaign`."""
 
 from __future__ import annotations
 

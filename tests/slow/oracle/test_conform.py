@@ -1,7 +1,4 @@
-"""Exploring implementations behind adapters: the core, a toy with bugs, adapters that misbehave.
-
-Real implementations are tested in `test_peers.py`.
-"""
+"""The large cases of `tests.oracle.test_conform`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rules on the entries that servers apply, and on the leaders that they name to clients."""
+"""The large cases of `tests.oracle.test_conform_applying`."""
 
 from __future__ import annotations
 

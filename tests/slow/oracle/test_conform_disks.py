@@ -1,4 +1,4 @@
-"""Adapters that report an asynchronous disk: the core conforms, and each misuse of it violates."""
+"""The large cases of `tests.oracle.test_conform_disks`."""
 
 from __future__ import annotations
 

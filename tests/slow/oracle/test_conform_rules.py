@@ -1,4 +1,4 @@
-"""Checking the rules on explored implementations: the core, and a toy with bugs."""
+"""The large cases of `tests.oracle.test_conform_rules`."""
 
 from __future__ import annotations
 

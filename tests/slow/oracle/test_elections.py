@@ -1,4 +1,4 @@
-"""Pre-vote, stickiness, check-quorum and transfer, behind adapters and in traces."""
+"""The large cases of `tests.oracle.test_elections`."""
 
 from __future__ import annotations
 

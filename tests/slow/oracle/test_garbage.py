@@ -1,4 +1,4 @@
-"""Adapters with arbitrary replies neither crash the checker nor conform."""
+"""The large cases of `tests.oracle.test_garbage`."""
 
 from __future__ import annotations
 

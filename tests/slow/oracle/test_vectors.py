@@ -1,4 +1,4 @@
-"""The vector suite: its contents, and its check."""
+"""The large cases of `tests.oracle.test_vectors`."""
 
 from __future__ import annotations
 

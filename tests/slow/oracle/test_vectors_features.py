@@ -1,4 +1,4 @@
-"""Vector suites with snapshots, reads, leases and membership changes."""
+"""The large cases of `tests.oracle.test_vectors_features`."""
 
 from __future__ import annotations
 

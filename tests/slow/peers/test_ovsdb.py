@@ -1,4 +1,4 @@
-"""Traces of OVSDB, a database with its own Raft; see ``tests/peers/ovsdb``."""
+"""The large cases of `tests.integration.peers.test_ovsdb`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Real implementations, checked through their adapters in ``tests/peers``.
-
-Each is installed and built once. If that is not possible, its tests are skipped with the reason.
-"""
+"""The large cases of `tests.integration.peers.test_peers`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Pre-vote, stickiness, check-quorum, transfer and forwarding in real implementations."""
+"""The large cases of `tests.integration.peers.test_peers_elections`."""
 
 from __future__ import annotations
 

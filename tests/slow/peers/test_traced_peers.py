@@ -1,7 +1,4 @@
-"""Real implementations that write traces, from ``tests/peers``.
-
-Each is built once. If that is not possible, its tests are skipped with the reason.
-"""
+"""The large cases of `tests.integration.peers.test_traced_peers`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The obligations are proved, and wrong ones are not."""
+"""The large cases of `tests.spec.test_proof`."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""The proof's actions update evidence as a monitor does
-(`spec.observation.evidence.updated_evidence`)."""
+"""The large cases of `tests.spec.test_proof_evidence`."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""Along random runs with snapshots and reads, the proof's actions remember what a monitor does: the
-evidence, and the history of LinearizableReads."""
+"""The large cases of `tests.spec.test_proof_history`."""
 
 from __future__ import annotations
 

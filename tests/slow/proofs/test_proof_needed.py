@@ -1,8 +1,4 @@
-"""The proof needs every invariant, and every rule that exploration found necessary.
-
-Without any of them, some obligation is *lost*: no solver proves it, and a finite model shows why:
-its hypotheses hold, and its goal does not.
-"""
+"""The large cases of `tests.spec.test_proof_needed`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Guards are equivalent to rules on random steps."""
+"""The large cases of `tests.spec.test_proof_random`."""
 
 from __future__ import annotations
 

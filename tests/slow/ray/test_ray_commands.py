@@ -1,4 +1,4 @@
-"""``--engine ray`` changes no result, and leaves no process behind."""
+"""The large cases of `tests.integration.ray.test_ray_commands`."""
 
 from __future__ import annotations
 

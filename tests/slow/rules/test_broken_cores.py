@@ -1,4 +1,4 @@
-"""If a rule of Raft is removed from the core, the checker or the random runs find a violation."""
+"""The large cases of `tests.core.test_broken_cores`."""
 
 from __future__ import annotations
 

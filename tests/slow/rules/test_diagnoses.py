@@ -1,5 +1,4 @@
-"""Every diagnosis is one line of plain text, in which the expected and the observed value
-differ."""
+"""The large cases of `tests.spec.test_diagnoses`."""
 
 from __future__ import annotations
 

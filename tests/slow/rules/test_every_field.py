@@ -1,4 +1,4 @@
-"""No field of a state, a role, an event or an output is forgotten where its like are handled."""
+"""The large cases of `tests.spec.test_every_field`."""
 
 from __future__ import annotations
 

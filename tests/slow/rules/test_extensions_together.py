@@ -1,4 +1,4 @@
-"""No rule and no property accuses the core when several extensions are on."""
+"""The large cases of `tests.spec.test_extensions_together`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The variants of membership changes, ``rules membership``, and ``check --without``."""
+"""The large cases of `tests.studies.test_membership`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Property tests of membership changes: single steps, and long runs of whole clusters."""
+"""The large cases of `tests.core.test_random_membership`."""
 
 from __future__ import annotations
 

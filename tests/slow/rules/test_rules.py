@@ -1,4 +1,4 @@
-"""Each rule forbids what it states, and nothing that Raft does."""
+"""The large cases of `tests.spec.test_rules`."""
 
 from __future__ import annotations
 

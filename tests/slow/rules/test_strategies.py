@@ -1,4 +1,4 @@
-"""The strategies of `model_check.raft.strategies` cover all cases that are worth testing."""
+"""The large cases of `tests.core.test_strategies`."""
 
 from __future__ import annotations
 

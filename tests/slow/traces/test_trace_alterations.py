@@ -1,4 +1,4 @@
-"""If one field of a trace is altered, it violates, or there is a reason why Raft allows it."""
+"""The large cases of `tests.oracle.test_trace_alterations`."""
 
 from __future__ import annotations
 

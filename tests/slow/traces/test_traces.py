@@ -1,4 +1,4 @@
-"""Traces in the format of raft-ref: verdicts on complete traces, and malformed traces."""
+"""The large cases of `tests.oracle.test_traces`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Traces of correct servers that miss lines, or whose steps come apart: none is accused.
-
-And what is found nevertheless: see also ``tests/peers/hashicorp/``, a server with threads.
-"""
+"""The large cases of `tests.oracle.test_traces_apart`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Traces with membership changes: legal ones are judged to the end, and others are caught."""
+"""The large cases of `tests.oracle.test_traces_changes`."""
 
 from __future__ import annotations
 

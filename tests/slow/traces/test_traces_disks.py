@@ -1,4 +1,4 @@
-"""Traces of the core on asynchronous disks: it is never accused, and its bugs are."""
+"""The large cases of `tests.oracle.test_traces_disks`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Traces in the format of etcd: random runs of the core, and recordings of etcd's Raft."""
+"""The large cases of `tests.oracle.test_traces_etcd`."""
 
 from __future__ import annotations
 

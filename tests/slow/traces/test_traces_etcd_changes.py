@@ -1,4 +1,4 @@
-"""Traces by etcd with membership changes, as they were written and tampered with."""
+"""The large cases of `tests.oracle.test_traces_etcd_changes`."""
 
 from __future__ import annotations
 

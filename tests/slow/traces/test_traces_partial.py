@@ -1,4 +1,4 @@
-"""Incomplete traces: a missing line or field may have been anything that Raft allows."""
+"""The large cases of `tests.oracle.test_traces_partial`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Traces with snapshots: legal ones are judged to the end, and corrupted ones are caught."""
+"""The large cases of `tests.oracle.test_traces_snapshots`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reductions keep the verdict: on random systems and on all mutants, on every network."""
+"""The large cases of `tests.kernel.test_same_verdicts`."""
 
 from __future__ import annotations
 
