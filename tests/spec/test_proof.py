@@ -48,7 +48,7 @@ def all_obligations() -> dict[str, Obligation]:
 
 @pytest.fixture
 def few_obligations(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of the obligations that a command needs, only the last of each kind."""
+    """Only the last obligation of each kind that a command needs."""
     every = Theory.obligations
     monkeypatch.setattr(
         Theory, "obligations", lambda *given: {each.kind: each for each in every(*given)}.values()
@@ -96,7 +96,7 @@ def test_what_is_not_proved_has_no_unsat_core() -> None:
 
 @pytest.mark.parametrize("of_decomposition", [False, True])
 def test_election_safety_is_proved(of_decomposition: bool) -> None:
-    """Of the decomposition, which is most of the obligations, a sample."""
+    """Most obligations belong to the decomposition, so only a sample of those is proved."""
     needed = Theory().obligations(["ElectionSafety"])
     chosen = [each for each in needed if (each.kind == "decomposition") is of_decomposition]
     assert len(chosen) > 20

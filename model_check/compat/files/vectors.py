@@ -41,7 +41,7 @@ class SuiteRelease(NamedTuple):
     commit: str
     version: str
     digest: str
-    """Of the page and the schema, which are the same in all its suites."""
+    """The digest of the page and the schema, which are the same in all its suites."""
     changed_bugs: frozenset[str] = frozenset()
     """The bugs whose answers have changed since."""
 
