@@ -55,7 +55,7 @@ def test_the_core_refuses_the_vote_that_servers_without_the_rule_grant() -> None
 
 @pytest.mark.parametrize("name", sorted(each.stem for each in PEERS.glob("findings/*.md")))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
-    assert name in finding_files(), "record it: see docs/how-to/build-the-site.md"
+    assert name in finding_files(), "record it: see docs/how-to/change-the-code.md"
     last = PAGES.page(PAGES.opened(name)).here.alarms
     assert any(each.name in page_of(name) or each.explanation in page_of(name) for each in last)
     assert PAGES.answer(f"open={name}", is_part=True).status == 200

@@ -140,7 +140,7 @@ OF_FEATURES = [name for name, each in MUTANTS.items() if each.bounds.needed_feat
 
 
 def test_the_docs_name_every_mutant_of_a_feature() -> None:
-    page = "".join(each.read_text("utf-8") for each in ROOT.glob("docs/reference/*-bugs.md"))
+    page = "".join(each.read_text("utf-8") for each in ROOT.glob("docs/reference/bugs.md"))
     assert [name for name in OF_FEATURES if f"`{name}`" not in page] == []
 
 

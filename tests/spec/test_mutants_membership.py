@@ -20,7 +20,7 @@ from raft_ref.members import members
 from spec.monitor.run import rule_violations
 from tests.support.paths import ROOT
 
-PAGE = ROOT / "docs/reference/membership-bugs.md"
+PAGE = ROOT / "docs/reference/bugs.md"
 OF_2015 = "change-before-own-term-commit"
 BUGS = [each for each in MUTANTS.values() if each.expected and each.bounds.membership != "none"]
 

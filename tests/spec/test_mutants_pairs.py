@@ -1,6 +1,6 @@
 """Pairs of extensions: the core holds with both, within bounds that show the bugs which need both.
 
-The searches are declared in the tables of ``docs/reference/pairs.md``.
+The searches are declared in the tables of ``docs/reference/bugs.md``.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class Row(NamedTuple):
     bugs: list[str]
 
 
-PAGE = (ROOT / "docs/reference/pairs.md").read_text("utf-8")
+PAGE = (ROOT / "docs/reference/bugs.md").read_text("utf-8")
 ROWS = {
     name: Row(
         tuple(name.partition(" (")[0].split(", ")),

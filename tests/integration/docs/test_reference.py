@@ -129,5 +129,5 @@ def test_the_example_of_a_cluster_configuration_is_valid(tmp_path: Path) -> None
 def test_the_rules_and_bugs_are_counted_right() -> None:
     bugs = sum(each.kind == "bug" for each in MUTANTS.values())
     assert f"{len(RULES)} rules" in README.read_text("utf-8")
-    catalogue = " ".join((ROOT / "docs/explanation/bug-catalogue.md").read_text("utf-8").split())
+    catalogue = " ".join((ROOT / "docs/explanation/checking-the-checker.md").read_text("utf-8").split())
     assert f"of {len(MUTANTS)} mutants, {bugs} are killed" in catalogue
