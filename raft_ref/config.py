@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Annotated
 
+from raft_ref.features import EXCLUSIVE, NEEDS
 from raft_ref.schema import EXTENSION, AtLeast
 from raft_ref.types import NodeId
 
@@ -78,12 +79,12 @@ class Config:
     """Whether a configuration takes effect when it is applied, not when it is appended."""
 
     def __post_init__(self) -> None:
-        if self.read_index and self.lease_reads:
-            raise ValueError("choose read_index or lease_reads, not both")
-        if self.auto_leave and not self.joint_consensus:
-            raise ValueError("auto_leave needs joint_consensus")
-        if self.members_on_apply and not self.changes_members:
-            raise ValueError("members_on_apply needs single_server_changes or joint_consensus")
+        for one, other in EXCLUSIVE:
+            if getattr(self, one) and getattr(self, other):
+                raise ValueError(f"choose {one} or {other}, not both")
+        for name, needed in NEEDS.items():
+            if getattr(self, name) and not any(getattr(self, each) for each in needed):
+                raise ValueError(f"{name} needs {' or '.join(needed)}")
         if self.id not in self.servers:
             raise ValueError(f"server {self.id} is not one of the servers {sorted(self.servers)}")
         if min(self.servers) < 0:

@@ -5,7 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 
 from raft_ref import Config, Window
-from raft_ref.features import events_of, features_of
+from raft_ref.features import FEATURES, events_of, features_of
+from raft_ref.schema import fields_of
+
+
+def test_each_extension_of_a_config_has_its_record_and_is_off_by_default() -> None:
+    extensions = [each for each in fields_of(Config) if each.is_extension]
+    assert [each.json_name for each in extensions] == list(FEATURES)
+    assert not any(each.default for each in extensions)
 
 
 def test_the_features_of_a_config_are_the_extensions_that_it_turns_on() -> None:
