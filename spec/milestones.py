@@ -38,13 +38,13 @@ from raft_ref.messages import (
     TimeoutNow,
 )
 from raft_ref.types import NOOP, Candidate, Follower, Leader, NodeState
-from spec.membership_milestones import (
+from spec.extensions.disk.evidence import disk_of, holds_base
+from spec.extensions.membership.milestones import (
     LEARNER_PROMOTED,
     OF_CHANGES,
     OF_JOINT_CONSENSUS,
     WITH_CHANGES,
 )
-from spec.observation.disk import disk_of, holds_base
 from spec.observation.observed_step import becomes_leader
 from spec.observation.shared_log import differences
 from spec.properties import RaftStep

@@ -45,8 +45,8 @@ from model_check.studies.necessity import (
 )
 from spec.monitor.profiles import PROFILES, ProfileError, lock_of, read_profile
 from spec.most_general.reads import is_chosen
+from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import Rule
 
 
 @click.group("rules", invoke_without_command=True, subcommand_metavar="[COMMAND]")

@@ -55,7 +55,7 @@ from raft_ref import (
 )
 from raft_ref.events import ExtensionEvent
 from raft_ref.members import members
-from spec.observation.disk import disk_of
+from spec.extensions.disk.evidence import disk_of
 
 LABELS = {
     "timeout": "Election timeout",

@@ -48,8 +48,8 @@ from raft_ref.extensions.leases import protects_lease
 from raft_ref.extensions.reads import has_committed_in_term
 from raft_ref.replication import is_consistent
 from raft_ref.types import Reads
+from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import Rule
 
 
 @dataclass(frozen=True, slots=True)

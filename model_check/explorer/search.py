@@ -15,8 +15,8 @@ from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import EngineName, Means, explore_system
 from raft_ref import Event, Leader, NodeState, Output
+from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone
-from spec.observation.disk import disk_of
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 

@@ -72,7 +72,7 @@ from raft_ref.events import ExtensionEvent
 from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text, servers_text
-from spec.observation.disk import disk_of
+from spec.extensions.disk.evidence import disk_of
 
 AnyEvent: TypeAlias = ServerEvent | ForeignEvent
 

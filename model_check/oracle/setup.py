@@ -16,13 +16,13 @@ from model_check.raft.check import Setup, unexercised
 from raft_ref import NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED
-from spec.membership_milestones import LEARNER_PROMOTED
+from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import LOST_WRITE, OUTSTANDING_WRITE, RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
 from spec.property_forms import Property
+from spec.rule_forms import Rule
 from spec.rules import rules_of
-from spec.rules.rule import Rule
 
 ConformanceVerdict: TypeAlias = Literal[
     "conforms", "violates", "failed-step", "malformed", "adapter-failed", "inconclusive"

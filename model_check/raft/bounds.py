@@ -27,7 +27,8 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import features_of
-from spec.membership_milestones import LEARNER_PROMOTED
+from spec.extensions.leases.clocks import BoundedClockDrift
+from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import (
     LOST_WRITE,
     OUTSTANDING_WRITE,
@@ -35,7 +36,6 @@ from spec.milestones import (
     milestones_of,
 )
 from spec.monitor.checker import RuleChecker
-from spec.properties.clocks import BoundedClockDrift
 from spec.property_forms import AtMost, Limit, Property
 
 DiskKind: TypeAlias = Literal["sync", "async"]

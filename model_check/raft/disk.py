@@ -29,7 +29,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
 from raft_ref import Message, NodeId, NodeState, Output, Restart, disk
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
-from spec.observation.disk import DiskState, from_durable_state, with_disk
+from spec.extensions.disk.evidence import DiskState, from_durable_state, with_disk
 from spec.property_forms import Milestone, Property, Renaming, Step
 
 

@@ -27,10 +27,10 @@ from model_check.raft.system import RaftNode
 from raft_ref import Event, Message, NodeId, NodeState, Output, Receive
 from raft_ref.disk import ServerEvent
 from raft_ref.types import Members
+from spec.extensions.disk.evidence import ExtendedState, disk_of
 from spec.monitor.checker import STRICT, RuleChecker, atomic_steps
 from spec.monitor.run import MonitoredStep
 from spec.observation.aspects import aspects_of
-from spec.observation.disk import ExtendedState, disk_of
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
@@ -44,7 +44,7 @@ from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import RaftStep
 from spec.property_forms import E, O, Property, Renaming, S, Step, StepProperty
 from spec.renaming import rename
-from spec.rules.rule import Mismatch, NotDecidable, Rule
+from spec.rule_forms import Mismatch, NotDecidable, Rule
 
 X = TypeVar("X", bound=Hashable)
 

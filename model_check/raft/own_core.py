@@ -48,7 +48,7 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.mutants.mutant import OF_THE_CORE, mutant
 from model_check.raft.system import StepFunction
 from raft_ref import disk, node, schema
-from spec.rules.rule import CoreFunction
+from spec.rule_forms import CoreFunction
 
 
 def _modules(found: list[ModuleType]) -> list[ModuleType]:

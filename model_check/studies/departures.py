@@ -20,7 +20,7 @@ from spec.observation.aspects import ASPECTS
 from spec.observation.observed_step import ObservedStep
 from spec.properties import PROPERTY_NAMES
 from spec.property_forms import Milestone
-from spec.rules.rule import Mismatch, Rule
+from spec.rule_forms import Mismatch, Rule
 
 DepartureVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
 

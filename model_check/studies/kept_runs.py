@@ -30,7 +30,7 @@ from model_check.studies.necessity import NECESSITY
 from raft_ref.disk import ServerEvent
 from spec.most_general.server import GUARDS
 from spec.properties import ALL_PROPERTIES
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 
 KeptAction: TypeAlias = Action[ServerEvent, SentMessage]
 KEPT = "kept_runs.json"

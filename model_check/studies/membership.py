@@ -17,9 +17,9 @@ from model_check.studies.necessity import (
     find_need,
     in_variant,
 )
+from spec.extensions.membership.rules import members_one, members_own_term
+from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES
-from spec.rules.membership import members_one, members_own_term
-from spec.rules.rule import Rule
 
 
 @dataclass(frozen=True, slots=True)

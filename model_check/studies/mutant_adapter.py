@@ -58,7 +58,7 @@ from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.features import events_of
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads
-from spec.observation.disk import DiskState, disk_of
+from spec.extensions.disk.evidence import DiskState, disk_of
 
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 

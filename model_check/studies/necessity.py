@@ -29,7 +29,7 @@ from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS
 from spec.properties import PROPERTY_NAMES, properties_of
 from spec.property_forms import Milestone
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 
 Need: TypeAlias = Literal["needed", "redundant", "inconclusive"]
 """`needed`: a property breaks without the rule. `redundant`: nothing breaks within the

@@ -11,7 +11,7 @@ With `reads` alone, every read waits for a round of heartbeats. Three things are
 
 It is safe only under a *clock assumption*: the lease of a round expires at the leader before the
 minimum election timeout expires at any server that has received that round. The core has no clock;
-`spec.properties.clocks` states the assumption as a limit on runs.
+`spec.extensions.leases.clocks` states the assumption as a limit on runs.
 """
 
 from __future__ import annotations

@@ -91,4 +91,20 @@ MOVED: dict[str, Homes] = {
         "carries=has_entry_for LogTerms=SymbolicLog"
     ),
     "spec.proof.world": "spec.proof.state",
+    # --- after 2b9d725 ---
+    "spec.rules.rule": "spec.rule_forms",
+    "spec.rules.text": "spec.rule_text",
+    "spec.rules.prevote": "spec.extensions.elections.prevote",
+    "spec.rules.contact": "spec.extensions.elections.contact",
+    "spec.rules.transfer": "spec.extensions.elections.transfer",
+    "spec.observation.elections": "spec.extensions.elections.evidence",
+    "spec.rules.snapshot": "spec.extensions.snapshots.rules",
+    "spec.observation.compaction": "spec.extensions.snapshots.compaction",
+    "spec.rules.read": ("spec.extensions.reads.rules", "spec.extensions.leases.rules"),
+    "spec.observation.reads": "spec.extensions.reads.evidence",
+    "spec.properties.clocks": "spec.extensions.leases.clocks",
+    "spec.rules.membership": "spec.extensions.membership.rules",
+    "spec.membership_milestones": "spec.extensions.membership.milestones",
+    "spec.rules.disk": "spec.extensions.disk.rules",
+    "spec.observation.disk": "spec.extensions.disk.evidence",
 }

@@ -31,5 +31,5 @@ def rename_log(log: Log, renaming: Renaming) -> Log:
 CHANGED: dict[str, Adaptation] = {
     # --- after d06e224 ---
     "spec.monitor.checker:RuleChecker": renamed_methods(judge="check"),
-    "spec.rules.rule:Rule": renamed_methods(judge="check"),
+    "spec.rule_forms:Rule": renamed_methods(judge="check"),
 }

@@ -16,17 +16,17 @@ from raft_ref.messages import PreVote, PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import NodeState
 from spec.describe import DISCARDED
+from spec.extensions.disk.evidence import holds_base
+from spec.extensions.snapshots.compaction import before_compaction
+from spec.extensions.snapshots.rules import snapshot_truthful, with_current_snapshots
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
 from spec.observation.aspects import aspects_of
-from spec.observation.compaction import before_compaction
-from spec.observation.disk import holds_base
 from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
 from spec.observation.observed_step import ObservedStep, observe
+from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import rules_of
 from spec.rules.message import message_well_formed, with_unknown_log
-from spec.rules.rule import Mismatch, NotDecidable, Rule
-from spec.rules.snapshot import snapshot_truthful, with_current_snapshots
 
 
 @dataclass(frozen=True, slots=True)

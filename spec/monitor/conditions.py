@@ -32,8 +32,8 @@ from raft_ref.messages import (
     RequestVoteReply,
 )
 from raft_ref.types import NodeState
+from spec.extensions.membership.rules import is_direct_change
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
-from spec.rules.membership import is_direct_change
 
 
 class Quantity(NamedTuple):
@@ -41,7 +41,7 @@ class Quantity(NamedTuple):
 
     sort: str
     observes: str
-    """As in `spec.rules.rule.Rule`."""
+    """As in `spec.rule_forms.Rule`."""
     values: Callable[[ObservedStep], Iterable[object]]
     """One for each message that has it; a quantity of a state has exactly one."""
     needs: Literal["direct_replies", "commit_claims", "even_servers", "configurations"] | None = (

@@ -22,8 +22,8 @@ from pathlib import Path
 from raft_ref.features import MEMBERSHIP
 from spec.monitor.conditions import StepConditions, parse_condition
 from spec.observation.observed_step import ObservedStep
+from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import Mismatch, NotDecidable, Rule
 from spec.rules.vote import vote_once
 
 ON_APPLY = "members_on_apply"

@@ -18,14 +18,14 @@ from typing import NamedTuple, TypeAlias
 from raft_ref.events import Output, Send
 from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import Members, NodeId, NodeState
+from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.checker import STRICT, RuleChecker
-from spec.observation.disk import Released, disk_of
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence, initial_evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
-from spec.rules.rule import Mismatch, Rule
+from spec.rule_forms import Mismatch, Rule
 
 MonitoredStep: TypeAlias = Step[NodeState, ObservedEvent, Output | Released]
 

@@ -12,9 +12,9 @@ from itertools import product
 from raft_ref.events import Apply, Event, Receive, Restore
 from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Entry, Leader, Log, NodeState
+from spec.extensions.membership.rules import is_direct_change
 from spec.most_general.scope import Scope
 from spec.observation.observed_step import ObservedStep
-from spec.rules.membership import is_direct_change
 
 _RULES_OF_APPLYING = frozenset({"APPLY-COMMITTED", "APPLY-ORDER"})
 _RULES_OF_SNAPSHOTS = frozenset({"SNAPSHOT-SOURCE", "SNAPSHOT-AHEAD", "SNAPSHOT-KEEPS"})

@@ -97,9 +97,9 @@ from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
+from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES
 from spec.rules.commit import commit_stable
-from spec.rules.rule import Rule
 from spec.rules.term import term_adopt
 
 GUARDS: tuple[Rule, ...] = tuple(rule for rule in SAFETY_RULES if rule is not commit_stable)

@@ -20,7 +20,7 @@ from typing import get_args
 from raft_ref.events import Event, Output, Receive, Send
 from raft_ref.messages import Message
 from raft_ref.types import Candidate
-from spec.observation.disk import reported_members
+from spec.extensions.disk.evidence import reported_members
 from spec.observation.observed_step import ObservedStep
 
 

@@ -10,7 +10,7 @@ Each field of `Evidence` is declared with the `Variable` that says how it begins
 when one value includes another, and how much a message may have changed it that the monitor could
 not read. To add a variable, add a field; everything else follows from its declaration.
 
-See `spec.observation.variables`, and for reads `spec.observation.reads`.
+See `spec.observation.variables`, and for reads `spec.extensions.reads.evidence`.
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ from raft_ref.types import (
     NodeId,
     NodeState,
 )
-from spec.observation import elections
+from spec.extensions.elections import evidence as elections
+from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.events import UnknownMessage
-from spec.observation.reads import LeaseEvidence, ReadEvidence
 from spec.observation.variables import (
     Acknowledged,
     ApplyVariable,
@@ -195,7 +195,7 @@ EXPIRING_VARIABLES: Mapping[str, ExpiringVariable[Any]] = {
 EXPIRING_EVIDENCE = frozenset(EXPIRING_VARIABLES)
 """The names of the variables that timers change."""
 READ_EVIDENCE = frozenset({"reads", "lease"})
-"""The names of the evidence of `spec.observation.reads`, which is recorded only on demand."""
+"""The names of the evidence about reads and leases, which is recorded only on demand."""
 MESSAGE_EVIDENCE = frozenset(MESSAGE_VARIABLES)
 """The names of the variables that messages change."""
 APPLY_EVIDENCE = frozenset(APPLY_VARIABLES)

@@ -42,9 +42,10 @@ from raft_ref.types import (
     NodeState,
     PersistentState,
 )
-from spec.observation import elections
+from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
+from spec.extensions.elections import evidence as elections
+from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
-from spec.observation.disk import after_crash, holds_base, last_common_index
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.evidence import (
     APPLY_VARIABLES,
@@ -53,7 +54,6 @@ from spec.observation.evidence import (
     NO_EVIDENCE,
     Evidence,
 )
-from spec.observation.reads import ReadStep
 from spec.observation.variables import (
     ApplyStep,
     MessageVariable,

@@ -38,10 +38,10 @@ from raft_ref.types import (
     RoleName,
     role_name,
 )
-from spec.observation.disk import Released, holds_base, last_common_index
+from spec.extensions.disk.evidence import Released, holds_base, last_common_index
+from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import MonitorState, updated_evidence
-from spec.observation.reads import PendingRead
 from spec.observation.shared_log import differences
 
 M = TypeVar("M", bound=Message)

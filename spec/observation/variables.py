@@ -25,7 +25,7 @@ from raft_ref.types import (
     Log,
     NodeId,
 )
-from spec.observation import elections
+from spec.extensions.elections import evidence as elections
 from spec.observation.shared_log import differences
 
 V = TypeVar("V")

@@ -51,7 +51,7 @@ class SymbolicServer:
 
 @dataclass(frozen=True, slots=True)
 class SymbolicRead:
-    """The evidence about a read: see `spec.observation.reads.PendingRead`."""
+    """The evidence about a read: see `spec.extensions.reads.evidence.PendingRead`."""
 
     is_pending: Expr
     """The other fields are meaningful only if it is."""

@@ -20,26 +20,14 @@ from __future__ import annotations
 from functools import cache
 from types import ModuleType
 
-from spec.rules import (
-    append,
-    apply,
-    client,
-    commit,
-    contact,
-    disk,
-    election,
-    log,
-    membership,
-    message,
-    prevote,
-    read,
-    restart,
-    snapshot,
-    term,
-    transfer,
-    vote,
-)
-from spec.rules.rule import Rule
+from spec.extensions.disk import rules as disk
+from spec.extensions.elections import contact, prevote, transfer
+from spec.extensions.leases import rules as lease
+from spec.extensions.membership import rules as membership
+from spec.extensions.reads import rules as read
+from spec.extensions.snapshots import rules as snapshot
+from spec.rule_forms import Rule
+from spec.rules import append, apply, client, commit, election, log, message, restart, term, vote
 
 
 def _defined_in(*groups: ModuleType) -> tuple[Rule, ...]:
@@ -52,7 +40,7 @@ RULES = _defined_in(
 )
 """The rules of every server, in the order of these modules and of their definitions."""
 
-FEATURE_RULES = _defined_in(read, membership, prevote, contact, transfer)
+FEATURE_RULES = _defined_in(read, lease, membership, prevote, contact, transfer)
 """The rules that bind only servers with certain features."""
 
 ALL_RULES = RULES + FEATURE_RULES

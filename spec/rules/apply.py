@@ -6,7 +6,7 @@ from raft_ref import commit
 from raft_ref.events import Apply, Restore
 from spec.describe import base_text, entry_at, entry_text
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
+from spec.rule_forms import Mismatch, rule
 
 
 @rule(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from raft_ref import replication
 from spec.describe import servers_text
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
+from spec.rule_forms import Mismatch, rule
 
 
 @rule(

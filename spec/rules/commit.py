@@ -6,8 +6,8 @@ from raft_ref import commit, replication
 from spec.describe import term_text
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import (
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import (
     majority_text,
     other_entry,
     voters_text,

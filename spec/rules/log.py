@@ -7,8 +7,8 @@ from raft_ref.messages import AppendEntries
 from spec.describe import entry_at, entry_text, term_text
 from spec.observation.observed_step import ObservedStep, additions, first_conflict
 from spec.observation.shared_log import differences
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import (
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import (
     current_term_text,
     other_entry,
     other_log,

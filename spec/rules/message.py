@@ -10,7 +10,7 @@ from raft_ref.messages import AppendEntries, Message, PreVote, PreVoteReply, Req
 from raft_ref.types import Entry, Index, Log, Term
 from raft_ref.wellformed import MalformedEvent, check_contents
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
+from spec.rule_forms import Mismatch, rule
 
 
 @rule(

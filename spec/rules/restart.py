@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from raft_ref import node
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import (
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import (
     other_log,
     vote_text,
 )

@@ -7,7 +7,7 @@ from raft_ref.events import ElectionTimeout, Receive
 from raft_ref.messages import PreVote, TimeoutNow
 from raft_ref.types import Leader
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
+from spec.rule_forms import Mismatch, rule
 
 
 @rule(

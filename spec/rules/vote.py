@@ -7,8 +7,8 @@ from raft_ref.messages import RequestVote, RequestVoteReply
 from raft_ref.types import Candidate
 from spec.describe import position_text
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import (
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import (
     current_term_text,
     not_a_voter,
     vote_text,

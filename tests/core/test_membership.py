@@ -29,7 +29,7 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.members import members
-from spec.membership_milestones import LEARNER_PROMOTED
+from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RunMonitor

@@ -42,7 +42,7 @@ from raft_ref.disk import WriteCompleted
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
 from spec.property_forms import Step
-from spec.rules.rule import CoreFunction
+from spec.rule_forms import CoreFunction
 
 LENGTHS = (100, 200, 400, 600)
 """The steps of a run of the unchanged core; a mutant continues it for half as many."""

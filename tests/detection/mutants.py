@@ -14,7 +14,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from model_check.raft.own_core import CORE_FUNCTIONS
-from spec.rules.rule import CoreFunction
+from spec.rule_forms import CoreFunction
 from tests.detection.operators import confused
 from tests.mutation.faults import Change, Fault, faults_in
 from tests.support.paths import ROOT

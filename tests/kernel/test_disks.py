@@ -19,7 +19,7 @@ from model_check.raft.check import NETWORK_NAMES, EngineName, Means, NetworkName
 from model_check.raft.system import AnyDiskAction
 from raft_ref import ElectionTimeout, Message, PersistentState, Restart
 from raft_ref.disk import AsyncDisk, WriteCompleted
-from spec.observation.disk import DiskState
+from spec.extensions.disk.evidence import DiskState
 
 ELECTIONS = Bounds(disk="async", max_log=0, restarts=True)
 

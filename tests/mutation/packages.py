@@ -6,7 +6,6 @@ from pathlib import Path
 
 from tests.support.paths import ROOT
 
-_EXTENSION_RULES = ("contact", "disk", "membership", "prevote", "read", "snapshot", "transfer")
 _CONFIRMING = ("confirm", "escalation", "finding", "potential_violations", "replay", "witness")
 
 _OWNERS: dict[str, str | None] = {
@@ -20,8 +19,14 @@ _OWNERS: dict[str, str | None] = {
     "spec/monitor": "monitor",
     "spec/observation": "monitor",
     "spec/rules": "rules",
+    "spec/rule_forms.py": "rules",
+    "spec/rule_text.py": "rules",
     "raft_ref/extensions": "extensions",
-    **{f"spec/rules/{name}.py": "extensions" for name in _EXTENSION_RULES},
+    "spec/extensions": "extensions",
+    **{f"spec/extensions/{name}/evidence.py": "monitor" for name in ("disk", "elections", "reads")},
+    "spec/extensions/snapshots/compaction.py": "monitor",
+    "spec/extensions/leases/clocks.py": "properties",
+    "spec/extensions/membership/milestones.py": "properties",
     "spec/most_general": "most_general",
     "model_check/raft/most_general.py": "most_general",
     "model_check/oracle": "playing",

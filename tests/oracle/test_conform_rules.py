@@ -31,8 +31,8 @@ from model_check.raft.check import Means, Setup, explore_system
 from raft_ref import Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ETCD, PAPER, Profile
+from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import Mismatch
 from tests.oracle.small import escalating
 from tests.oracle.test_conform import valid
 from tests.support.deadlines import out_of_time_when

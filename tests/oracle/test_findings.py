@@ -21,8 +21,8 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, explore_system
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
+from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import Mismatch
 from tests.oracle.test_conform import MISBEHAVING
 from tests.oracle.test_conform_rules import TOY, adapter
 from tests.support.schedules import played

@@ -7,8 +7,8 @@ import pytest
 from raft_ref import Entry, HeartbeatTimeout
 from spec.monitor.checker import RuleChecker
 from spec.observation.aspects import ASPECTS, aspects_of
+from spec.rule_forms import rule
 from spec.rules import ALL_RULES, RULES_BY_ID
-from spec.rules.rule import rule
 from tests.support.observed_steps import BREACHES, server, step
 from tests.support.random_steps import random_steps
 

@@ -32,8 +32,8 @@ from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, becomes_leader, observe, stays_leader
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename
+from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import RULES, RULES_BY_ID
-from spec.rules.rule import Mismatch, NotDecidable, Rule
 from tests.support.observed_steps import (
     BREACHES,
     CANDIDATE,

@@ -18,10 +18,10 @@ from spec.monitor.conditions import QUANTITIES, parse_condition
 from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of, parse_profile, profile_named
 from spec.properties import VoteOncePerTerm
 from spec.property_forms import Step
+from spec.rule_forms import Mismatch, NotDecidable
 from spec.rules.log import follower_splice_conflict
 from spec.rules.message import message_well_formed
 from spec.rules.restart import restart_vote
-from spec.rules.rule import Mismatch, NotDecidable
 from spec.rules.vote import vote_once
 from tests.support.markdown import FENCED
 from tests.support.observed_steps import LEADER, A, append, request_vote, server, step

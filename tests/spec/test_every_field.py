@@ -39,6 +39,7 @@ from raft_ref.codec import (
     encode,
 )
 from raft_ref.schema import fields_of
+from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
@@ -47,7 +48,6 @@ from spec.observation.evidence import (
     READ_EVIDENCE,
     Evidence,
 )
-from spec.observation.reads import LeaseEvidence, ReadEvidence
 from spec.proof.step import SymbolicServer
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename

@@ -20,8 +20,8 @@ from raft_ref import (
     Send,
     TimeoutNow,
 )
+from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.checker import RuleChecker
-from spec.observation.disk import ReportedState
 from spec.rules import FEATURE_RULES
 from tests.core.test_membership import JOINT, ON_APPLY, SINGLE, configuration
 from tests.spec.test_feature_rules import History, violations

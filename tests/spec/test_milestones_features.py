@@ -28,7 +28,7 @@ from raft_ref import (
     Send,
 )
 from raft_ref.types import NOOP
-from spec.membership_milestones import LEARNER_PROMOTED
+from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import (
     FEATURE_MILESTONES,
     LOST_WRITE,

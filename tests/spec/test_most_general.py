@@ -51,8 +51,8 @@ from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import PROPERTIES, PROPERTY_NAMES
+from spec.rule_forms import Rule
 from spec.rules import RULES, RULES_BY_ID, SAFETY_RULES
-from spec.rules.rule import Rule
 from tests.support.interrupts import interrupting
 from tests.support.observed_steps import snapshot
 

@@ -17,6 +17,7 @@ from model_check.studies.mutant_adapter import COMMAND
 from model_check.studies.necessity import Explored
 from raft_ref import HeartbeatTimeout, Log, Members, NodeState
 from raft_ref.features import MEMBERSHIP
+from spec.extensions.membership.rules import removed_leader, vote_stranger
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import (
     BUILT_IN,
@@ -26,7 +27,6 @@ from spec.monitor.profiles import (
     ProfileError,
     parse_profile,
 )
-from spec.rules.membership import removed_leader, vote_stranger
 from tests.support.observed_steps import LEADER, append, request_vote, server, step
 
 SINGLE = 'membership = ["single_server_changes"]\n'

@@ -47,8 +47,8 @@ from spec.proof.state import ClusterState
 from spec.proof.step import ANY_STEP
 from spec.proof.vocabulary import APPEND_ENTRIES, kind, leader_commit
 from spec.properties import FIGURE_3
+from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID, SAFETY_RULES
-from spec.rules.rule import Rule
 from tests.support.guards import GUARDED, UNDEFINED
 from tests.support.observed_steps import BREACHES, append, server
 from tests.support.random_steps import Way

@@ -25,13 +25,13 @@ from raft_ref import (
 from raft_ref.events import ReadReady, Restore
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Members
+from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
-from spec.observation.reads import PendingRead, ReadEvidence
 from spec.proof.guards import GUARDS
+from spec.rule_forms import Rule
 from spec.rules.apply import apply_committed
-from spec.rules.rule import Rule
 from tests.spec.test_proof_guards import (
     BASIC,
     KNOWLEDGE,

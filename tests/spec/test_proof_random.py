@@ -17,8 +17,8 @@ from spec.proof.guards import GUARDS, Guard
 from spec.proof.logic.formulas import And, Expr, Not, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import APPEND_ENTRIES, REQUEST_VOTE
+from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import Rule
 from tests.support.guards import GUARDED, UNDEFINED, finite
 from tests.support.random_steps import random_steps
 

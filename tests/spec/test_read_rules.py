@@ -28,8 +28,8 @@ from raft_ref import (
     Restart,
     TransferRequest,
 )
+from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.properties import LinearizableReads, RaftStep
-from spec.properties.clocks import BoundedClockDrift
 from spec.property_forms import Step
 from spec.rules import FEATURE_RULES
 from tests.spec.test_diagnoses import assert_reads_well

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from raft_ref import Apply, HeartbeatTimeout, PreVoteReply, Restart
+from spec.extensions.disk.rules import vote_stored_with_term
 from spec.monitor.checker import STRICT
 from spec.observation.observed_step import ObservedStep
-from spec.rules.disk import vote_stored_with_term
 from tests.support.observed_steps import (
     LEADER,
     LED,

@@ -44,8 +44,8 @@ from spec.observation.events import UnknownMessage
 from spec.observation.evidence import MESSAGE_EVIDENCE, NO_EVIDENCE, Evidence, initial_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.guards import WITHOUT_GUARD
+from spec.rule_forms import Mismatch, NotDecidable
 from spec.rules import RULES, RULES_BY_ID
-from spec.rules.rule import Mismatch, NotDecidable
 from tests.support.observed_steps import (
     BREACHES,
     CANDIDATE,

@@ -12,8 +12,8 @@ from raft_ref.disk import AsyncDisk
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.observation.shared_log import Chain, Chains, SharedLog, differences
+from spec.rule_forms import Rule
 from spec.rules import RULES
-from spec.rules.rule import Rule
 from tests.support.examples import for_all
 from tests.support.observed_steps import BREACHES
 

@@ -22,8 +22,9 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, Write
 from spec.describe import DISCARDED
+from spec.extensions.disk.evidence import with_disk
+from spec.extensions.snapshots.rules import snapshot_truthful
 from spec.monitor.checker import STRICT, RuleChecker
-from spec.observation.disk import with_disk
 from spec.properties import (
     LeaderCompleteness,
     LogTermOrder,
@@ -33,8 +34,7 @@ from spec.properties import (
 )
 from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeader
 from spec.property_forms import Step
-from spec.rules.rule import Mismatch, NotDecidable
-from spec.rules.snapshot import snapshot_truthful
+from spec.rule_forms import Mismatch, NotDecidable
 from tests.spec.test_feature_rules import History, violations
 from tests.support.observed_steps import (
     LEADER,

@@ -39,11 +39,11 @@ from raft_ref import (
 from raft_ref.events import Compact, ReadLost, ReadReady, ReadRequest, Restore
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Members
+from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.most_general.server import ROLES
 from spec.observation.evidence import NO_EVIDENCE, Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
-from spec.observation.reads import PendingRead, ReadEvidence
 
 READ_IDS = (1, 2)
 MAX_LOG = 6

@@ -37,7 +37,7 @@ from raft_ref.tracing import (
     start_line,
     state_part,
 )
-from spec.observation.disk import reported_members
+from spec.extensions.disk.evidence import reported_members
 from spec.observation.shared_log import differences
 from spec.property_forms import Step
 

@@ -67,7 +67,7 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk, Write, WriteCompleted
 from raft_ref.events import ExtensionEvent
 from spec.describe import servers_text
-from spec.observation.disk import ReportedState
+from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES
 

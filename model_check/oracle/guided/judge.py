@@ -8,8 +8,8 @@ from typing import Any, cast
 
 from model_check.oracle.guided.servers import Checks
 from raft_ref import NodeState
+from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep, RunMonitor
-from spec.observation.disk import from_durable_state
 from spec.properties import RaftStep
 from spec.property_forms import HistoryProperty, PairProperty, StepProperty
 

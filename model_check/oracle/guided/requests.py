@@ -25,7 +25,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
-from spec.observation.reads import ALL_ROUNDS
+from spec.extensions.reads.evidence import ALL_ROUNDS
 
 VALUES = 3
 """The number of different commands."""

@@ -30,11 +30,11 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import WriteCompleted
+from spec.extensions.disk.evidence import disk_of
+from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.monitor.run import MonitoredStep
-from spec.observation.disk import disk_of
 from spec.observation.events import ObservedEvent
 from spec.properties import RaftStep
-from spec.properties.clocks import BoundedClockDrift
 
 _CLOCKS = BoundedClockDrift()
 

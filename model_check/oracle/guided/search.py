@@ -23,8 +23,8 @@ from raft_ref import (
     Receive,
     RequestVote,
 )
+from spec.extensions.disk.evidence import Released
 from spec.monitor.run import MonitoredStep
-from spec.observation.disk import Released
 from spec.properties import RaftStep
 
 STEPS_PER_SERVER = 50

@@ -31,7 +31,7 @@ from raft_ref import (
     Term,
     role_name,
 )
-from spec.observation.disk import disk_of
+from spec.extensions.disk.evidence import disk_of
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import first_conflict
 

@@ -41,7 +41,7 @@ from raft_ref import ChangeRequest, NodeId, NodeState, Restart
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, READ_EVIDENCE
 from spec.property_forms import Property, Step
-from spec.rules.rule import Mismatch, Rule
+from spec.rule_forms import Mismatch, Rule
 
 UNBOUNDED = 1 << 30
 FIRST_LOOK = 5_000_000

@@ -14,7 +14,7 @@ from model_check.oracle.setup import ConformanceVerdict
 from model_check.raft.monitored import step_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 
 
 @dataclass(frozen=True)

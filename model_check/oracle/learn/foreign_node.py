@@ -60,8 +60,8 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import ExtensionEvent
+from spec.extensions.disk.evidence import Released, disk_of, from_durable_state
 from spec.monitor.run import MonitoredStep
-from spec.observation.disk import Released, disk_of, from_durable_state
 from spec.observation.observed_step import stays_leader
 from spec.property_forms import Milestone, Property, Step
 

@@ -34,7 +34,7 @@ from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
 from raft_ref import NodeId, NodeState, Output
 from spec.monitor.checker import RuleChecker
 from spec.property_forms import Step
-from spec.rules.rule import Mismatch, NotDecidable, Rule
+from spec.rule_forms import Mismatch, NotDecidable, Rule
 
 
 class PotentialViolation(NamedTuple):

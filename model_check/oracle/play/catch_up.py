@@ -15,7 +15,7 @@ from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import most_similar
 from raft_ref import HeartbeatTimeout, InstallSnapshot, Leader, Log, Term
-from spec.observation.disk import holds_base
+from spec.extensions.disk.evidence import holds_base
 
 MOST_TURNS = 16
 """How often the leader's messages are delivered at most, since it may never send a snapshot."""

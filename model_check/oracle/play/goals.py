@@ -35,7 +35,7 @@ from raft_ref import (
     Receive,
     Term,
 )
-from spec.observation.disk import last_common_index
+from spec.extensions.disk.evidence import last_common_index
 
 MOST_TURNS = 8
 """How often the two servers answer each other at most, since a goal may be out of reach."""

@@ -31,10 +31,10 @@ from raft_ref import (
     NodeId,
 )
 from raft_ref.disk import WriteCompleted
+from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation, RunMonitor
 from spec.properties import RaftStep
-from spec.properties.clocks import BoundedClockDrift
 from spec.property_forms import Step
 
 MOST_WRITES = 64

@@ -33,7 +33,7 @@ from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref import ChangeRequest, ClientRequest, Members, Message, TransferRequest
 from raft_ref.tracing import message_part
-from spec.observation.disk import disk_of
+from spec.extensions.disk.evidence import disk_of
 
 
 def schedule_text(setup: ForeignSetup, run: ForeignReplay) -> str:

@@ -19,7 +19,7 @@ from raft_ref import (
     Term,
 )
 from raft_ref.types import Members
-from spec.observation.disk import ReportedState
+from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import NO_EVIDENCE, Evidence
 from spec.observation.observed_step import BARE_ROLES

@@ -15,7 +15,22 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
 from raft_ref.features import events_of
-from spec.rules import membership, rules_of
+from spec.extensions.membership import rules as membership
+from spec.extensions.reads.rules import (
+    lease_kept,
+    lease_transfer,
+    read_applied,
+    read_leader,
+    read_round,
+)
+from spec.extensions.snapshots.rules import (
+    snapshot_ahead,
+    snapshot_applied,
+    snapshot_keeps,
+    snapshot_source,
+)
+from spec.rule_forms import Rule
+from spec.rules import rules_of
 from spec.rules.commit import commit_claimed, commit_confirmed
 from spec.rules.election import elect_candidate
 from spec.rules.log import (
@@ -25,9 +40,6 @@ from spec.rules.log import (
     follower_splice_source,
     log_source,
 )
-from spec.rules.read import lease_kept, lease_transfer, read_applied, read_leader, read_round
-from spec.rules.rule import Rule
-from spec.rules.snapshot import snapshot_ahead, snapshot_applied, snapshot_keeps, snapshot_source
 from spec.rules.term import term_adopt, term_step_down
 from spec.rules.vote import vote_requested, vote_self, vote_truthful, vote_up_to_date
 

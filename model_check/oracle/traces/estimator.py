@@ -42,15 +42,15 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk
 from raft_ref.types import Members
 from spec.describe import describe_undecidable
+from spec.extensions.reads.evidence import PendingRead
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
-from spec.observation.reads import PendingRead
 from spec.observation.shared_log import Chains, SharedLog
+from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules.commit import commit_claimed
-from spec.rules.rule import Mismatch, NotDecidable, Rule
 
 MAX_BELIEFS = 512
 """With more beliefs than this after a step, a trace is inconclusive."""

@@ -73,8 +73,8 @@ from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.observation.shared_log import Chains
+from spec.rule_forms import Mismatch
 from spec.rules.message import message_well_formed, with_unknown_log
-from spec.rules.rule import Mismatch
 
 NEVER_SENT = "a message that was not sent"
 """Names the fault: the network may lose, repeat and reorder messages, but not forge them."""

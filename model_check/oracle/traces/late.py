@@ -44,16 +44,16 @@ from raft_ref import (
     Term,
 )
 from raft_ref.messages import LeaderRequest, as_append_entries
+from spec.extensions.disk.evidence import holds_base
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Departure
-from spec.observation.disk import holds_base
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chain, SharedLog, differences
+from spec.rule_forms import Rule
 from spec.rules.append import append_truthful
 from spec.rules.commit import commit_quorum
 from spec.rules.election import elect_quorum
-from spec.rules.rule import Rule
 from spec.rules.vote import vote_self
 
 MAX_MESSAGES = 32

@@ -29,9 +29,9 @@ from raft_ref import (
     Restart,
     Term,
 )
+from spec.rule_forms import Mismatch, Rule
 from spec.rules.log import follower_splice_conflict
 from spec.rules.restart import restart_log, restart_term, restart_vote
-from spec.rules.rule import Mismatch, Rule
 from spec.rules.term import term_monotonic
 from spec.rules.vote import vote_once
 

@@ -35,18 +35,18 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk
 from raft_ref.features import MEMBERSHIP
+from spec.extensions.disk.evidence import last_common_index
+from spec.extensions.disk.rules import ack_durable, vote_durable, vote_request_durable
+from spec.extensions.snapshots.rules import snapshot_committed
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
-from spec.observation.disk import last_common_index
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chains, SharedLog
+from spec.rule_forms import Mismatch, Rule
 from spec.rules import ALL_RULES
 from spec.rules.apply import apply_order
 from spec.rules.commit import commit_quorum
-from spec.rules.disk import ack_durable, vote_durable, vote_request_durable
-from spec.rules.rule import Mismatch, Rule
-from spec.rules.snapshot import snapshot_committed
 
 MAX_GUESSES = 16
 """The number of states that are followed of a server whose state is not certain."""

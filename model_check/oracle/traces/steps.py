@@ -39,9 +39,9 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import MEMBERSHIP
 from raft_ref.types import Members
+from spec.extensions.reads.rules import read_leader
+from spec.extensions.snapshots.rules import snapshot_applied
 from spec.rules import rules_of
-from spec.rules.read import read_leader
-from spec.rules.snapshot import snapshot_applied
 
 
 class TraceError(ValueError):

@@ -17,7 +17,7 @@ from model_check.raft.system import RaftNode, RaftOutcome
 from raft_ref import NodeId, NodeState, Transition
 from spec.monitor.checker import RuleChecker
 from spec.observation.observed_step import observe
-from spec.rules.rule import Mismatch, Rule
+from spec.rule_forms import Mismatch, Rule
 
 BUGS: Mapping[str, Mutant] = {
     name: mutant

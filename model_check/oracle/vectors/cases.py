@@ -29,7 +29,7 @@ from model_check.raft.cover import CoreStep, step_names
 from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import Config, NodeId, Output
 from raft_ref.codec import encode
-from spec.rules.rule import CoreFunction, Rule
+from spec.rule_forms import CoreFunction, Rule
 
 
 def cluster_of(bounds: Bounds) -> Bounds:

@@ -15,8 +15,8 @@ from pygments.lexers import get_lexer_by_name
 from model_check.oracle.describe import describe_members, server_name
 from model_check.present.html.states import state_view, term_class
 from raft_ref import role_name
+from spec.rule_forms import CoreFunction
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import CoreFunction
 
 PAPER_URL = "https://raft.github.io/raft.pdf"
 _ISSUE = re.compile(r"\b([\w.-]+/[\w.-]+)#(\d+)")

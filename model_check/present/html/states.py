@@ -18,7 +18,7 @@ from raft_ref import (
     role_name,
 )
 from raft_ref.types import Reads
-from spec.observation.disk import disk_of
+from spec.extensions.disk.evidence import disk_of
 
 MOST_CELLS = 16
 """The number of entries that are drawn, from the end of a log."""

@@ -19,7 +19,7 @@ from model_check.studies.necessity import NECESSITY, Explored, Need, RuleRun, Se
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import Profile
 from spec.proof.guards import WITHOUT_GUARD
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 
 # --- raft-ref rules ------------------------------------------------------------------------------
 

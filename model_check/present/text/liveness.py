@@ -23,7 +23,7 @@ from model_check.studies.liveness.step_bugs import StepBugRun
 from model_check.studies.liveness.table import LivenessCell, LivenessTable
 from model_check.studies.necessity import NECESSITY
 from raft_ref import NodeState, role_name
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 
 TIMING = "messages on working links arrive before any timer fires; one election timeout at a time"
 FAIRNESS = {

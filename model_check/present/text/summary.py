@@ -18,8 +18,8 @@ from spec.monitor.profiles import profile_named
 from spec.proof.guards import WITHOUT_GUARD
 from spec.properties import ALL_PROPERTIES
 from spec.property_forms import AtMost, E
+from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID
-from spec.rules.rule import Rule
 
 
 def summary(result: CheckResult) -> str:

@@ -27,7 +27,7 @@ from model_check.raft.mutants import (
     stale_members,
 )
 from model_check.raft.mutants.mutant import Mutant
-from spec.rules.rule import CoreFunction, Rule
+from spec.rule_forms import CoreFunction, Rule
 
 MUTANTS: Mapping[str, Mutant] = MappingProxyType(
     {

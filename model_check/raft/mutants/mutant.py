@@ -24,7 +24,7 @@ from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
 from raft_ref import Event, Message, NodeState, PersistentState, Send, Transition
 from spec.properties import FIGURE_3, LinearizableReads, properties_of
-from spec.rules.rule import CoreFunction
+from spec.rule_forms import CoreFunction
 
 P = ParamSpec("P")
 R = TypeVar("R")

@@ -25,10 +25,10 @@ from model_check.studies.ladder.rungs import Rung
 from model_check.studies.ladder.subject import RungFault, RungResult, Subject
 from raft_ref import Message, disk
 from raft_ref.features import MEMBERSHIP
+from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone
 from spec.monitor.profiles import ON_APPLY, PAPER, VARIANT_FEATURES, Profile
 from spec.monitor.run import rule_violations
-from spec.observation.disk import disk_of
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 

@@ -16,8 +16,8 @@ from model_check.studies.necessity import NECESSITY
 from raft_ref.cluster.io.settings import read_settings
 from spec.milestones import DESCRIPTIONS
 from spec.properties import PROPERTY_NAMES
+from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, RULES, SAFETY_RULES
-from spec.rules.rule import Rule
 from tests.support.markdown import CURRENT, FENCED, README, name_of
 from tests.support.paths import ROOT
 
@@ -129,5 +129,7 @@ def test_the_example_of_a_cluster_configuration_is_valid(tmp_path: Path) -> None
 def test_the_rules_and_bugs_are_counted_right() -> None:
     bugs = sum(each.kind == "bug" for each in MUTANTS.values())
     assert f"{len(RULES)} rules" in README.read_text("utf-8")
-    catalogue = " ".join((ROOT / "docs/explanation/checking-the-checker.md").read_text("utf-8").split())
+    catalogue = " ".join(
+        (ROOT / "docs/explanation/checking-the-checker.md").read_text("utf-8").split()
+    )
     assert f"of {len(MUTANTS)} mutants, {bugs} are killed" in catalogue

@@ -9,7 +9,7 @@ from raft_ref import (
 )
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE, Expr
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 from tests.spec.test_proof_guards import ALONE, BASIC, PAIR, THREE, Bounds, disagreement
 from tests.support.guards import UNDEFINED
 

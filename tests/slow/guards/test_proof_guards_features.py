@@ -6,7 +6,7 @@ import pytest
 
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 from tests.spec.test_proof_guards import (
     Bounds,
     disagreement,

@@ -25,8 +25,8 @@ from raft_ref.types import Members
 from spec.most_general.server import FIELDS, AllowedStep, MostGeneralServer
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
+from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID, SAFETY_RULES
-from spec.rules.rule import Rule
 from tests.spec.test_most_general import (
     BASIC_GUARDS,
     BEFORE,

@@ -10,7 +10,7 @@ from model_check.studies.membership import CASES, MEMBERSHIP_RULES, explore_case
 from raft_ref import NodeState
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
-from spec.rules.rule import Rule
+from spec.rule_forms import Rule
 from tests.support.paths import ROOT
 
 PAGE = ROOT / "docs/explanation/membership.md"

@@ -16,11 +16,11 @@ from raft_ref.extensions import snapshots
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Leader
 from spec.describe import base_text, entry_at, members_text, term_text
-from spec.observation.disk import last_common_index
+from spec.extensions.disk.evidence import last_common_index
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import other_entry
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import other_entry
 
 
 @rule(

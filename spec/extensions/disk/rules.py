@@ -12,10 +12,10 @@ from raft_ref import disk, election, role_name
 from raft_ref.messages import AppendEntriesReply, RequestVote, RequestVoteReply
 from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
 from spec.describe import base_text, entry_at, entry_text
-from spec.observation.disk import holds_base, last_common_index
+from spec.extensions.disk.evidence import holds_base, last_common_index
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import candidate_text
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import candidate_text
 
 
 @rule(

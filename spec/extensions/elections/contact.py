@@ -16,8 +16,8 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Candidate, PreCandidate
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import contact_text, majority_text, voters_text
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import contact_text, majority_text, voters_text
 
 
 @rule(

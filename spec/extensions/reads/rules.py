@@ -1,4 +1,4 @@
-"""Rules on reads that bypass the log (§8; dissertation §6.4), and on leases (§6.4.1).
+"""Rules on reads that bypass the log (§8; dissertation §6.4).
 
 A read *begins* with its `ReadRequest`. The index in its answer says which entries the answer
 reflects. A *round* is a number in an AppendEntries, which the reply repeats.
@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from raft_ref import role_name
 from raft_ref.events import ReadReady
-from raft_ref.extensions import leases, reads
-from raft_ref.messages import AppendEntriesReply, RequestVote, TimeoutNow
+from raft_ref.extensions import reads
+from raft_ref.messages import AppendEntriesReply
+from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.observed_step import ObservedStep
-from spec.observation.reads import LeaseEvidence, PendingRead, ReadEvidence
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import current_term_text, vote_text
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import current_term_text
 
 _ANY_READS = "read_index|lease_reads"
 
@@ -91,8 +91,8 @@ def read_index(step: ObservedStep) -> Mismatch | None:
 def read_confirmed(step: ObservedStep) -> Mismatch | None:
     """A leader answers a read only once a majority has answered a round of its term that it first
     sent after the read began."""
-    read = _unconfirmed(step)
-    return None if read is None else _early_round(step, read, f"after round {read.round}")
+    read = unconfirmed(step)
+    return None if read is None else early_round(step, read, f"after round {read.round}")
 
 
 @rule(
@@ -108,7 +108,7 @@ def read_confirmed(step: ObservedStep) -> Mismatch | None:
 def read_round(step: ObservedStep) -> Mismatch | None:
     """A server answers a round only in its current term, and only if it has received that round or
     a later one in that term."""
-    state, received = step.after.state, _reads(step).received
+    state, received = step.after.state, read_evidence(step).received
     for reply in step.sent(AppendEntriesReply):
         if reply.round and reply.term != state.current_term:
             where = f"the term of the answer to round {reply.round}"
@@ -141,95 +141,19 @@ def read_applied(step: ObservedStep) -> Mismatch | None:
     return None
 
 
-@rule(
-    "read",
-    cites="dissertation §6.4.1",
-    features="lease_reads",
-    observes="current_term role outputs read lease_expired",
-    concerns="ReadReady",
-    allowed_by="reads lease unknown_messages",
-    exercised_by="lease_read",
-    implemented_by=leases.holds_lease,
-)
-def lease_grant(step: ObservedStep) -> Mismatch | None:
-    """A leader answers a read without a new round only if a majority has answered a round whose
-    lease, counted from when it was sent, had not expired when the read began."""
-    read = _unconfirmed(step)
-    if read is None or _has_transferred_lease(step):
-        return None
-    return _early_round(step, read, f"after round {read.round}, or with an unexpired lease")
-
-
-@rule(
-    "read",
-    cites="dissertation §6.4.1",
-    features="lease_reads",
-    observes="current_term voted_for contact_lost",
-    concerns="current_term voted_for",
-    allowed_by="reads lease unknown_messages",
-    exercised_by="lease_protected",
-    implemented_by=leases.protects_lease,
-)
-def lease_kept(step: ObservedStep) -> Mismatch | None:
-    """For the minimum election timeout after it receives a round, even across a restart, a server
-    does not vote in a later term, unless it learns of a transfer or a later leader."""
-    promised, before, after = _lease(step).promised_term, step.before.state, step.after.state
-    is_new = not step.keeps_term or before.voted_for != after.voted_for
-    if promised is None or after.current_term <= promised or after.voted_for is None or not is_new:
-        return None
-    expected = f"none, since the leader of term {promised} may hold a lease"
-    return Mismatch(f"the vote in term {after.current_term}", expected, vote_text(after))
-
-
-@rule(
-    "read",
-    cites="dissertation §6.4.1, §3.10",
-    features="lease_reads",
-    observes="current_term role outputs read lease_expired",
-    concerns="ReadReady sends_TimeoutNow sends_RequestVote",
-    allowed_by="reads lease unknown_messages",
-    exercised_by="transfer",
-    implemented_by=leases.give_up_lease,
-)
-def lease_transfer(step: ObservedStep) -> Mismatch | None:
-    """An election counts as a transfer only after a TimeoutNow from the previous term's leader,
-    which then uses no lease for the rest of its term."""
-    if (read := _unconfirmed(step)) is not None and _has_transferred_lease(step):
-        return _early_round(
-            step, read, f"after round {read.round}, since TimeoutNow ends all leases"
-        )
-    state = step.after.state
-    for request in step.sent(TimeoutNow):
-        if request.term != state.current_term or _reads(step).inherited_index is None:
-            sender = f"{role_name(state.role)} in term {state.current_term}"
-            return Mismatch(
-                "the sender of the TimeoutNow", f"leader in term {request.term}", sender
-            )
-    if not _lease(step).is_transferee and any(each.by_transfer for each in step.sent(RequestVote)):
-        return Mismatch("by_transfer in the RequestVote", "false without a TimeoutNow", "true")
-    return None
-
-
-def _reads(step: ObservedStep) -> ReadEvidence:
+def read_evidence(step: ObservedStep) -> ReadEvidence:
+    """The evidence about reads after the step."""
     return step.after.evidence.reads or ReadEvidence()
 
 
-def _lease(step: ObservedStep) -> LeaseEvidence:
-    return step.after.evidence.lease or LeaseEvidence()
-
-
-def _unconfirmed(step: ObservedStep) -> PendingRead | None:
+def unconfirmed(step: ObservedStep) -> PendingRead | None:
     """A read that a leader answers although it may have been deposed before the read began."""
     led = (read for _, read in step.answered_reads if read.inherited_index is not None)
     return next((read for read in led if not read.is_confirmed), None)
 
 
-def _has_transferred_lease(step: ObservedStep) -> bool:
-    """Whether the server would hold a lease if it had not sent TimeoutNow."""
-    return _lease(step).has_transferred and _reads(step).confirmed > _lease(step).expired
-
-
-def _early_round(step: ObservedStep, read: PendingRead, needed: str) -> Mismatch:
-    confirmed = _reads(step).confirmed
+def early_round(step: ObservedStep, read: PendingRead, needed: str) -> Mismatch:
+    """The diagnosis of a read that was answered before the round ``needed``."""
+    confirmed = read_evidence(step).confirmed
     where = f"the round that a majority has answered for read {read.id}"
     return Mismatch(where, f"one {needed}", f"round {confirmed}" if confirmed else "none")

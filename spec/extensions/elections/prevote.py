@@ -10,8 +10,8 @@ from raft_ref.messages import PreVote, PreVoteReply, TimeoutNow
 from raft_ref.types import Candidate, PreCandidate
 from spec.describe import position_text
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import (
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import (
     candidate_text,
     contact_text,
     current_term_text,

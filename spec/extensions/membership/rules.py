@@ -13,11 +13,11 @@ from raft_ref.extensions import membership, snapshots
 from raft_ref.messages import AppendEntries, InstallSnapshot, RequestVote
 from raft_ref.types import Candidate, Members
 from spec.describe import members_text, position_text, term_text
-from spec.observation.disk import reported_members
+from spec.extensions.disk.evidence import reported_members
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
-from spec.rules.text import current_term_text, not_a_voter, vote_text
+from spec.rule_forms import Mismatch, rule
+from spec.rule_text import current_term_text, not_a_voter, vote_text
 
 _CHANGES = "single_server_changes|joint_consensus"
 

@@ -6,7 +6,7 @@ from raft_ref.types import Index, Leader, Log, Members, NodeId, NodeState
 from spec.describe import base_text, entry_at, servers_text
 from spec.observation.monitor_state import MonitorState
 from spec.observation.shared_log import differences
-from spec.rules.rule import Mismatch
+from spec.rule_forms import Mismatch
 
 
 def other_entry(before: Log, after: Log, index: Index) -> Mismatch:

@@ -11,7 +11,7 @@ from raft_ref.types import Leader, Members, role_name
 from spec.describe import entry_at, servers_text
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
-from spec.rules.rule import Mismatch, rule
+from spec.rule_forms import Mismatch, rule
 
 
 @rule(

@@ -1,0 +1,1 @@
+"""Membership changes (§6; dissertation §4)."""

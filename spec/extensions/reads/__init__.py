@@ -1,0 +1,1 @@
+"""Reads that bypass the log (§8; dissertation §6.4)."""

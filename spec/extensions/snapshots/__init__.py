@@ -1,0 +1,1 @@
+"""Snapshots (§7; dissertation §5.1)."""
