@@ -39,8 +39,8 @@ from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import write_schedule
+from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance, conform
-from model_check.oracle.learn.finding import Finding
 from model_check.oracle.learn.table_file import TableError
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind

@@ -308,5 +308,24 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
-    "model_check.oracle.learn.table": "model_check.oracle.learn.table_file: TABLE_VERSION",
+    "model_check.oracle.learn.confirm": "model_check.oracle.foreign.confirm",
+    "model_check.oracle.learn.finding": "model_check.oracle.foreign.finding",
+    "model_check.oracle.learn.difference": "model_check.oracle.foreign.difference",
+    "model_check.oracle.play.live_servers": "model_check.oracle.foreign.live_servers",
+    "model_check.oracle.play.walks": "model_check.oracle.play.generators.walks",
+    "model_check.oracle.play.partitions": "model_check.oracle.play.generators.partitions",
+    "model_check.oracle.play.elections": "model_check.oracle.play.generators.elections",
+    "model_check.oracle.play.snapshots": "model_check.oracle.play.generators.snapshots",
+    "model_check.oracle.play.reads": "model_check.oracle.play.generators.reads",
+    "model_check.oracle.play.membership": "model_check.oracle.play.generators.membership",
+    "model_check.oracle.learn.foreign_node": (
+        "model_check.oracle.foreign.servers: ForeignMilestone ForeignMonitor ForeignSystem "
+        "foreign_system",
+        "model_check.oracle.foreign.step: in_core_terms",
+    ),
+    "model_check.oracle.learn.table": (
+        "model_check.oracle.learn.table_file: TABLE_VERSION",
+        "model_check.oracle.foreign.step: LearntStep=ForeignStep learnt_from=step_in_outcome "
+        "kind_of_failure",
+    ),
 }

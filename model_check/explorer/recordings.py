@@ -37,8 +37,8 @@ from model_check.oracle.adapter.schedule import (
     parse_schedule,
     write_schedule,
 )
-from model_check.oracle.learn.foreign_node import outcome_of
-from model_check.oracle.learn.table import LearntStep, LocalEvent, learnt_from
+from model_check.oracle.foreign.step import ForeignStep, outcome_of, step_in_outcome
+from model_check.oracle.learn.table import LocalEvent
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.raft.check import Setup
@@ -96,7 +96,7 @@ def finding_files() -> dict[str, Path]:
 def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignReplay) -> bytes:
     """The recording of a run of the implementation ``name``."""
 
-    def recorded(step: LearntStep) -> FindingStep:
+    def recorded(step: ForeignStep) -> FindingStep:
         return FindingStep(
             step.state.persistent,
             role_name(step.state.role),
@@ -115,8 +115,12 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
         setup.profile.name,
         sorted(hidden),
         msgspec.Raw(write_schedule(schedule_of(setup, run)).strip()),
-        [recorded(LearntStep(state)) for state in run.initial],
-        [recorded(learnt_from(each.outcome)) for each in run.moments if each.outcome is not None],
+        [recorded(ForeignStep(state)) for state in run.initial],
+        [
+            recorded(step_in_outcome(each.outcome))
+            for each in run.moments
+            if each.outcome is not None
+        ],
         sorted(setup.features),
     )
     return msgspec.json.format(msgspec.json.encode(recording), indent=0) + b"\n"
@@ -191,12 +195,12 @@ class _RecordedNode(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMess
         return isinstance(event, Restart)
 
 
-def _learnt(step: FindingStep, number: int) -> LearntStep:
+def _learnt(step: FindingStep, number: int) -> ForeignStep:
     """States may differ where nobody can see it, so each has the number of its step."""
     role = BARE_ROLES[step.role]
     state = ObservedState(
         step.persistent, role, step.commit_index, fingerprint=str(number), reads=step.reads
     )
-    return LearntStep(
+    return ForeignStep(
         state, step.messages, step.applied, step.redirect, step.restored, step.answers
     )

@@ -20,7 +20,7 @@ from model_check.kernel.monitor import TOTALITY, Memory, Violation
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import State, StepTarget
 from model_check.oracle.describe import AnyMessage, describe_action
-from model_check.oracle.learn.foreign_node import in_core_terms
+from model_check.oracle.foreign.step import in_core_terms
 from model_check.raft.monitored import step_of
 from raft_ref import NodeId, NodeState
 from spec.monitor.run import MonitoredStep, RunMonitor

@@ -12,7 +12,8 @@ from model_check.kernel.monitor import Memory
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignOutcome, ObservedState
-from model_check.oracle.learn.foreign_node import ForeignNode, foreign_system
+from model_check.oracle.foreign.servers import foreign_system
+from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup, judgeable
 from model_check.raft.bounds import Bounds

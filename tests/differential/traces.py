@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, cast
 from hypothesis import strategies as st
 
 from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.play.partitions import PartitionedRun
+from model_check.oracle.play.generators.partitions import PartitionedRun
 from model_check.oracle.play.player import Played, Player
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.traces.verdict import TraceVerdict

@@ -6,7 +6,8 @@ from pathlib import Path
 
 from tests.support.paths import ROOT
 
-_CONFIRMING = ("confirm", "escalation", "finding", "potential_violations", "replay", "witness")
+_FINDINGS = ("confirm", "finding", "result")
+_CONFIRMING = ("escalation", "potential_violations", "replay", "witness")
 
 _OWNERS: dict[str, str | None] = {
     "model_check/kernel": "kernel",
@@ -30,6 +31,8 @@ _OWNERS: dict[str, str | None] = {
     "spec/most_general": "most_general",
     "model_check/raft/most_general.py": "most_general",
     "model_check/oracle": "playing",
+    "model_check/oracle/foreign": "learning",
+    **{f"model_check/oracle/foreign/{name}.py": "confirming" for name in _FINDINGS},
     "model_check/oracle/learn": "learning",
     **{f"model_check/oracle/learn/{name}.py": "confirming" for name in _CONFIRMING},
     "model_check/oracle/adapter": "protocol",

@@ -19,7 +19,7 @@ from model_check.oracle.adapter.protocol import (
     InitOk,
     StatePart,
 )
-from model_check.oracle.learn.foreign_node import ForeignServers
+from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.learn.table import Table
 from raft_ref import ElectionTimeout, PreVote, RequestVote, TransferRequest
 from raft_ref.tracing import kind_name

@@ -25,7 +25,7 @@ from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.learn.replay import replay_schedule
 from model_check.oracle.learn.table import Table
-from model_check.oracle.play.membership import random_members
+from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import schedule_text

@@ -18,10 +18,10 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign, shortened
+from model_check.oracle.play.generators.walks import BATCH, LENGTH, random_walks
 from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.similarity import most_similar
-from model_check.oracle.play.walks import BATCH, LENGTH, random_walks
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.vectors.bugs import BUGS
 from model_check.present.json.conform import campaign_report

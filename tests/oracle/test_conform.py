@@ -18,10 +18,11 @@ from model_check.oracle.adapter import process
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignMessage, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
+from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn import confirm
-from model_check.oracle.learn.difference import difference
 from model_check.oracle.learn.exploration import Conformance, conform
-from model_check.oracle.learn.table import LearntStep, TableError
+from model_check.oracle.learn.table import TableError
 from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import conform_report
 from model_check.present.json.report import Report, as_json
@@ -203,7 +204,7 @@ MESSAGE = ForeignMessage(1, 2, "hello", '{"is": true}', "p")
     ("now", "words"),
     [
         (
-            LearntStep(
+            ForeignStep(
                 replace(
                     STATE, persistent=PersistentState(log=Log((Entry(1, "v1"), Entry(2, "v2"))))
                 )
@@ -212,15 +213,15 @@ MESSAGE = ForeignMessage(1, 2, "hello", '{"is": true}', "p")
             '{"to": 2, "kind": "hello", "fields": {"is": true}, "payload": "p"}',
         ),
         (
-            LearntStep(STATE, (replace(MESSAGE, fields='{"is": 1}'),)),
+            ForeignStep(STATE, (replace(MESSAGE, fields='{"is": 1}'),)),
             "messages[0].fields.is: 1, before: true",
         ),
         (
-            LearntStep(replace(STATE, fingerprint="x" * 90 + "y"), (MESSAGE,)),
+            ForeignStep(replace(STATE, fingerprint="x" * 90 + "y"), (MESSAGE,)),
             f'fingerprint: from character 71 on "{"x" * 20}y", before: "{"x" * 30}"',
         ),
         (
-            LearntStep(
+            ForeignStep(
                 replace(
                     STATE, role=Leader(IndexMap(), IndexMap()), persistent=PersistentState(1, 2)
                 )
@@ -230,8 +231,8 @@ MESSAGE = ForeignMessage(1, 2, "hello", '{"is": true}', "p")
         ),
     ],
 )
-def test_a_difference_is_described_by_the_paths_of_the_fields(now: LearntStep, words: str) -> None:
-    assert difference(LearntStep(STATE, (MESSAGE,)), now) == words
+def test_a_difference_is_described_by_the_paths_of_the_fields(now: ForeignStep, words: str) -> None:
+    assert difference(ForeignStep(STATE, (MESSAGE,)), now) == words
 
 
 def test_an_adapter_that_does_not_start_is_reported() -> None:

@@ -25,7 +25,8 @@ from model_check.oracle.adapter.protocol import (
     ResetOk,
     StatePart,
 )
-from model_check.oracle.learn.table import LearntStep, Table
+from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.learn.table import Table
 from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.raft.bounds import Bounds
@@ -148,7 +149,7 @@ def test_applied_entries_and_redirections_are_decoded() -> None:
 
 
 def test_a_reset_applies_nothing() -> None:
-    assert table("applied").read(1, reply_of(ResetOk)) == LearntStep(table().initial[0])
+    assert table("applied").read(1, reply_of(ResetOk)) == ForeignStep(table().initial[0])
 
 
 @pytest.mark.parametrize(

@@ -10,12 +10,11 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.oracle.adapter.observed import ForeignMessage, ObservedState, understood
+from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.learn.exploration import conform
-from model_check.oracle.learn.foreign_node import in_core_terms, outcome_of
-from model_check.oracle.learn.table import LearntStep
-from model_check.oracle.play.partitions import partitioned_runs
+from model_check.oracle.play.generators.partitions import partitioned_runs
+from model_check.oracle.play.generators.snapshots import snapshot_runs
 from model_check.oracle.play.player import Player
-from model_check.oracle.play.snapshots import snapshot_runs
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
@@ -97,7 +96,7 @@ def writing(stored: PersistentState, *waiting: ForeignMessage) -> ObservedState:
     return ObservedState(stored, disk=AsyncDisk(writes=(write,)), waiting=waiting)
 
 
-def broken_rules(before: ObservedState, learnt: LearntStep) -> list[str]:
+def broken_rules(before: ObservedState, learnt: ForeignStep) -> list[str]:
     outputs = outcome_of(before, HeartbeatTimeout(), learnt, 3).outputs
     step = in_core_terms(Step(1, before, HeartbeatTimeout(), learnt.state, outputs))
     return [rule.id for rule, _ in RunMonitor((before,) * 3).observe(step)]
@@ -106,8 +105,8 @@ def broken_rules(before: ObservedState, learnt: LearntStep) -> list[str]:
 def test_a_message_that_waits_may_be_dropped_but_not_copied() -> None:
     voted = PersistentState(1, 2)
     before = writing(voted, VOTE)
-    assert broken_rules(before, LearntStep(writing(voted))) == []
-    assert broken_rules(before, LearntStep(before, (VOTE,))) == ["VOTE-DURABLE"]
+    assert broken_rules(before, ForeignStep(writing(voted))) == []
+    assert broken_rules(before, ForeignStep(before, (VOTE,))) == ["VOTE-DURABLE"]
 
 
 @pytest.mark.parametrize(("term", "broken"), [(2, []), (1, ["ACK-DURABLE"])])
@@ -116,4 +115,4 @@ def test_a_write_may_lack_an_acknowledged_entry_only_in_a_later_term(
 ) -> None:
     stored = PersistentState(term)
     written = ObservedState(stored, disk=AsyncDisk(stored))
-    assert broken_rules(writing(stored, ACK), LearntStep(written, (ACK,))) == broken
+    assert broken_rules(writing(stored, ACK), ForeignStep(written, (ACK,))) == broken

@@ -14,9 +14,9 @@ from model_check.cli.main import run
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay, ObservedState
+from model_check.oracle.foreign.confirm import confirm as do_again
 from model_check.oracle.learn import exploration as exploring
 from model_check.oracle.learn import witness
-from model_check.oracle.learn.confirm import confirm as do_again
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner

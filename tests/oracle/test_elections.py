@@ -16,7 +16,7 @@ from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
-from model_check.oracle.play.elections import election_runs
+from model_check.oracle.play.generators.elections import election_runs
 from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test

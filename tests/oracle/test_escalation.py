@@ -9,9 +9,9 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.learn.escalation import escalation
 from model_check.oracle.learn.exploration import ForeignExploration
-from model_check.oracle.learn.foreign_node import ForeignSystem
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds

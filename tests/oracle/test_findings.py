@@ -11,9 +11,10 @@ from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import UNLIMITED
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import ForeignAction
-from model_check.oracle.learn.confirm import confirm
-from model_check.oracle.learn.finding import first_rule_violation
-from model_check.oracle.learn.foreign_node import ForeignNode, ScheduledNode, foreign_system
+from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.finding import first_rule_violation
+from model_check.oracle.foreign.servers import foreign_system
+from model_check.oracle.learn.foreign_node import ForeignNode, ScheduledNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import PotentialViolation
 from model_check.oracle.learn.witness import find_witness

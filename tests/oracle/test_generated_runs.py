@@ -12,9 +12,9 @@ import pytest
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
-from model_check.oracle.play.membership import membership_runs
-from model_check.oracle.play.partitions import partitioned_runs
-from model_check.oracle.play.snapshots import snapshot_runs
+from model_check.oracle.play.generators.membership import membership_runs
+from model_check.oracle.play.generators.partitions import partitioned_runs
+from model_check.oracle.play.generators.snapshots import snapshot_runs
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, RaftNode
 from spec.properties import RaftStep

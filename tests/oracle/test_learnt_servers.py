@@ -25,10 +25,10 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
 )
 from model_check.oracle.adapter.protocol import EventReply, ReadProgress
+from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.liveness import TimedAdapter
-from model_check.oracle.learn.table import LearntStep
 from model_check.raft.bounds import Bounds
 from raft_ref import (
     Compact,
@@ -200,16 +200,16 @@ def test_an_unknown_message_resets_the_timer_if_the_leader_of_the_term_sent_it(
 @pytest.mark.parametrize(
     ("on_timeout", "has_timer"),
     [
-        pytest.param(LearntStep(LEADER), True, id="ignores"),
-        pytest.param(LearntStep(LEADER, (heartbeat(2),)), True, id="sends-heartbeats"),
-        pytest.param(LearntStep(follower(2, 1)), True, id="steps-down"),
-        pytest.param(LearntStep(follower(2, 1), (sent("Poll", {}),)), False, id="campaigns"),
-        pytest.param(LearntStep(follower(3, 1)), False, id="raises-term"),
-        pytest.param(LearntStep(LEADER, failure="no such timer"), False, id="fails"),
+        pytest.param(ForeignStep(LEADER), True, id="ignores"),
+        pytest.param(ForeignStep(LEADER, (heartbeat(2),)), True, id="sends-heartbeats"),
+        pytest.param(ForeignStep(follower(2, 1)), True, id="steps-down"),
+        pytest.param(ForeignStep(follower(2, 1), (sent("Poll", {}),)), False, id="campaigns"),
+        pytest.param(ForeignStep(follower(3, 1)), False, id="raises-term"),
+        pytest.param(ForeignStep(LEADER, failure="no such timer"), False, id="fails"),
     ],
 )
 def test_a_leader_checks_its_quorum_on_an_election_timeout_unless_it_campaigns_or_fails(
-    learner: Learner, monkeypatch: pytest.MonkeyPatch, on_timeout: LearntStep, has_timer: bool
+    learner: Learner, monkeypatch: pytest.MonkeyPatch, on_timeout: ForeignStep, has_timer: bool
 ) -> None:
     monkeypatch.setattr(learner, "step", lambda _: on_timeout)
     servers = TimedAdapter(WITH_LEASES, learner)

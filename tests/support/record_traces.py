@@ -16,8 +16,8 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.play.generators.walks import random_walks
 from model_check.oracle.play.player import Player
-from model_check.oracle.play.walks import random_walks
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.monitored import step_of

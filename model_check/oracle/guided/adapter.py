@@ -21,12 +21,12 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import InitOk, ReadProgress
 from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.finding import Finding, first_rule_violation
+from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
-from model_check.oracle.learn.difference import difference
-from model_check.oracle.learn.finding import Finding, first_rule_violation
-from model_check.oracle.learn.foreign_node import in_core_terms, outcome_of
-from model_check.oracle.learn.table import LearntStep, Table
+from model_check.oracle.learn.table import Table
 from model_check.oracle.play.player import Played, Player
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
 from raft_ref import NodeId, NodeState
@@ -114,7 +114,7 @@ class AdapterServers(Servers[ForeignMessage]):
                 raise self._cluster.failed(
                     f"the servers are not deterministic: after a reset and the same events, server "
                     f"{node} is in another state: "
-                    f"{difference(LearntStep(expected), LearntStep(found))}",
+                    f"{difference(ForeignStep(expected), ForeignStep(found))}",
                     reply,
                 )
 

@@ -8,7 +8,7 @@ from random import Random
 
 from model_check.oracle.adapter.configurations import change_towards, last_members
 from model_check.oracle.adapter.observed import EnvironmentEvent
-from model_check.oracle.play.membership import random_members
+from model_check.oracle.play.generators.membership import random_members
 from raft_ref import (
     ChangeRequest,
     ClientRequest,

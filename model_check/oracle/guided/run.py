@@ -142,7 +142,7 @@ class Run(Generic[M]):
         yield RunMove(node, possible)
 
     def _nearest(self, node: NodeId, event: EnvironmentEvent) -> EnvironmentEvent | None:
-        """See `model_check.oracle.learn.foreign_node.can_occur`."""
+        """See `model_check.oracle.foreign.step.can_occur`."""
         state = self.states[node - 1]
         match event:
             case Compact(index):

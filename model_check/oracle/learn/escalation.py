@@ -24,7 +24,9 @@ from model_check.oracle.adapter.observed import (
     ForeignReplay,
     observed_event,
 )
-from model_check.oracle.learn.foreign_node import ForeignNode, foreign_system, in_core_terms
+from model_check.oracle.foreign.servers import foreign_system
+from model_check.oracle.foreign.step import in_core_terms
+from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import MonitoredForeignNode
 from model_check.oracle.learn.witness import Explore

@@ -21,10 +21,11 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
-from model_check.oracle.learn.confirm import confirm
+from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
 from model_check.oracle.learn.escalation import escalation
-from model_check.oracle.learn.finding import Finding, first_rule_violation, verdict_on
-from model_check.oracle.learn.foreign_node import ForeignNode, ForeignSystem, foreign_system
+from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import PotentialViolation, RuleCheck, check_rules
 from model_check.oracle.learn.table import Table

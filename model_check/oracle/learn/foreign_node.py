@@ -4,42 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from itertools import takewhile
 from math import inf
-from typing import TypeAlias, TypeVar, cast
 
 from model_check.kernel.actions import Action, Occur
-from model_check.kernel.monitor import Memory, PropertyMonitor
-from model_check.kernel.network import Network
-from model_check.kernel.node import Node, Outcome
-from model_check.kernel.system import System
+from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import (
-    EVENT_TYPES,
     Arrival,
-    EnvironmentEvent,
     ForeignEvent,
     ForeignMessage,
     ForeignOutcome,
-    ForeignOutput,
-    ForeignSend,
     ObservedState,
-    as_core_output,
-    leaving,
-    lost_reads,
-    observed_event,
-    require_begun_rounds,
     understood,
 )
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import AdapterProtocolError
+from model_check.oracle.foreign.servers import ForeignServers
+from model_check.oracle.foreign.step import can_occur, kind_of_failure, outcome_of
 from model_check.oracle.learn.learner import Learner
-from model_check.oracle.learn.table import LearntStep, LocalEvent, Table, kind_of_failure
-from model_check.oracle.setup import foreign_milestones
+from model_check.oracle.learn.table import LocalEvent
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Setup
 from model_check.raft.system import change_requests, environment_events
 from raft_ref import (
-    Apply,
     ChangeRequest,
     Compact,
     ContactLost,
@@ -48,62 +31,15 @@ from raft_ref import (
     Leader,
     LeaseExpired,
     NodeId,
-    NodeState,
-    NotLeader,
-    Output,
     QuorumCheck,
     ReadRequest,
     Restart,
-    Restore,
     TransferRequest,
     TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import ExtensionEvent
-from spec.extensions.disk.evidence import Released, disk_of, from_durable_state
-from spec.monitor.run import MonitoredStep
 from spec.observation.observed_step import stays_leader
-from spec.property_forms import Milestone, Property, Step
-
-ForeignSystem: TypeAlias = System[
-    ObservedState, ForeignEvent, ForeignOutput, ForeignMessage, object, Memory
-]
-ForeignMilestone: TypeAlias = Milestone[ObservedState, ForeignEvent, ForeignOutput]
-
-
-class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
-    """The servers behind an adapter; subclasses say how a step is taken."""
-
-    def __init__(self, table: Table) -> None:
-        self._initial = table.initial
-        provided = self._provided = table.init.provided
-        self._unsupported = tuple(kind for name, kind in _EVENTS.items() if name not in provided)
-
-    @property
-    def count(self) -> int:
-        return len(self._initial)
-
-    def initial(self, node: NodeId) -> ObservedState:
-        return self._initial[node - 1]
-
-    def supported(self, events: Iterable[EnvironmentEvent]) -> Iterator[EnvironmentEvent]:
-        """The events that the adapter can cause."""
-        return (event for event in events if not isinstance(event, self._unsupported))
-
-    def unsupported(self, event: EnvironmentEvent) -> str | None:
-        """The name of ``event`` if the adapter cannot cause it, else None."""
-        if not isinstance(event, self._unsupported):
-            return None
-        return next(name for name, kind in _EVENTS.items() if isinstance(event, kind))
-
-    def arrival(self, message: ForeignMessage) -> tuple[NodeId, ForeignEvent]:
-        return message.destination, Arrival(message)
-
-    def sender(self, message: ForeignMessage) -> NodeId:
-        return message.source
-
-    def is_restart(self, event: ForeignEvent) -> bool:
-        return isinstance(event, Restart)
 
 
 class ForeignNode(ForeignServers):
@@ -195,70 +131,6 @@ class ForeignNode(ForeignServers):
         self._learner.learn(steps)
 
 
-def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
-    """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
-    entry of the log compacted, only a leader's lease expire; and a read needs a free number.
-
-    With an asynchronous disk, a change must leave two voters: one alone may commit in memory.
-    """
-    if isinstance(event, ChangeRequest):
-        return state.disk is None or len(event.members.voters) > 1
-    if isinstance(event, Compact):
-        return state.log.snapshot_index < event.index <= state.log.last_index
-    if isinstance(event, ReadRequest):
-        return event.id not in state.reads.pending
-    if isinstance(event, LeaseExpired):
-        return (
-            isinstance(state.role, Leader)
-            and state.reads.expired < event.round <= state.reads.round
-        )
-    return state.outstanding_writes > 0 or not isinstance(event, WriteCompleted)
-
-
-def outcome_of(
-    before: ObservedState, event: ForeignEvent, learnt: LearntStep, servers: int
-) -> ForeignOutcome:
-    """The outcome of a step without failure, in a cluster of this many ``servers``.
-
-    A message to an address outside the cluster is an output, so it is checked, but the network does
-    not carry it.
-
-    Raises:
-        AdapterFailed: if the step answers or keeps a read that was not pending, or sends a round
-            that has not begun.
-    """
-    try:
-        require_begun_rounds(learnt.state, learnt.messages)
-        lost = lost_reads(before, event, learnt.state, learnt.answers)
-    except AdapterProtocolError as error:
-        raise AdapterFailed(str(error)) from None
-    carried = tuple(each for each in learnt.messages if each.destination <= servers)
-    redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
-    waited = () if isinstance(event, Restart) else before.waiting
-    sent = [ForeignSend(each, "released" if each in waited else "sent") for each in learnt.messages]
-    sent += [ForeignSend(each, "waiting") for each in learnt.state.waiting if each not in waited]
-    outputs: tuple[ForeignOutput, ...] = (
-        *sent,
-        *_to_state_machine(learnt),
-        *redirects,
-        *learnt.answers,
-        *lost,
-    )
-    return Outcome(learnt.state, outputs, carried)
-
-
-def _to_state_machine(learnt: LearntStep) -> tuple[Apply | Restore, ...]:
-    """The entries applied, with a restored snapshot before the first that it does not cover."""
-    applied, restored = learnt.applied, learnt.restored
-    if restored is None:
-        return applied
-    covered = [*takewhile(lambda each: each.index <= restored.index, applied)]
-    return (*covered, restored, *applied[len(covered) :])
-
-
-_EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
-
-
 class ScheduledNode(ForeignNode):
     """Servers that experience only the events of a schedule. Any failure counts as a violation."""
 
@@ -284,40 +156,3 @@ class ScheduledNode(ForeignNode):
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         outcome = super().step(node, state, event)
         return replace(outcome, failure=next(iter(self.failures.values()), None))
-
-
-class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
-    """Checks the properties and milestones of the core on foreign servers."""
-
-    def visible_step(
-        self, step: Step[ObservedState, ForeignEvent, ForeignOutput]
-    ) -> Step[ObservedState, ForeignEvent, ForeignOutput]:
-        """The step in the types of the core; a restart begins with what was durable."""
-        visible = from_durable_state(in_core_terms(step))
-        return cast("Step[ObservedState, ForeignEvent, ForeignOutput]", visible)
-
-
-_S = TypeVar("_S", bound=NodeState)
-
-
-def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
-    """A step of a foreign server in the types of the core, without messages of unknown kinds."""
-    outputs: list[Output | Released] = [*filter(None, map(as_core_output, step.outputs))]
-    if disk_of(step.after) is not None:
-        outputs.append(Released(frozenset(filter(None, map(understood, leaving(step.outputs))))))
-    return Step(step.node, step.before, observed_event(step.event), step.after, tuple(outputs))
-
-
-def foreign_system(
-    node: Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage],
-    space: Setup,
-    properties: Iterable[Property],
-) -> ForeignSystem:
-    """Foreign servers within the bounds of ``space``, on its network; ``properties`` must hold."""
-    network = cast("Network[ForeignMessage, object]", space.network_object())
-    has_disk = disk_of(node.initial(1)) is not None
-    of_core = foreign_milestones(space.bounds.features, has_disk=has_disk)
-    # `ForeignMonitor` translates each step before a milestone sees it.
-    milestones = cast("tuple[ForeignMilestone, ...]", of_core)
-    properties = (*properties, *space.bounds.assumptions)
-    return System(node, network, ForeignMonitor(properties, milestones, space.bounds.limits))

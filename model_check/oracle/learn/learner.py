@@ -20,11 +20,12 @@ from model_check.oracle.adapter.cluster import RESET, Adapter, StepFailed
 from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply, InitOk
-from model_check.oracle.learn.difference import difference
-from model_check.oracle.learn.table import LearntStep, LocalEvent, Table
+from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.learn.table import LocalEvent, Table
 from raft_ref import NodeId
 
-_Past: TypeAlias = list[tuple[ForeignEvent, LearntStep]]
+_Past: TypeAlias = list[tuple[ForeignEvent, ForeignStep]]
 _PastOf: TypeAlias = Callable[[NodeId, ObservedState], _Past]
 """As `Table.history`."""
 
@@ -75,7 +76,7 @@ class Learner:
         """From now on, ask the processes of ``remote``, each of which starts the adapter."""
         self._remote, self._workers = remote, workers
 
-    def step(self, key: LocalEvent) -> LearntStep:
+    def step(self, key: LocalEvent) -> ForeignStep:
         """The effect of an event on a server, from the table or, if it is not there, learnt now."""
         if key not in self.table:
             self.learn([key])
@@ -216,7 +217,7 @@ class _RepeatingCluster:
         history = [] if in_place else past(node, before)
         events = [earlier for earlier, _ in history] + [event]
         *replies, reply = self.process.perform(node, events, from_start=not in_place)
-        expected = [] if in_place else [LearntStep(table.initial[node - 1])]
+        expected = [] if in_place else [ForeignStep(table.initial[node - 1])]
         expected += [step for _, step in history]
         for number, (step, again) in enumerate(zip(expected, replies, strict=True)):
             if (now := table.read_from(self.process, node, again)) != step:

@@ -21,8 +21,9 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
     understood,
 )
-from model_check.oracle.learn.confirm import confirm
-from model_check.oracle.learn.foreign_node import ForeignServers, outcome_of
+from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.servers import ForeignServers
+from model_check.oracle.foreign.step import outcome_of
 from model_check.oracle.learn.learner import Learner
 from model_check.raft.liveness.assumptions import Assumptions
 from model_check.raft.liveness.servers import ExtensionTimer, OutsideModel, TimedServers

@@ -28,7 +28,8 @@ from model_check.oracle.adapter.observed import (
     as_core_output,
     observed_event,
 )
-from model_check.oracle.learn.foreign_node import ForeignNode, in_core_terms
+from model_check.oracle.foreign.step import in_core_terms
+from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.table import Table
 from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
 from raft_ref import NodeId, NodeState, Output

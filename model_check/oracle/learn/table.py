@@ -7,7 +7,6 @@ interrupted exploration loses nothing, and the next one continues where it ended
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias, get_args
 
@@ -19,10 +18,8 @@ from model_check.oracle.adapter.observed import (
     NO_READS,
     ForeignEvent,
     ForeignMessage,
-    ForeignOutcome,
     ObservedState,
     foreign_message,
-    leaving,
     observed_state,
     reported_outputs,
 )
@@ -37,14 +34,11 @@ from model_check.oracle.adapter.protocol import (
 )
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
 from model_check.oracle.describe import describe_log
+from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.table_file import StepRow, TableFile, UntrustedTable
 from model_check.oracle.learn.table_file import TableError as TableError
 from raft_ref import (
-    Apply,
     NodeId,
-    NotLeader,
-    ReadReady,
-    Restore,
     role_name,
 )
 from raft_ref.features import MEMBERSHIP, events_of
@@ -52,41 +46,6 @@ from spec.describe import members_text
 
 LocalEvent: TypeAlias = tuple[NodeId, ObservedState, ForeignEvent]
 """An event at a server, with the state of the server before it."""
-
-
-@dataclass(frozen=True, slots=True)
-class LearntStep:
-    """The effect of an event on a server."""
-
-    state: ObservedState
-    messages: tuple[ForeignMessage, ...] = ()
-    applied: tuple[Apply, ...] = ()
-    redirect: NodeId | None = None
-    """The leader that the server named to a client."""
-    restored: Restore | None = None
-    answers: tuple[ReadReady, ...] = ()
-    failure: str | None = None
-    """How the server failed, if it did. The step has no other effect then."""
-
-
-def learnt_from(outcome: ForeignOutcome) -> LearntStep:
-    """The learnt step that an explorer sees as ``outcome``."""
-    outputs = outcome.outputs
-    named = (output.leader for output in outputs if isinstance(output, NotLeader))
-    return LearntStep(
-        outcome.state,
-        leaving(outputs),
-        tuple(output for output in outputs if isinstance(output, Apply)),
-        next(named, None),
-        next((output for output in outputs if isinstance(output, Restore)), None),
-        tuple(output for output in outputs if isinstance(output, ReadReady)),
-        outcome.failure,
-    )
-
-
-def kind_of_failure(failure: str) -> str:
-    """The first line of a failure's description: failures with the same one are of one kind."""
-    return failure.partition("\n")[0]
 
 
 _OBSERVABLE = frozenset[str]({*get_args(StateField), *get_args(OptionalName)})
@@ -119,7 +78,7 @@ class Table:
 
     def _forget(self) -> None:
         """Know only the initial states."""
-        self._steps: dict[LocalEvent, LearntStep] = {}
+        self._steps: dict[LocalEvent, ForeignStep] = {}
         self._origins: dict[tuple[NodeId, ObservedState], LocalEvent | None] = dict.fromkeys(
             enumerate(self.initial, start=1)
         )
@@ -155,7 +114,7 @@ class Table:
     def __contains__(self, key: LocalEvent) -> bool:
         return key in self._steps
 
-    def __getitem__(self, key: LocalEvent) -> LearntStep:
+    def __getitem__(self, key: LocalEvent) -> ForeignStep:
         return self._steps[key]
 
     @property
@@ -168,7 +127,7 @@ class Table:
         """Every message that a server sent in some step."""
         return self._messages
 
-    def history(self, node: NodeId, state: ObservedState) -> list[tuple[ForeignEvent, LearntStep]]:
+    def history(self, node: NodeId, state: ObservedState) -> list[tuple[ForeignEvent, ForeignStep]]:
         """The events that lead ``node`` from its initial state to ``state``, with their steps."""
         steps = []
         origin = self._origins[node, state]
@@ -178,7 +137,7 @@ class Table:
             origin = self._origins[node, before]
         return steps[::-1]
 
-    def read(self, node: NodeId, reply: EventReply) -> LearntStep:
+    def read(self, node: NodeId, reply: EventReply) -> ForeignStep:
         """The step of ``node`` in ``reply``.
 
         Raises:
@@ -196,9 +155,9 @@ class Table:
             state = known
         messages = (foreign_message(part, node) for part in reply.messages)
         interned = tuple(self._messages.setdefault(each, each) for each in messages)
-        return LearntStep(state, interned, *reported_outputs(reply, self._provided))
+        return ForeignStep(state, interned, *reported_outputs(reply, self._provided))
 
-    def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> LearntStep:
+    def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
         """As `read`; ``reply`` is the last one of ``cluster``.
 
         Raises:
@@ -238,7 +197,7 @@ class Table:
     def _enter(self, key: LocalEvent, learnt: EventReply | str, row: int) -> None:
         node, before, _ = key
         if isinstance(learnt, str):
-            self._steps[key] = LearntStep(before, failure=learnt)
+            self._steps[key] = ForeignStep(before, failure=learnt)
             return
         step = self._steps[key] = self.read(node, learnt)
         if (node, step.state) not in self._origins:

@@ -15,8 +15,9 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
     observed_event,
 )
-from model_check.oracle.learn.finding import cut_after, first_rule_violation
-from model_check.oracle.learn.foreign_node import ForeignNode, ForeignSystem, foreign_system
+from model_check.oracle.foreign.finding import cut_after, first_rule_violation
+from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
+from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.potential_violations import PotentialViolation, monitored_node
 from model_check.raft.check import Setup, replayed
 from model_check.raft.monitored import RuleProperty, StepChecker

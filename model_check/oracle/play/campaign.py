@@ -20,12 +20,12 @@ from model_check.kernel.node import T
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
-from model_check.oracle.learn.confirm import confirm
-from model_check.oracle.learn.difference import first_difference
+from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.difference import first_difference
+from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
 from model_check.oracle.learn.exploration import ForeignExploration
-from model_check.oracle.learn.finding import Finding, first_rule_violation, verdict_on
-from model_check.oracle.learn.foreign_node import ForeignSystem
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs, runs_of
 from model_check.oracle.play.player import Player

@@ -20,8 +20,9 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.coverage import Coverage
-from model_check.oracle.learn.foreign_node import ForeignSystem, in_core_terms
-from model_check.oracle.play.live_servers import LiveServers
+from model_check.oracle.foreign.live_servers import LiveServers
+from model_check.oracle.foreign.servers import ForeignSystem
+from model_check.oracle.foreign.step import in_core_terms
 from model_check.raft.monitored import step_of
 from raft_ref import (
     ContactLost,

@@ -16,12 +16,12 @@ from itertools import count
 from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.play.elections import election_runs
-from model_check.oracle.play.membership import membership_runs
-from model_check.oracle.play.partitions import partitioned_runs
-from model_check.oracle.play.reads import read_runs
-from model_check.oracle.play.snapshots import snapshot_runs
-from model_check.oracle.play.walks import BATCH, random_walks
+from model_check.oracle.play.generators.elections import election_runs
+from model_check.oracle.play.generators.membership import membership_runs
+from model_check.oracle.play.generators.partitions import partitioned_runs
+from model_check.oracle.play.generators.reads import read_runs
+from model_check.oracle.play.generators.snapshots import snapshot_runs
+from model_check.oracle.play.generators.walks import BATCH, random_walks
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import ADDRESS_HELP
 from model_check.raft.known_runs import recorded_runs

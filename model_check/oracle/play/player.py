@@ -11,12 +11,12 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
-from model_check.oracle.learn.finding import Finding, cut_after
-from model_check.oracle.learn.foreign_node import foreign_system
+from model_check.oracle.foreign.finding import Finding, cut_after
+from model_check.oracle.foreign.live_servers import LiveServers
+from model_check.oracle.foreign.servers import foreign_system
 from model_check.oracle.learn.table import Table
 from model_check.oracle.play.goals import Steering
 from model_check.oracle.play.live_run import LiveRun
-from model_check.oracle.play.live_servers import LiveServers
 from model_check.oracle.play.translation import Translation
 from model_check.oracle.setup import foreign_checker, judgeable, with_features
 from model_check.raft.check import Setup

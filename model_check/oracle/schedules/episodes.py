@@ -17,9 +17,9 @@ from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.observed import EVENT_TYPES
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage
-from model_check.oracle.learn.finding import Finding
+from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.campaign import shortened
-from model_check.oracle.play.membership import random_members
+from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.play.player import Player
 from model_check.oracle.schedules.interpreter import play_on, play_once
 from model_check.oracle.schedules.parser import parse_text_schedule

@@ -18,10 +18,10 @@ from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
-from model_check.oracle.learn.difference import first_difference
-from model_check.oracle.learn.finding import cut_after
-from model_check.oracle.learn.foreign_node import can_occur
-from model_check.oracle.learn.replay import ReplayResult
+from model_check.oracle.foreign.difference import first_difference
+from model_check.oracle.foreign.finding import cut_after
+from model_check.oracle.foreign.result import ReplayResult
+from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.learn.table import Table
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.player import Player

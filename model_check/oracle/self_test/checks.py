@@ -26,8 +26,9 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import AdapterReply, InitOk
 from model_check.oracle.describe import describe_event
-from model_check.oracle.learn.difference import difference
-from model_check.oracle.learn.table import LearntStep, Table
+from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.learn.table import Table
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
 from raft_ref import (
     AppendEntries,
@@ -219,7 +220,7 @@ class _Repeater:
         self, cluster: Cluster, initial: tuple[ObservedState, ...], check_time: Callable[[], None]
     ) -> None:
         self._cluster, self._check_time = cluster, check_time
-        self._initial = dict(enumerate(map(LearntStep, initial), start=1))
+        self._initial = dict(enumerate(map(ForeignStep, initial), start=1))
         self._unstable: AdapterFailed | None = None
         """The first difference of fingerprints alone, which only the last check reports."""
 
@@ -228,7 +229,7 @@ class _Repeater:
     ) -> Iterator[AdapterCheck]:
         """The checks as they are passed. ``initial`` are the states of the new process."""
         for node, state in enumerate(initial, start=1):
-            pair = self._initial[node], LearntStep(state)
+            pair = self._initial[node], ForeignStep(state)
             self._compare(*pair, f"{_NOT_DETERMINISTIC}. At init", self._cluster.init)
         for run in runs:
             self._repeat(run, _NOT_DETERMINISTIC)
@@ -250,7 +251,7 @@ class _Repeater:
 
     def _reset(self, node: NodeId) -> None:
         (reply,) = self._cluster.perform(node, [], from_start=True)
-        now = LearntStep(step_in(reply, node, self._cluster).state)
+        now = ForeignStep(step_in(reply, node, self._cluster).state)
         self._compare(self._initial[node], now, f"{_NOT_RESET}. At S{node}", reply)
 
     def _repeat(self, steps: Sequence[RecordedStep], fault: str) -> None:
@@ -259,7 +260,9 @@ class _Repeater:
             now = step_in(reply, step.node, self._cluster)
             self._compare(step.result, now, f"{fault}. {_when(step)}", reply)
 
-    def _compare(self, then: LearntStep, now: LearntStep, fault: str, reply: AdapterReply) -> None:
+    def _compare(
+        self, then: ForeignStep, now: ForeignStep, fault: str, reply: AdapterReply
+    ) -> None:
         self._check_time()
         if _visible(then) != _visible(now):
             changed = difference(_visible(then), _visible(now))
@@ -278,7 +281,7 @@ class _Repeater:
             state = step.result.state
             _, other = shortest.setdefault((step.node, state.fingerprint), (step.history, state))
             if other != state:
-                changed = difference(LearntStep(other), LearntStep(state))
+                changed = difference(ForeignStep(other), ForeignStep(state))
                 raise AdapterFailed(f"{_INCOMPLETE}. At S{step.node}: {changed}")
         for step in steps:
             self._check_time()
@@ -299,7 +302,7 @@ def _endless_fingerprints(cluster: Cluster, steps: Sequence[RecordedStep]) -> It
         history = step.history + step.history[-1:] * REPETITIONS
         with suppress(StepFailed):  # a new step, so a matter of the Raft
             replies = cluster.perform(step.node, history, from_start=True)[-REPETITIONS:]
-            states = [LearntStep(step_in(each, step.node, cluster).state) for each in replies]
+            states = [ForeignStep(step_in(each, step.node, cluster).state) for each in replies]
             if len(set(states)) < REPETITIONS or len(set(map(_visible, states))) > 1:
                 continue
             yield (
@@ -309,7 +312,7 @@ def _endless_fingerprints(cluster: Cluster, steps: Sequence[RecordedStep]) -> It
         return
 
 
-def _visible(step: LearntStep) -> LearntStep:
+def _visible(step: ForeignStep) -> ForeignStep:
     return replace(step, state=replace(step.state, fingerprint=""))
 
 

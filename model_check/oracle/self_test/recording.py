@@ -22,8 +22,7 @@ from model_check.oracle.adapter.observed import (
     reported_outputs,
 )
 from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply
-from model_check.oracle.learn.foreign_node import can_occur, outcome_of
-from model_check.oracle.learn.table import LearntStep
+from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
 from raft_ref import (
     ClientRequest,
     Compact,
@@ -68,10 +67,10 @@ class RecordedStep(NamedTuple):
     before: ObservedState
     history: tuple[ForeignEvent, ...]
     """All events of the server in this run; the last one is that of this step."""
-    result: LearntStep
+    result: ForeignStep
 
 
-def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> LearntStep:
+def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
     """The step in a reply of the last exchange, without trusting its fingerprint.
 
     Raises:
@@ -79,7 +78,7 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> LearntStep:
     """
     provided = cluster.init.provided
     try:
-        return LearntStep(
+        return ForeignStep(
             observed_state(reply.state, reply.fingerprint, provided),
             tuple(foreign_message(part, node) for part in reply.messages),
             *reported_outputs(reply, provided),

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from model_check.oracle.adapter.process import STEP_TIMEOUT
-from model_check.oracle.learn.finding import Finding
+from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
 from model_check.present.html.diagram import alarms_of, diagram

@@ -11,9 +11,9 @@ from msgspec import Meta
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import ScheduledAction, encode_action
 from model_check.oracle.coverage import Shortfall
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.learn.exploration import Conformance
-from model_check.oracle.learn.finding import Finding
-from model_check.oracle.learn.replay import ReplayResult
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
 from model_check.present.json.report import (

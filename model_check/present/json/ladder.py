@@ -9,7 +9,7 @@ from typing import Literal
 import msgspec
 
 from model_check.kernel.explore import Exploration, Verdict
-from model_check.oracle.learn.finding import Finding
+from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
 from model_check.present.json.check import CheckReport, report

@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from model_check.kernel.explore import Verdict
-from model_check.oracle.learn.finding import Finding, verdict_on
+from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.setup import judged_vacuously
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.summary import as_rows, count, describe_vacuous, describe_violation

@@ -10,9 +10,9 @@ import click
 
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import server_name
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.learn.exploration import Conformance
-from model_check.oracle.learn.finding import Finding
-from model_check.oracle.learn.replay import ReplayResult
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules

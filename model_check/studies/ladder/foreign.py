@@ -17,10 +17,10 @@ from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import InitOk
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
+from model_check.oracle.foreign.finding import Finding, first_rule_violation
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
 from model_check.oracle.guided.run import Run
 from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
-from model_check.oracle.learn.finding import Finding, first_rule_violation
 from model_check.oracle.learn.table import Table
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import Plan

@@ -11,8 +11,8 @@ from model_check.kernel.deadline import INTERRUPT, Deadline
 from model_check.kernel.explore import ignore
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
+from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.guided.situations import Situation, situation_of, stance_of
-from model_check.oracle.learn.finding import Finding, monitored_steps
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import WAYS_TO_SEND, Bounds
 from model_check.raft.check import CheckResult, Setup

@@ -7,9 +7,10 @@ from dataclasses import replace
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.cluster import Cluster, StepFailed
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutcome, ObservedState
-from model_check.oracle.learn.difference import difference
-from model_check.oracle.learn.foreign_node import ForeignServers, can_occur, outcome_of
-from model_check.oracle.learn.table import LearntStep, Table
+from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.servers import ForeignServers
+from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
+from model_check.oracle.learn.table import Table
 from raft_ref import NodeId
 
 
@@ -47,7 +48,7 @@ class LiveServers(ForeignServers):
                 fingerprint=initial.fingerprint,
             )
             if again != initial:
-                changed = difference(LearntStep(initial), LearntStep(again))
+                changed = difference(ForeignStep(initial), ForeignStep(again))
                 raise self._cluster.failed(
                     f"a reset of server {node} does not restore its initial state: {changed}", reply
                 )

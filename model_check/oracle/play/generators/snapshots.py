@@ -10,8 +10,8 @@ from __future__ import annotations
 import random
 from collections.abc import Collection
 
-from model_check.oracle.play.partitions import PartitionedRun
-from model_check.oracle.play.walks import BATCH
+from model_check.oracle.play.generators.partitions import PartitionedRun
+from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction

@@ -10,8 +10,9 @@ from model_check.oracle.adapter.observed import ForeignEvent, ForeignMoment, For
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.describe import describe_event
-from model_check.oracle.learn.difference import difference
-from model_check.oracle.learn.table import LearntStep, Table, kind_of_failure, learnt_from
+from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.step import ForeignStep, kind_of_failure, step_in_outcome
+from model_check.oracle.learn.table import Table
 from raft_ref import NodeId
 
 
@@ -43,7 +44,9 @@ def confirm(
             done[node].append(event)
 
 
-def _perform(cluster: Cluster, table: Table, node: NodeId, event: ForeignEvent) -> LearntStep | str:
+def _perform(
+    cluster: Cluster, table: Table, node: NodeId, event: ForeignEvent
+) -> ForeignStep | str:
     """The step that ``event`` causes now, or how the server fails."""
     try:
         (reply,) = cluster.perform(node, [event], from_start=False)
@@ -52,27 +55,27 @@ def _perform(cluster: Cluster, table: Table, node: NodeId, event: ForeignEvent) 
     return table.read_from(cluster, node, reply)
 
 
-def _is_same(one: LearntStep | str, other: LearntStep | str) -> bool:
+def _is_same(one: ForeignStep | str, other: ForeignStep | str) -> bool:
     """Whether two steps are equal, or two failures of the same kind."""
     if isinstance(one, str) and isinstance(other, str):
         return kind_of_failure(one) == kind_of_failure(other)
     return one == other
 
 
-def _learnt(moment: ForeignMoment) -> LearntStep | str:
+def _learnt(moment: ForeignMoment) -> ForeignStep | str:
     outcome = moment.outcome
     assert outcome is not None
     if outcome.failure is not None:
         return outcome.failure
-    return learnt_from(outcome)
+    return step_in_outcome(outcome)
 
 
 def _hidden_state(
     node: NodeId,
     event: ForeignEvent,
     histories: tuple[Sequence[ForeignEvent], Sequence[ForeignEvent]],
-    learnt: LearntStep | str,
-    again: LearntStep | str,
+    learnt: ForeignStep | str,
+    again: ForeignStep | str,
 ) -> str:
     """A complaint about two histories with the same fingerprint after which ``event`` differed."""
     first, second = ("; ".join(describe_event(node, each) for each in past) for past in histories)
@@ -84,7 +87,7 @@ def _hidden_state(
     )
 
 
-def _difference(learnt: LearntStep | str, again: LearntStep | str) -> str:
+def _difference(learnt: ForeignStep | str, again: ForeignStep | str) -> str:
     if isinstance(again, str):
         return again
     if isinstance(learnt, str):

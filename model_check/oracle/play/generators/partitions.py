@@ -11,7 +11,7 @@ import random
 from collections.abc import Callable, Collection, Iterable
 
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.play.walks import BATCH
+from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, RaftNode

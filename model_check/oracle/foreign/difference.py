@@ -13,7 +13,7 @@ import msgspec
 from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, ObservedState
 from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.describe import describe_action
-from model_check.oracle.learn.table import LearntStep, kind_of_failure, learnt_from
+from model_check.oracle.foreign.step import ForeignStep, kind_of_failure, step_in_outcome
 from raft_ref import Entry, Follower, Leader, PersistentState, role_name
 
 MOST_PATHS = 3
@@ -22,7 +22,7 @@ AROUND = 60
 """Characters of a long string that are quoted, from shortly before its first difference."""
 
 
-def difference(before: LearntStep, now: LearntStep) -> str:
+def difference(before: ForeignStep, now: ForeignStep) -> str:
     """The paths of the fields that differ, with both values.
 
     For example, ``state.log[1].term: 2, before: 1``.
@@ -49,13 +49,13 @@ def first_difference(before: Sequence[ForeignMoment], now: Sequence[ForeignMomen
     return ""
 
 
-def _without_fingerprint(outcome: ForeignOutcome) -> LearntStep:
+def _without_fingerprint(outcome: ForeignOutcome) -> ForeignStep:
     state = replace(outcome.state, fingerprint="")
     failure = outcome.failure and kind_of_failure(outcome.failure)
-    return replace(learnt_from(outcome), state=state, failure=failure)
+    return replace(step_in_outcome(outcome), state=state, failure=failure)
 
 
-def _as_reply(step: LearntStep) -> dict[str, object]:
+def _as_reply(step: ForeignStep) -> dict[str, object]:
     """``step`` as the JSON data of a reply."""
     return {
         "state": _as_state(step.state),

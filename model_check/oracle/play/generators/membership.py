@@ -12,8 +12,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from model_check.oracle.adapter.configurations import change_towards, last_members
-from model_check.oracle.play.partitions import PartitionedRun
-from model_check.oracle.play.walks import BATCH
+from model_check.oracle.play.generators.partitions import PartitionedRun
+from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, extension_events

@@ -1,0 +1,1 @@
+"""What every way of checking an implementation shares: its steps, and a confirmed finding."""

@@ -1,0 +1,98 @@
+"""Foreign servers as the nodes of a system, whichever way their steps are taken."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import TypeAlias, cast
+
+from model_check.kernel.monitor import Memory, PropertyMonitor
+from model_check.kernel.network import Network
+from model_check.kernel.node import Node
+from model_check.kernel.system import System
+from model_check.oracle.adapter.observed import (
+    EVENT_TYPES,
+    Arrival,
+    EnvironmentEvent,
+    ForeignEvent,
+    ForeignMessage,
+    ForeignOutput,
+    ObservedState,
+)
+from model_check.oracle.foreign.step import in_core_terms
+from model_check.oracle.learn.table import Table
+from model_check.oracle.setup import foreign_milestones
+from model_check.raft.check import Setup
+from raft_ref import (
+    NodeId,
+    Restart,
+)
+from raft_ref.disk import WriteCompleted
+from spec.extensions.disk.evidence import disk_of, from_durable_state
+from spec.property_forms import Milestone, Property, Step
+
+ForeignSystem: TypeAlias = System[
+    ObservedState, ForeignEvent, ForeignOutput, ForeignMessage, object, Memory
+]
+ForeignMilestone: TypeAlias = Milestone[ObservedState, ForeignEvent, ForeignOutput]
+_EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
+
+
+class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
+    """The servers behind an adapter; subclasses say how a step is taken."""
+
+    def __init__(self, table: Table) -> None:
+        self._initial = table.initial
+        provided = self._provided = table.init.provided
+        self._unsupported = tuple(kind for name, kind in _EVENTS.items() if name not in provided)
+
+    @property
+    def count(self) -> int:
+        return len(self._initial)
+
+    def initial(self, node: NodeId) -> ObservedState:
+        return self._initial[node - 1]
+
+    def supported(self, events: Iterable[EnvironmentEvent]) -> Iterator[EnvironmentEvent]:
+        """The events that the adapter can cause."""
+        return (event for event in events if not isinstance(event, self._unsupported))
+
+    def unsupported(self, event: EnvironmentEvent) -> str | None:
+        """The name of ``event`` if the adapter cannot cause it, else None."""
+        if not isinstance(event, self._unsupported):
+            return None
+        return next(name for name, kind in _EVENTS.items() if isinstance(event, kind))
+
+    def arrival(self, message: ForeignMessage) -> tuple[NodeId, ForeignEvent]:
+        return message.destination, Arrival(message)
+
+    def sender(self, message: ForeignMessage) -> NodeId:
+        return message.source
+
+    def is_restart(self, event: ForeignEvent) -> bool:
+        return isinstance(event, Restart)
+
+
+class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
+    """Checks the properties and milestones of the core on foreign servers."""
+
+    def visible_step(
+        self, step: Step[ObservedState, ForeignEvent, ForeignOutput]
+    ) -> Step[ObservedState, ForeignEvent, ForeignOutput]:
+        """The step in the types of the core; a restart begins with what was durable."""
+        visible = from_durable_state(in_core_terms(step))
+        return cast("Step[ObservedState, ForeignEvent, ForeignOutput]", visible)
+
+
+def foreign_system(
+    node: Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage],
+    space: Setup,
+    properties: Iterable[Property],
+) -> ForeignSystem:
+    """Foreign servers within the bounds of ``space``, on its network; ``properties`` must hold."""
+    network = cast("Network[ForeignMessage, object]", space.network_object())
+    has_disk = disk_of(node.initial(1)) is not None
+    of_core = foreign_milestones(space.bounds.features, has_disk=has_disk)
+    # `ForeignMonitor` translates each step before a milestone sees it.
+    milestones = cast("tuple[ForeignMilestone, ...]", of_core)
+    properties = (*properties, *space.bounds.assumptions)
+    return System(node, network, ForeignMonitor(properties, milestones, space.bounds.limits))

@@ -1,0 +1,154 @@
+"""A step of a foreign server: as its adapter reports it, and as an engine and the rules see it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from itertools import takewhile
+from typing import TypeVar
+
+from model_check.kernel.node import Outcome
+from model_check.oracle.adapter.observed import (
+    EnvironmentEvent,
+    ForeignEvent,
+    ForeignMessage,
+    ForeignOutcome,
+    ForeignOutput,
+    ForeignSend,
+    ObservedState,
+    as_core_output,
+    leaving,
+    lost_reads,
+    observed_event,
+    require_begun_rounds,
+    understood,
+)
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.protocol import (
+    AdapterProtocolError,
+)
+from raft_ref import (
+    Apply,
+    ChangeRequest,
+    Compact,
+    Leader,
+    LeaseExpired,
+    NodeId,
+    NodeState,
+    NotLeader,
+    Output,
+    ReadReady,
+    ReadRequest,
+    Restart,
+    Restore,
+)
+from raft_ref.disk import WriteCompleted
+from spec.extensions.disk.evidence import Released, disk_of
+from spec.monitor.run import MonitoredStep
+from spec.property_forms import Step
+
+
+@dataclass(frozen=True, slots=True)
+class ForeignStep:
+    """The effect of an event on a server."""
+
+    state: ObservedState
+    messages: tuple[ForeignMessage, ...] = ()
+    applied: tuple[Apply, ...] = ()
+    redirect: NodeId | None = None
+    """The leader that the server named to a client."""
+    restored: Restore | None = None
+    answers: tuple[ReadReady, ...] = ()
+    failure: str | None = None
+    """How the server failed, if it did. The step has no other effect then."""
+
+
+def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
+    """The learnt step that an explorer sees as ``outcome``."""
+    outputs = outcome.outputs
+    named = (output.leader for output in outputs if isinstance(output, NotLeader))
+    return ForeignStep(
+        outcome.state,
+        leaving(outputs),
+        tuple(output for output in outputs if isinstance(output, Apply)),
+        next(named, None),
+        next((output for output in outputs if isinstance(output, Restore)), None),
+        tuple(output for output in outputs if isinstance(output, ReadReady)),
+        outcome.failure,
+    )
+
+
+def kind_of_failure(failure: str) -> str:
+    """The first line of a failure's description: failures with the same one are of one kind."""
+    return failure.partition("\n")[0]
+
+
+def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
+    """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
+    entry of the log compacted, only a leader's lease expire; and a read needs a free number.
+
+    With an asynchronous disk, a change must leave two voters: one alone may commit in memory.
+    """
+    if isinstance(event, ChangeRequest):
+        return state.disk is None or len(event.members.voters) > 1
+    if isinstance(event, Compact):
+        return state.log.snapshot_index < event.index <= state.log.last_index
+    if isinstance(event, ReadRequest):
+        return event.id not in state.reads.pending
+    if isinstance(event, LeaseExpired):
+        return (
+            isinstance(state.role, Leader)
+            and state.reads.expired < event.round <= state.reads.round
+        )
+    return state.outstanding_writes > 0 or not isinstance(event, WriteCompleted)
+
+
+def outcome_of(
+    before: ObservedState, event: ForeignEvent, learnt: ForeignStep, servers: int
+) -> ForeignOutcome:
+    """The outcome of a step without failure, in a cluster of this many ``servers``.
+
+    A message to an address outside the cluster is an output, so it is checked, but the network does
+    not carry it.
+
+    Raises:
+        AdapterFailed: if the step answers or keeps a read that was not pending, or sends a round
+            that has not begun.
+    """
+    try:
+        require_begun_rounds(learnt.state, learnt.messages)
+        lost = lost_reads(before, event, learnt.state, learnt.answers)
+    except AdapterProtocolError as error:
+        raise AdapterFailed(str(error)) from None
+    carried = tuple(each for each in learnt.messages if each.destination <= servers)
+    redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
+    waited = () if isinstance(event, Restart) else before.waiting
+    sent = [ForeignSend(each, "released" if each in waited else "sent") for each in learnt.messages]
+    sent += [ForeignSend(each, "waiting") for each in learnt.state.waiting if each not in waited]
+    outputs: tuple[ForeignOutput, ...] = (
+        *sent,
+        *_to_state_machine(learnt),
+        *redirects,
+        *learnt.answers,
+        *lost,
+    )
+    return Outcome(learnt.state, outputs, carried)
+
+
+def _to_state_machine(learnt: ForeignStep) -> tuple[Apply | Restore, ...]:
+    """The entries applied, with a restored snapshot before the first that it does not cover."""
+    applied, restored = learnt.applied, learnt.restored
+    if restored is None:
+        return applied
+    covered = [*takewhile(lambda each: each.index <= restored.index, applied)]
+    return (*covered, restored, *applied[len(covered) :])
+
+
+_S = TypeVar("_S", bound=NodeState)
+
+
+def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
+    """A step of a foreign server in the types of the core, without messages of unknown kinds."""
+    outputs: list[Output | Released] = [*filter(None, map(as_core_output, step.outputs))]
+    if disk_of(step.after) is not None:
+        outputs.append(Released(frozenset(filter(None, map(understood, leaving(step.outputs))))))
+    return Step(step.node, step.before, observed_event(step.event), step.after, tuple(outputs))

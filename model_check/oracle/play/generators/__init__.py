@@ -1,0 +1,1 @@
+"""Random runs of the core, one module for each kind."""
