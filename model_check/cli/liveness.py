@@ -179,7 +179,7 @@ def conform_liveness_command(context: click.Context, /, **_: object) -> int:
     arguments = (*options, "--", *adapter.command)
     try:
         with Learner(adapter, workers=1, deadline=request.budget.deadline) as learner:
-            servers, name = TimedAdapter(adapter, learner), learner.table.init.name
+            servers, name = TimedAdapter(learner), learner.table.init.name
             timers = ", ".join(["election_timeout", "heartbeat_timeout", *servers.offered])
             subject = f"{name}; its only timers: {timers}; election timers reset as in Figure 2"
             column = LivenessColumn(name, servers, "conform liveness", arguments)
@@ -236,7 +236,7 @@ def _workers_cores(servers: int, sets: tuple[str, ...], mutant: str | None) -> l
 def _workers_adapter(
     adapter: Adapter, name: str, command: str, arguments: tuple[str, ...]
 ) -> list[LivenessColumn]:
-    servers = TimedAdapter(adapter, Learner(adapter, workers=1))
+    servers = TimedAdapter(Learner(adapter, workers=1))
     return [LivenessColumn(name, servers, command, arguments)]
 
 

@@ -177,7 +177,7 @@ class _PlayedRuns:
         self._setup = foreign_setup(context)
         self._player: Player | None = None
         with suppress(AdapterFailed):  # each run reports it
-            self._setup = self._setup.declaring(self._started().table.init.features)
+            self._setup = self._setup.declaring(self._started().reader.init.features)
         try:
             self.runs = list(_named_runs(context.params, options.vectors, self._setup.features))
         except BaseException:
@@ -213,7 +213,7 @@ class _PlayedRuns:
             return RunResult(
                 verdict="conforms",
                 covered=played.coverage,
-                hidden=sorted(player.table.hidden),
+                hidden=sorted(player.reader.hidden),
                 features=sorted(setup.features),
             )
         finding = confirmed_finding(player, run, is_known=is_known)

@@ -114,7 +114,7 @@ UNJUDGED = {"APPLY-COMMITTED": "applied", "APPLY-ORDER": "applied", "REDIRECT-LE
 def test_rules_on_fields_that_are_not_reported_are_not_checked(reports: str, fault: str) -> None:
     with playing(FAULTY, reports=reports, fault=fault) as (setup, player):
         assert rules_broken(player) == set()
-        assert unjudged(setup.space, player.table.hidden) == {
+        assert unjudged(setup.space, player.reader.hidden) == {
             rule: (name,) for rule, name in UNJUDGED.items() if name not in reports.split(",")
         }
 

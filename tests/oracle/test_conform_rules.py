@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,14 +13,13 @@ from model_check.cli.main import run
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay, ObservedState
-from model_check.oracle.foreign.confirm import confirm as do_again
+from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.learn import exploration as exploring
 from model_check.oracle.learn import witness
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import PotentialViolation, check_rules
-from model_check.oracle.learn.table import Table
 from model_check.oracle.learn.witness import find_witness
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.conform import conform_report
@@ -116,13 +114,11 @@ def test_the_escalation_of_a_broken_rule_goes_beyond_the_bounds(
     """Within one term it violates no property; the shortest run that violates one has two."""
     confirmed: list[ForeignReplay] = []
 
-    def confirm(
-        adapter: Adapter, table: Table, run: ForeignReplay, check: Callable[[], None]
-    ) -> None:
+    def recording(adapter, table, run, *arguments, **keywords):
         confirmed.append(run)
-        do_again(adapter, table, run, check)
+        confirm(adapter, table, run, *arguments, **keywords)
 
-    monkeypatch.setattr(exploring, "confirm", confirm)
+    monkeypatch.setattr("model_check.oracle.learn.learner.confirm", recording)
     result = explore(TOY, OUTDATED, bug="ignores-logs")
     assert (result.exploration.verdict, result.verdict) == ("holds", "violates")
     assert found(result) == [

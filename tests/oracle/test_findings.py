@@ -71,7 +71,7 @@ def test_no_rule_judges_a_step_that_failed() -> None:
 @pytest.mark.parametrize(
     ("first", "second", "words"),
     [
-        ("error-13", "", "it failed after the first history: .*not today"),
+        ("error-13", "", "it failed the first time: .*not today"),
         ("", "error-13", "had different outcomes .*not today"),
     ],
 )
@@ -82,5 +82,6 @@ def test_a_step_that_fails_on_only_one_of_two_processes_is_not_confirmed(
     with Learner(adapter((*MISBEHAVING, first)), 1) as learner:
         node = ScheduledNode(learner, space.bounds, TWO_TIMEOUTS)
         run = replay(foreign_system(node, space, ()), TWO_TIMEOUTS)
+        table = learner.table
         with pytest.raises(AdapterFailed, match=words):
-            confirm(adapter((*MISBEHAVING, second)), learner.table, run)
+            confirm(adapter((*MISBEHAVING, second)), table, run, histories=table.events_to)

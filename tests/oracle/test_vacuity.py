@@ -75,7 +75,7 @@ def found_in(command: tuple[str, ...]) -> tuple[Coverage, tuple[Shortfall, ...]]
             played = player.play(recorded_runs()[name])
             assert played.finding is None
             coverage.add(played.coverage)
-        return coverage, shortfalls(coverage, player.table.hidden)
+        return coverage, shortfalls(coverage, player.reader.hidden)
 
 
 # --- adapters behind which no bug can be found ---------------------------------------------------

@@ -130,7 +130,7 @@ def situations(
     adapter = Adapter(command=command, servers=3, options=options_in(options), step_timeout=30)
     found = Counter[str]()
     with closing(Player(adapter, Setup(bounds=Bounds(), rules=True), PROFILES[profile])) as player:
-        plan = Plan(kinds=(kind,), walks=walks, features=frozenset(player.table.init.features))
+        plan = Plan(kinds=(kind,), walks=walks, features=frozenset(player.reader.init.features))
         for _, run in named_runs(plan, 3):
             played = player.play(run)
             assert played.finding is None

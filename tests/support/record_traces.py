@@ -34,10 +34,10 @@ def record(command: tuple[str, ...], actions: list[RaftAction]) -> Iterator[byte
     player = Player(adapter, Setup(bounds=Bounds(servers=3)), PAPER)
     try:
         run = player.play(actions).run
-        hidden = player.table.hidden
+        hidden = player.reader.hidden
     finally:
         player.close()
-    return trace_of(run, hidden, player.table.init.features)
+    return trace_of(run, hidden, player.reader.init.features)
 
 
 def trace_of(

@@ -1,95 +1,104 @@
-"""Confirming a run: the servers of a new process must do together what was learnt of each alone."""
+"""Confirming a run: the servers of a new process must take each of its steps in the same way.
+
+No finding counts before that, so a faulty adapter is never taken for a faulty implementation.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import closing
+from dataclasses import replace
+from typing import TypeAlias
 
-from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
-from model_check.oracle.adapter.observed import ForeignEvent, ForeignMoment, ForeignReplay
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import (
+    ForeignEvent,
+    ForeignOutcome,
+    ForeignReplay,
+    ObservedState,
+)
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import local_event
-from model_check.oracle.describe import describe_event
+from model_check.oracle.describe import describe_action, describe_event
 from model_check.oracle.foreign.difference import difference
-from model_check.oracle.foreign.step import ForeignStep, kind_of_failure, step_in_outcome
-from model_check.oracle.learn.table import Table
+from model_check.oracle.foreign.live_servers import LiveServers
+from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.foreign.step import kind_of_failure, step_in_outcome
 from raft_ref import NodeId
+
+Histories: TypeAlias = Callable[[NodeId, ObservedState], Sequence[ForeignEvent]]
+"""The events after which the steps of a server in a state were learnt."""
 
 
 def confirm(
     adapter: Adapter,
-    table: Table,
+    reader: StepReader,
     run: ForeignReplay,
     before_each: Callable[[], None] = lambda: None,
+    *,
+    histories: Histories | None = None,
 ) -> None:
     """Repeat ``run`` on a new process. ``before_each`` is called before each action, and may raise.
 
+    A run with ``histories`` was put together from learnt steps, and has never happened. It rests on
+    fingerprints and kinds of failures, so these must be equal, too. Any other run has happened, on
+    servers that were reset, and is repeated in that way.
+
     Raises:
-        AdapterFailed: if a step has another outcome than the learnt one. Then the adapter hides
-            state: two histories led to the same fingerprint, but not to the same behaviour.
+        AdapterFailed: if a step has another outcome now.
     """
-    done: dict[NodeId, list[ForeignEvent]] = {node: [] for node in range(1, adapter.servers + 1)}
+    is_learnt = histories is not None
     with closing(adapter.start()) as cluster:
-        for moment in run.moments:
+        servers = LiveServers(cluster, reader)
+        if not is_learnt:
+            servers.reset()
+        done: list[tuple[NodeId, ForeignEvent]] = []
+        for number, moment in enumerate(run.moments, start=1):
             before_each()
             happened = local_event(moment.action)
-            if happened is None:
+            if happened is None or moment.before is None or moment.outcome is None:
                 continue
             node, event = happened
-            learnt, again = _learnt(moment), _perform(cluster, table, node, event)
-            if not _is_same(learnt, again):
-                assert moment.before is not None
-                past = [each for each, _ in table.history(node, moment.before)]
-                raise AdapterFailed(_hidden_state(node, event, (past, done[node]), learnt, again))
-            done[node].append(event)
+            outcome = servers.step(node, moment.before, event)
+            if change := _change(moment.outcome, outcome, is_exact=is_learnt):
+                if histories is None:
+                    where = f"action {number} ({describe_action(moment.action)})"
+                    raise AdapterFailed(_not_deterministic(run, f"{where}: {change}"))
+                pasts = histories(node, moment.before), [each for at, each in done if at == node]
+                raise AdapterFailed(_hidden_state(node, event, pasts, change))
+            done.append(happened)
 
 
-def _perform(
-    cluster: Cluster, table: Table, node: NodeId, event: ForeignEvent
-) -> ForeignStep | str:
-    """The step that ``event`` causes now, or how the server fails."""
-    try:
-        (reply,) = cluster.perform(node, [event], from_start=False)
-    except StepFailed as failed:
-        return failed.description
-    return table.read_from(cluster, node, reply)
+def _change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: bool) -> str:
+    """How two outcomes of an event differ; empty if they do not."""
+    if now.failure is not None:
+        is_same = before.failure is not None and (
+            not is_exact or kind_of_failure(before.failure) == kind_of_failure(now.failure)
+        )
+        return "" if is_same else f"it fails now: {now.failure}"
+    if before.failure is not None:
+        return f"it failed the first time: {before.failure}"
+    first, second = (step_in_outcome(each) for each in (before, now))
+    if not is_exact:
+        second = replace(second, state=replace(second.state, fingerprint=first.state.fingerprint))
+    return "" if first == second else difference(first, second) or "the replies differ"
 
 
-def _is_same(one: ForeignStep | str, other: ForeignStep | str) -> bool:
-    """Whether two steps are equal, or two failures of the same kind."""
-    if isinstance(one, str) and isinstance(other, str):
-        return kind_of_failure(one) == kind_of_failure(other)
-    return one == other
-
-
-def _learnt(moment: ForeignMoment) -> ForeignStep | str:
-    outcome = moment.outcome
-    assert outcome is not None
-    if outcome.failure is not None:
-        return outcome.failure
-    return step_in_outcome(outcome)
+def _not_deterministic(run: ForeignReplay, change: str) -> str:
+    what = "a run" if run.violation is None else f"a run that violated {run.violation.property}"
+    return f"the servers are not deterministic: a new process does not repeat {what}; {change}"
 
 
 def _hidden_state(
     node: NodeId,
     event: ForeignEvent,
     histories: tuple[Sequence[ForeignEvent], Sequence[ForeignEvent]],
-    learnt: ForeignStep | str,
-    again: ForeignStep | str,
+    change: str,
 ) -> str:
     """A complaint about two histories with the same fingerprint after which ``event`` differed."""
     first, second = ("; ".join(describe_event(node, each) for each in past) for past in histories)
     return (
         f"the adapter hides state: two histories of server {node} led to the same fingerprint, but "
-        f"then '{describe_event(node, event)}' had different outcomes "
-        f"({_difference(learnt, again)}). First history: {first or 'no events'}. "
-        f"Second history: {second or 'no events'}."
+        f"then '{describe_event(node, event)}' had different outcomes ({change}). "
+        f"First history: {first or 'no events'}. Second history: {second or 'no events'}."
     )
-
-
-def _difference(learnt: ForeignStep | str, again: ForeignStep | str) -> str:
-    if isinstance(again, str):
-        return again
-    if isinstance(learnt, str):
-        return f"it failed after the first history: {learnt}"
-    return difference(learnt, again)

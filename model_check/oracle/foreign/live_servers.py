@@ -8,9 +8,9 @@ from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.cluster import Cluster, StepFailed
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutcome, ObservedState
 from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
-from model_check.oracle.learn.table import Table
 from raft_ref import NodeId
 
 
@@ -21,10 +21,10 @@ class LiveServers(ForeignServers):
     in the state in which the server is.
     """
 
-    def __init__(self, cluster: Cluster, table: Table) -> None:
-        super().__init__(table)
+    def __init__(self, cluster: Cluster, reader: StepReader) -> None:
+        super().__init__(reader)
         self._cluster = cluster
-        self._table = table
+        self._reader = reader
         self.outcome: ForeignOutcome | None = None
         """The outcome of the last step."""
         self.next_event: ForeignEvent | None = None
@@ -41,10 +41,10 @@ class LiveServers(ForeignServers):
                 (reply,) = self._cluster.perform(node, [], from_start=True)
             except StepFailed as failed:
                 raise failed.as_adapters_fault() from None
-            initial = self._table.initial[node - 1]
+            initial = self._reader.initial[node - 1]
             # Nothing is learnt here, so fingerprints need not be exact.
             again = replace(
-                self._table.read_from(self._cluster, node, reply).state,
+                self._reader.read_from(self._cluster, node, reply).state,
                 fingerprint=initial.fingerprint,
             )
             if again != initial:
@@ -68,6 +68,6 @@ class LiveServers(ForeignServers):
         except StepFailed as failed:
             self.outcome = Outcome(state, failure=failed.description)
         else:
-            learnt = self._table.read_from(self._cluster, node, reply)
+            learnt = self._reader.read_from(self._cluster, node, reply)
             self.outcome = outcome_of(state, event, learnt, self.count)
         return self.outcome

@@ -18,8 +18,8 @@ from model_check.oracle.adapter.observed import (
     ForeignOutput,
     ObservedState,
 )
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import in_core_terms
-from model_check.oracle.learn.table import Table
 from model_check.oracle.setup import foreign_milestones
 from model_check.raft.check import Setup
 from raft_ref import (
@@ -40,9 +40,9 @@ _EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
 class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
     """The servers behind an adapter; subclasses say how a step is taken."""
 
-    def __init__(self, table: Table) -> None:
-        self._initial = table.initial
-        provided = self._provided = table.init.provided
+    def __init__(self, reader: StepReader) -> None:
+        self._initial = reader.initial
+        provided = self._provided = reader.init.provided
         self._unsupported = tuple(kind for name, kind in _EVENTS.items() if name not in provided)
 
     @property

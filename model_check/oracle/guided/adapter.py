@@ -23,10 +23,10 @@ from model_check.oracle.adapter.protocol import InitOk, ReadProgress
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.finding import Finding, first_rule_violation
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
-from model_check.oracle.learn.table import Table
 from model_check.oracle.play.player import Played, Player
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
 from raft_ref import NodeId, NodeState
@@ -56,7 +56,7 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
         live = player.begin()
         all(live.take(each.action) for each in run.moves)
         finding = Played(live.so_far(), live.breach, live.coverage).finding
-        checker = setup.checker(player.table.hidden)
+        checker = setup.checker(player.reader.hidden)
     if finding is None or finding.violation.property != name:
         raise AdapterFailed(
             f"the servers are not deterministic: a run violated {name}, but not on a new process"
@@ -76,16 +76,16 @@ class AdapterServers(Servers[ForeignMessage]):
     def __init__(self, setup: ForeignSetup) -> None:
         self._adapter = setup.adapter
         self._cluster = self._adapter.start()
-        self._table = table = Table.of(self._adapter, self._cluster)
+        self._reader = reader = StepReader.of(self._adapter, self._cluster)
         self._is_damaged = False
         """Whether a server has failed, and so may have damaged the process."""
-        self.setup, self.initial = setup.space, table.initial
+        self.setup, self.initial = setup.space, reader.initial
         self.checks = Checks(
-            checker=setup.checker(table.hidden),
-            properties=judgeable(setup.space.chosen_properties, table.hidden)[0],
-            milestones=foreign_milestones(setup.features, has_disk="disk" not in table.hidden),
+            checker=setup.checker(reader.hidden),
+            properties=judgeable(setup.space.chosen_properties, reader.hidden)[0],
+            milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
         )
-        self.events = provided_events(table.init)
+        self.events = provided_events(reader.init)
 
     def close(self) -> None:
         """End the process."""
@@ -107,7 +107,7 @@ class AdapterServers(Servers[ForeignMessage]):
             raise failed.as_adapters_fault() from None
         for node, reply in last.items():
             expected = cast(ObservedState, states[node - 1])
-            found = self._table.read_from(self._cluster, node, reply).state
+            found = self._reader.read_from(self._cluster, node, reply).state
             # Nothing is learnt here, so fingerprints need not be exact.
             found = replace(found, fingerprint=expected.fingerprint)
             if found != expected:
@@ -134,7 +134,7 @@ class AdapterServers(Servers[ForeignMessage]):
         except StepFailed:
             self._is_damaged = True
             return Stepped(Step(node, state, observed_event(event), state, ()), (), has_failed=True)
-        learnt = self._table.read_from(self._cluster, node, reply)
+        learnt = self._reader.read_from(self._cluster, node, reply)
         outcome = outcome_of(state, event, learnt, len(self.initial))
         step = Step(node, state, event, outcome.state, outcome.outputs)
         return Stepped(in_core_terms(step), outcome.messages)

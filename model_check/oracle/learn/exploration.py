@@ -21,7 +21,6 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
-from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
 from model_check.oracle.learn.escalation import escalation
@@ -213,7 +212,7 @@ class _ConformanceCheck:
         for run in self._runs_in_order():
             if run not in self._confirmed:
                 with self._deadline.phase("confirming what was found"):
-                    confirm(self._setup.adapter, self._table, run, self._deadline.check)
+                    self._learner.confirm(run, self._deadline.check)
                 self._confirmed.append(run)
 
     def _search(self) -> None:
@@ -242,7 +241,7 @@ class _ConformanceCheck:
                 unchecked = foreign_system(self._node, space, ())
                 for run in _random_runs(unchecked, self._setup.confirmed_walks):
                     deadline.check()
-                    confirm(self._setup.adapter, self._table, run)
+                    self._learner.confirm(run)
 
     def _follow_up(self) -> None:
         """Look for witnesses of the potential rule violations, then for an escalation of each."""

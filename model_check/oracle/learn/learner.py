@@ -17,9 +17,10 @@ from typing import TypeAlias
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, StepFailed
-from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
+from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply, InitOk
+from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.table import LocalEvent, Table
@@ -108,6 +109,14 @@ class Learner:
                 except AdapterProtocolError as error:  # it contradicts a reply of another process
                     raise AdapterFailed(str(error)) from None
         self.table.save()
+
+    def confirm(self, run: ForeignReplay, before_each: Callable[[], None] = lambda: None) -> None:
+        """Repeat a run of learnt steps on a new process, whose servers take it together.
+
+        Raises:
+            AdapterFailed: if a step has another outcome than the learnt one.
+        """
+        confirm(self._adapter, self.table, run, before_each, histories=self.table.events_to)
 
     def _submit(self, shares: list[list[LocalEvent]]) -> list[Future[list[EventReply | str]]]:
         table = self.table

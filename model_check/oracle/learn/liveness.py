@@ -10,7 +10,6 @@ from collections.abc import Hashable, Iterable
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.node import Outcome
-from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
     ForeignMessage,
@@ -21,7 +20,6 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
     understood,
 )
-from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.foreign.step import outcome_of
 from model_check.oracle.learn.learner import Learner
@@ -76,8 +74,8 @@ class _LearntServers(ForeignServers):
 class TimedAdapter(TimedServers):
     """The servers behind an adapter. Their methods may raise `AdapterFailed`."""
 
-    def __init__(self, adapter: Adapter, learner: Learner) -> None:
-        self._adapter, self._table = adapter, learner.table
+    def __init__(self, learner: Learner) -> None:
+        self._learner, self._table = learner, learner.table
         self.offered = [name for name in _TIMERS if name in self._table.init.provided]
         """The names of the further timer events."""
         timers = (_TIMERS[name] for name in self.offered)
@@ -136,4 +134,4 @@ class TimedAdapter(TimedServers):
 
     def confirm(self, run: ForeignReplay) -> None:
         """Repeat ``run`` on a new process."""
-        confirm(self._adapter, self._table, run)
+        self._learner.confirm(run)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.schedule import Schedule
-from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.finding import cut_after, first_rule_violation
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.servers import foreign_system
@@ -25,7 +24,7 @@ def replay_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
         judged, _ = judgeable(setup.space.chosen_properties, hidden)
         node = ScheduledNode(learner, setup.space.bounds, schedule.actions)
         run = replay(foreign_system(node, setup.space, judged), schedule.actions)
-        confirm(setup.adapter, learner.table, run)
+        learner.confirm(run)
         breach = first_rule_violation(run, setup.checker(hidden)) if setup.space.rules else None
         if run.violation is None and breach is not None:
             run = cut_after(run, breach)

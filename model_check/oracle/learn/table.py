@@ -8,50 +8,37 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import TypeAlias, get_args
+from typing import TypeAlias
 
 import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.configurations import require_initial_voters
 from model_check.oracle.adapter.observed import (
-    NO_READS,
     ForeignEvent,
     ForeignMessage,
     ObservedState,
-    foreign_message,
-    observed_state,
-    reported_outputs,
 )
 from model_check.oracle.adapter.protocol import (
     AdapterProtocolError,
     AnyEventReply,
     EventReply,
     InitOk,
-    OptionalName,
-    StateField,
     decode_strictly,
 )
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
-from model_check.oracle.describe import describe_log
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.table_file import StepRow, TableFile, UntrustedTable
 from model_check.oracle.learn.table_file import TableError as TableError
 from raft_ref import (
     NodeId,
-    role_name,
 )
-from raft_ref.features import MEMBERSHIP, events_of
-from spec.describe import members_text
 
 LocalEvent: TypeAlias = tuple[NodeId, ObservedState, ForeignEvent]
 """An event at a server, with the state of the server before it."""
 
 
-_OBSERVABLE = frozenset[str]({*get_args(StateField), *get_args(OptionalName)})
-
-
-class Table:
+class Table(StepReader):
     """The steps of all servers, by state and event, and how each state was first reached.
 
     Raises:
@@ -59,51 +46,32 @@ class Table:
     """
 
     def __init__(self, init: InitOk, identity: Mapping[str, str], path: Path | None = None) -> None:
-        self.init = init
-        self.servers = len(init.states)
-        self._provided = init.provided
-        wanted = _OBSERVABLE.union(events_of(init.features))
-        self.hidden: frozenset[str] = wanted - self._provided | {"last_applied"}
-        """The fields of states and replies that the adapter does not give, and the events of its
-        features that it cannot cause."""
-        self.initial = tuple(
-            observed_state(each.state, each.fingerprint, self._provided) for each in init.states
-        )
+        super().__init__(init)
         self.notes: list[str] = []
         """Remarks on the file, as sentences."""
-        self._forget()
         self._file: TableFile | None = None
         if path is not None:
             self._open(TableFile(path, identity))
 
     def _forget(self) -> None:
-        """Know only the initial states."""
+        super()._forget()
         self._steps: dict[LocalEvent, ForeignStep] = {}
         self._origins: dict[tuple[NodeId, ObservedState], LocalEvent | None] = dict.fromkeys(
             enumerate(self.initial, start=1)
         )
-        self._states: dict[tuple[NodeId, str], ObservedState] = {
-            (node, state.fingerprint): state for node, state in self._origins
-        }
-        self._messages: dict[ForeignMessage, ForeignMessage] = {}
         self._row_of: dict[tuple[NodeId, ObservedState], int] = dict.fromkeys(self._origins, 0)
 
-    @classmethod
-    def of(cls, adapter: Adapter, cluster: Cluster, path: Path | None = None) -> Table:
+    @staticmethod
+    def of(adapter: Adapter, cluster: Cluster, path: Path | None = None) -> Table:
         """The table for a process that has just been started. On an error, the process is ended.
 
         Raises:
             AdapterFailed: if the adapter has violated the protocol at ``init``.
             TableError: if ``path`` is not a table of this adapter.
         """
+        init = StepReader.of(adapter, cluster).init
         try:
-            if not MEMBERSHIP.isdisjoint(cluster.init.features):
-                logs = [each.log for each in cls(cluster.init, {}).initial]
-                require_initial_voters(logs, adapter.initial_voters)
-            return cls(cluster.init, adapter.identity(cluster.init), path)
-        except AdapterProtocolError as error:
-            cluster.close()
-            raise cluster.failed(f"at init: {error}", cluster.init) from None
+            return Table(init, adapter.identity(init), path)
         except BaseException:
             cluster.close()
             raise
@@ -137,36 +105,9 @@ class Table:
             origin = self._origins[node, before]
         return steps[::-1]
 
-    def read(self, node: NodeId, reply: EventReply) -> ForeignStep:
-        """The step of ``node`` in ``reply``.
-
-        Raises:
-            AdapterProtocolError: if the reply violates the protocol, or gives the fingerprint of
-                another state.
-        """
-        state = observed_state(reply.state, reply.fingerprint, self._provided)
-        known = self._states.get((node, reply.fingerprint))
-        if known is not None:
-            if known != state:
-                raise AdapterProtocolError(
-                    f"two different states of server {node} have the same fingerprint: "
-                    f"{_describe(known)}, and {_describe(state)}"
-                )
-            state = known
-        messages = (foreign_message(part, node) for part in reply.messages)
-        interned = tuple(self._messages.setdefault(each, each) for each in messages)
-        return ForeignStep(state, interned, *reported_outputs(reply, self._provided))
-
-    def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
-        """As `read`; ``reply`` is the last one of ``cluster``.
-
-        Raises:
-            AdapterFailed: if the reply violates the protocol.
-        """
-        try:
-            return self.read(node, reply)
-        except AdapterProtocolError as error:
-            raise cluster.failed(str(error), reply) from None
+    def events_to(self, node: NodeId, state: ObservedState) -> list[ForeignEvent]:
+        """The events of `history`."""
+        return [event for event, _ in self.history(node, state)]
 
     def add(self, key: LocalEvent, learnt: EventReply | str) -> None:
         """Add a step: the reply to an event, or how the server failed on it."""
@@ -232,13 +173,3 @@ class Table:
 
 
 _EVENT_REPLIES: msgspec.json.Decoder[AnyEventReply] = msgspec.json.Decoder(AnyEventReply)
-
-
-def _describe(state: ObservedState) -> str:
-    role = role_name(state.role)
-    reads = "" if state.reads == NO_READS else f", reads {msgspec.to_builtins(state.reads)}"
-    members = "" if state.members is None else f", {members_text(state.members)}"
-    return (
-        f"{role} of term {state.current_term}, voted for {state.voted_for}, "
-        f"log {describe_log(state.log)}, commit {state.commit_index}{reads}{members}"
-    )

@@ -20,7 +20,6 @@ from model_check.kernel.node import T
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
-from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import first_difference
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.servers import ForeignSystem
@@ -129,8 +128,8 @@ def run_campaign(
     with deadline.phase("starting the adapter"):
         first = _player(setup)
     with closing(first) as player:
-        name, hidden = player.table.init.name, player.table.hidden
-        setup = setup.declaring(player.table.init.features)
+        name, hidden = player.reader.init.name, player.reader.hidden
+        setup = setup.declaring(player.reader.init.features)
         plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
         not_observable = unjudged(setup.space, hidden)
         try:
@@ -249,7 +248,7 @@ def _do(job: Job) -> _JobDone | AdapterFailed:
 def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: None) -> _JobDone:
     coverage, played_runs = Coverage(), 0
     violating: _ViolatingRun | None = None
-    for run in runs_of(job, len(player.table.initial)):
+    for run in runs_of(job, len(player.reader.initial)):
         played = player.play(run, before_each, is_known=job.kind == "mutants")
         played_runs += 1
         coverage.add(played.coverage)
@@ -367,7 +366,7 @@ def _escalations(
         run = escalation(rule, learner, setup.space, properties, checker, explore, deadline)
         if run is not None:
             with deadline.finishing(REPLAY_GRACE):
-                confirm(setup.adapter, learner.table, run, deadline.check)
+                learner.confirm(run, deadline.check)
             yield Finding(run, first_rule_violation(run, checker))
 
 

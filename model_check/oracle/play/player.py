@@ -13,8 +13,8 @@ from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.finding import Finding, cut_after
 from model_check.oracle.foreign.live_servers import LiveServers
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.servers import foreign_system
-from model_check.oracle.learn.table import Table
 from model_check.oracle.play.goals import Steering
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.translation import Translation
@@ -80,9 +80,9 @@ class Player:
 
     def _start(self) -> None:
         cluster = self._cluster = self._adapter.start()
-        self.table = Table.of(self._adapter, cluster)
-        hidden = self.table.hidden
-        features = frozenset(self.table.init.features)
+        self.reader = StepReader.of(self._adapter, cluster)
+        hidden = self.reader.hidden
+        features = frozenset(self.reader.init.features)
         self._space = replace(self._space, bounds=with_features(self._space.bounds, features))
         try:
             checker = foreign_checker(self._space, self._profile, hidden)
@@ -90,12 +90,12 @@ class Player:
             cluster.close()
             raise
         self._checker = checker if self._space.rules else None
-        self._servers = LiveServers(cluster, self.table)
+        self._servers = LiveServers(cluster, self.reader)
         judged, _ = judgeable(self._space.chosen_properties, hidden)
         # A live step cannot be taken back. So leases expire before it: `LiveRun.expiries`.
         bounds = replace(self._space.bounds, clocks="arbitrary")
         self._system = foreign_system(self._servers, replace(self._space, bounds=bounds), judged)
-        self._first_term = max(state.current_term for state in self.table.initial)
+        self._first_term = max(state.current_term for state in self.reader.initial)
 
     def close(self) -> None:
         """End the process."""
@@ -120,7 +120,7 @@ class Player:
         ``before_each`` is called before each action, and may raise an exception.
         """
         is_literal = any(map(_is_of_election_feature, actions))
-        variants = [] if "disk" in self.table.hidden else [(True, is_literal, False)]
+        variants = [] if "disk" in self.reader.hidden else [(True, is_literal, False)]
         if self._space.bounds.features & {"sticky", "lease_reads"} and not is_literal:
             variants.append((False, True, False))
         if is_known:
@@ -160,7 +160,7 @@ class Player:
 
     def _requests_to_non_leaders(self, run: LiveRun) -> Iterator[ForeignAction]:
         """A client's command for each non-leader, if the adapter reports redirections."""
-        if "redirect" in self.table.hidden or "role" in self.table.hidden:
+        if "redirect" in self.reader.hidden or "role" in self.reader.hidden:
             return
         request = ClientRequest("v1")
         if self._servers.unsupported(request) is not None:

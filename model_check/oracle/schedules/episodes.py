@@ -109,8 +109,8 @@ def play_random_schedules(
     """
     coverage = Coverage()
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
-        setup = setup.declaring(player.table.init.features)
-        unsupported = EVENT_TYPES.keys() - player.table.init.provided
+        setup = setup.declaring(player.reader.init.features)
+        unsupported = EVENT_TYPES.keys() - player.reader.init.provided
         for seed in range(count):
             schedule = random_schedule(setup.space, seed, unsupported)
             played = play_on(player, setup, schedule, deadline.check)

@@ -20,9 +20,9 @@ from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
 from model_check.oracle.foreign.difference import first_difference
 from model_check.oracle.foreign.finding import cut_after
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.step import can_occur
-from model_check.oracle.learn.table import Table
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
@@ -108,9 +108,9 @@ def play_on(
     """
     verdict: ScheduleVerdict = "played"
     number, reason, skipped = None, "", []
-    setup = setup.declaring(player.table.init.features)
-    live, hidden = player.begin(before_each), player.table.hidden
-    interpreter = _Interpreter(live, schedule, player.table)
+    setup = setup.declaring(player.reader.init.features)
+    live, hidden = player.begin(before_each), player.reader.hidden
+    interpreter = _Interpreter(live, schedule, player.reader)
     for line in schedule.lines:
         if interpreter.is_foreign(line.step):
             skipped.append(line.number)
@@ -125,7 +125,7 @@ def play_on(
     run = live.so_far()
     replay = ReplayResult(
         setup=setup,
-        name=player.table.init.name,
+        name=player.reader.init.name,
         run=cut_after(run, live.breach) if live.breach and not run.violation else run,
         breach=live.breach,
         judged=tuple(each.name for each in judgeable(setup.space.chosen_properties, hidden)[0]),
@@ -147,10 +147,10 @@ def play_on(
 class _Interpreter:
     """Takes the steps of one run, and raises `_EndOfRun` where it cannot go on."""
 
-    def __init__(self, run: LiveRun, schedule: TextSchedule, table: Table) -> None:
-        self._run, self._manual, self._features = run, schedule.manual, table.init.features
+    def __init__(self, run: LiveRun, schedule: TextSchedule, reader: StepReader) -> None:
+        self._run, self._manual, self._features = run, schedule.manual, reader.init.features
         self._mailbox = Mailbox(schedule.network)
-        self._hidden = table.hidden | ({"read", "members"} - table.init.provided)
+        self._hidden = reader.hidden | ({"read", "members"} - reader.init.provided)
 
     def is_foreign(self, step: ScheduleStep) -> bool:
         """Whether a step is about something that only another implementation has."""

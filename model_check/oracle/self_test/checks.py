@@ -27,8 +27,8 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import AdapterReply, InitOk
 from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep
-from model_check.oracle.learn.table import Table
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
 from raft_ref import (
     AppendEntries,
@@ -117,14 +117,14 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
     result, check_time = SelfTest(adapter=adapter), (deadline or Deadline()).check
     try:
         with closing(adapter.start()) as cluster:
-            table = Table.of(adapter, cluster)
-            result = replace(result, init=table.init, hidden=table.hidden)
-            runs, failed = _record(cluster, table.initial, check_time)
+            reader = StepReader.of(adapter, cluster)
+            result = replace(result, init=reader.init, hidden=reader.hidden)
+            runs, failed = _record(cluster, reader.initial, check_time)
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
         result = replace(result, shortfalls=failed or tuple(_shortfalls(result)))
         with closing(adapter.start()) as cluster:
-            repeater = _Repeater(cluster, table.initial, check_time)
-            for name in repeater.checks(Table.of(adapter, cluster).initial, runs):
+            repeater = _Repeater(cluster, reader.initial, check_time)
+            for name in repeater.checks(StepReader.of(adapter, cluster).initial, runs):
                 result = replace(result, passed=(*result.passed, name))
             return replace(result, warnings=tuple(_endless_fingerprints(cluster, result.steps)))
     except AdapterFailed as failure:

@@ -18,10 +18,10 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import InitOk
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
 from model_check.oracle.foreign.finding import Finding, first_rule_violation
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
 from model_check.oracle.guided.run import Run
 from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
-from model_check.oracle.learn.table import Table
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import Plan
 from model_check.oracle.schedules.episodes import play_random_schedules
@@ -214,7 +214,7 @@ class ForeignSubject(Subject[Finding]):
             bounds = replace(bounds, max_reads=0)
         if bounds.membership == "none" and "change" in self.init.provided:
             bounds = replace(bounds, max_changes=0)
-        initial = Table(self.init, {}).initial[0]
+        initial = StepReader(self.init).initial[0]
         # A script would get stuck at a request if the entries of new leaders had filled the log.
         no_ops = bounds.max_term if bounds.script and any(map(_has_no_op, self.tested.steps)) else 0
         return replace(

@@ -43,11 +43,11 @@ def scheduled(name: str, command: tuple[str, ...], setting: str = "") -> PlayedS
 def random_runs(behind: Adapter, walks: int) -> Iterator[tuple[Played, Iterable[bytes]]]:
     """Played runs with changes, each with its trace."""
     with closing(Player(behind, Setup(bounds=Bounds(servers=4), rules=True), ETCD)) as player:
-        features = frozenset(player.table.init.features)
+        features = frozenset(player.reader.init.features)
         plan = Plan(kinds=("membership",), walks=walks, features=features, voters=behind.voters)
         for _, actions in named_runs(plan, behind.servers):
             result = player.play(actions)
-            yield result, trace_of(result.run, player.table.hidden, features)
+            yield result, trace_of(result.run, player.reader.hidden, features)
 
 
 @pytest.mark.parametrize("options", ["snapshots", "async_disk defer_campaign conf_change_v1"])

@@ -1,0 +1,121 @@
+"""Reading an adapter's replies as the states and steps of its servers."""
+
+from __future__ import annotations
+
+from typing import get_args
+
+import msgspec
+
+from model_check.oracle.adapter.cluster import Adapter, Cluster
+from model_check.oracle.adapter.configurations import require_initial_voters
+from model_check.oracle.adapter.observed import (
+    NO_READS,
+    ForeignMessage,
+    ObservedState,
+    foreign_message,
+    observed_state,
+    reported_outputs,
+)
+from model_check.oracle.adapter.protocol import (
+    AdapterProtocolError,
+    EventReply,
+    InitOk,
+    OptionalName,
+    StateField,
+)
+from model_check.oracle.describe import describe_log
+from model_check.oracle.foreign.step import ForeignStep
+from raft_ref import (
+    NodeId,
+    role_name,
+)
+from raft_ref.features import MEMBERSHIP, events_of
+from spec.describe import members_text
+
+_OBSERVABLE = frozenset[str]({*get_args(StateField), *get_args(OptionalName)})
+
+
+class StepReader:
+    """Reads the replies of an adapter that has answered ``init``, from any of its processes."""
+
+    def __init__(self, init: InitOk) -> None:
+        self.init = init
+        self.servers = len(init.states)
+        self._provided = init.provided
+        wanted = _OBSERVABLE.union(events_of(init.features))
+        self.hidden: frozenset[str] = wanted - self._provided | {"last_applied"}
+        """The fields of states and replies that the adapter does not give, and the events of its
+        features that it cannot cause."""
+        self.initial = tuple(
+            observed_state(each.state, each.fingerprint, self._provided) for each in init.states
+        )
+        self._forget()
+
+    def _forget(self) -> None:
+        """Know only the initial states."""
+        self._states: dict[tuple[NodeId, str], ObservedState] = {
+            (node, state.fingerprint): state for node, state in enumerate(self.initial, start=1)
+        }
+        self._messages: dict[ForeignMessage, ForeignMessage] = {}
+
+    @staticmethod
+    def of(adapter: Adapter, cluster: Cluster) -> StepReader:
+        """The reader for a process that has just been started. On an error, the process is ended.
+
+        Raises:
+            AdapterFailed: if the adapter has violated the protocol at ``init``.
+        """
+        try:
+            reader = StepReader(cluster.init)
+            if not MEMBERSHIP.isdisjoint(cluster.init.features):
+                require_initial_voters(
+                    [each.log for each in reader.initial], adapter.initial_voters
+                )
+        except AdapterProtocolError as error:
+            cluster.close()
+            raise cluster.failed(f"at init: {error}", cluster.init) from None
+        except BaseException:
+            cluster.close()
+            raise
+        return reader
+
+    def read(self, node: NodeId, reply: EventReply) -> ForeignStep:
+        """The step of ``node`` in ``reply``.
+
+        Raises:
+            AdapterProtocolError: if the reply violates the protocol, or gives the fingerprint of
+                another state.
+        """
+        state = observed_state(reply.state, reply.fingerprint, self._provided)
+        known = self._states.get((node, reply.fingerprint))
+        if known is not None:
+            if known != state:
+                raise AdapterProtocolError(
+                    f"two different states of server {node} have the same fingerprint: "
+                    f"{_describe(known)}, and {_describe(state)}"
+                )
+            state = known
+        messages = (foreign_message(part, node) for part in reply.messages)
+        interned = tuple(self._messages.setdefault(each, each) for each in messages)
+        return ForeignStep(state, interned, *reported_outputs(reply, self._provided))
+
+    def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
+        """As `read`; ``reply`` is the last one of ``cluster``.
+
+        Raises:
+            AdapterFailed: if the reply violates the protocol.
+        """
+        try:
+            return self.read(node, reply)
+        except AdapterProtocolError as error:
+            raise cluster.failed(str(error), reply) from None
+
+
+def _describe(state: ObservedState) -> str:
+    role = role_name(state.role)
+    reads = "" if state.reads == NO_READS else f", reads {msgspec.to_builtins(state.reads)}"
+    members = "" if state.members is None else f", {members_text(state.members)}"
+    return (
+        f"{role} of term {state.current_term}, voted for {state.voted_for}, "
+        f"log {describe_log(state.log)}, commit {state.commit_index}{reads}{members}"
+    )
