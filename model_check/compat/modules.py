@@ -312,7 +312,10 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.learn.finding": "model_check.oracle.foreign.finding",
     "model_check.oracle.learn.difference": "model_check.oracle.foreign.difference",
     "model_check.oracle.play.live_servers": "model_check.oracle.foreign.live_servers",
-    "model_check.oracle.play.walks": "model_check.oracle.play.generators.walks",
+    "model_check.oracle.play.walks": (
+        "model_check.oracle.play.generators.walks",
+        "model_check.oracle.play.generators.batches: BATCH",
+    ),
     "model_check.oracle.play.partitions": "model_check.oracle.play.generators.partitions",
     "model_check.oracle.play.elections": "model_check.oracle.play.generators.elections",
     "model_check.oracle.play.snapshots": "model_check.oracle.play.generators.snapshots",

@@ -18,7 +18,8 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign, shortened
-from model_check.oracle.play.generators.walks import BATCH, LENGTH, random_walks
+from model_check.oracle.play.generators.batches import BATCH, random_runs
+from model_check.oracle.play.generators.walks import LENGTH
 from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.similarity import most_similar
@@ -105,9 +106,10 @@ def test_an_interrupt_while_runs_are_generated_is_inconclusive(
 
 
 def test_walks_are_the_same_for_the_same_seed() -> None:
-    walks = random_walks(3, 7, 0, 2)
-    assert walks == random_walks(3, 7, 0, 3)[:2]
-    assert walks != random_walks(3, 7, 1, 2) != random_walks(3, 8, 1, 2)
+    walks = random_runs("random", 3, seed=7, count=2)
+    assert walks == random_runs("random", 3, seed=7, count=3)[:2]
+    later = random_runs("random", 3, seed=7, batch=1, count=2)
+    assert walks != later != random_runs("random", 3, seed=8, batch=1, count=2)
     assert len(walks) == 2
     assert all(len(walk) == LENGTH for walk in walks)
     assert {type(action) for walk in walks for action in walk} == {Occur, Deliver}

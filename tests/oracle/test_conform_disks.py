@@ -12,8 +12,7 @@ from model_check.cli.main import run
 from model_check.oracle.adapter.observed import ForeignMessage, ObservedState, understood
 from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.learn.exploration import conform
-from model_check.oracle.play.generators.partitions import partitioned_runs
-from model_check.oracle.play.generators.snapshots import snapshot_runs
+from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.play.player import Player
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
@@ -44,8 +43,8 @@ def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     chosen = setup(COMMAND, mutant=bug)
     with closing(Player(chosen.adapter, chosen.space, chosen.profile)) as player:
         features, number = MUTANTS[bug].bounds.features, EXPOSED_BY.get(bug, 0)
-        generate = snapshot_runs if features else partitioned_runs
-        breach = player.play(generate(3, features, 0, 0, number + 1)[number]).breach
+        kind = "snapshots" if features else "partitions"
+        breach = player.play(random_runs(kind, 3, features, count=number + 1)[number]).breach
     assert breach.rule.id == MUTANTS[bug].breaks
 
 

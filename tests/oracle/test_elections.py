@@ -16,7 +16,7 @@ from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
-from model_check.oracle.play.generators.elections import election_runs
+from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
@@ -190,7 +190,11 @@ def core_steps(servers: int, actions: Sequence[RaftAction]) -> Iterator[RaftStep
 
 @cache
 def core_run(servers: int, number: int, length: int | None) -> list[RaftStep]:
-    return [*core_steps(servers, election_runs(servers, ALL, 0, 0, number + 1)[number][:length])]
+    return [
+        *core_steps(
+            servers, random_runs("elections", servers, ALL, count=number + 1)[number][:length]
+        )
+    ]
 
 
 RUNS = pytest.mark.parametrize(("servers", "number", "length"), [pytest.param(3, 0, 40, id="3-0")])

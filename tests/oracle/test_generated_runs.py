@@ -12,9 +12,7 @@ import pytest
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
-from model_check.oracle.play.generators.membership import membership_runs
-from model_check.oracle.play.generators.partitions import partitioned_runs
-from model_check.oracle.play.generators.snapshots import snapshot_runs
+from model_check.oracle.play.generators.batches import random_runs
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, RaftNode
 from spec.properties import RaftStep
@@ -46,7 +44,7 @@ def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
     """With these features, a server votes only once its timers have ended its contact."""
     bounds = Bounds(sticky=True, check_quorum=True)
     assert not rarely_reached(
-        partitioned_runs(3, bounds.features, 0, 0),
+        random_runs("partitions", 3, bounds.features),
         bounds,
         quorum_lost=35,
         election_with_entries=35,
@@ -61,7 +59,7 @@ def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
 
 def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
     assert not rarely_reached(
-        snapshot_runs(3, (), 0, 0, 25),
+        random_runs("snapshots", 3, count=25),
         Bounds(snapshots=True, max_entries=3),
         snapshot_installed=18,
         suffix_kept=5,
@@ -74,7 +72,7 @@ def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
 def test_there_are_runs_with_snapshots_where_no_follower_can_be_left_behind() -> None:
     try:
         with enforced(Deadline(20)):
-            runs = snapshot_runs(2, (), 0, 0, 10)
+            runs = random_runs("snapshots", 2, count=10)
     except OutOfTime:
         pytest.fail("the generator waits for a snapshot that the leader never sends")
     assert not rarely_reached(runs, Bounds(servers=2, snapshots=True), compaction=5)
@@ -86,7 +84,7 @@ def test_members_change_while_some_servers_are_cut_off() -> None:
     Where the adapter declares no way to change members, the runs use both.
     """
     assert not rarely_reached(
-        membership_runs(3, 3, (), 0, 0, 20),
+        random_runs("membership", 3, count=20),
         Bounds(membership="both"),
         contested_election=7,
         split_vote=3,

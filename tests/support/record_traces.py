@@ -16,7 +16,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.adapter.schedule import local_event
-from model_check.oracle.play.generators.walks import random_walks
+from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.play.player import Player
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -58,7 +58,7 @@ def main() -> None:
     """Record a trace."""
     name, *command = sys.argv[1:]
     DIRECTORY.mkdir(exist_ok=True)
-    walk = [action for part in random_walks(servers=3, seed=1, batch=0)[:4] for action in part]
+    walk = [action for part in random_runs("random", 3, seed=1, count=4) for action in part]
     lines = record(tuple(command), walk)
     (DIRECTORY / f"{name}.ndjson").write_bytes(b"".join(lines))
 

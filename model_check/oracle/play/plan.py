@@ -16,12 +16,7 @@ from itertools import count
 from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.play.generators.elections import election_runs
-from model_check.oracle.play.generators.membership import membership_runs
-from model_check.oracle.play.generators.partitions import partitioned_runs
-from model_check.oracle.play.generators.reads import read_runs
-from model_check.oracle.play.generators.snapshots import snapshot_runs
-from model_check.oracle.play.generators.walks import BATCH, random_walks
+from model_check.oracle.play.generators.batches import BATCH, RandomKind, random_runs
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import ADDRESS_HELP
 from model_check.raft.known_runs import recorded_runs
@@ -30,9 +25,7 @@ from model_check.raft.option import option
 from model_check.raft.system import RaftAction
 from raft_ref.features import MEMBERSHIP
 
-ScheduleKind: TypeAlias = Literal[
-    "mutants", "cover", "random", "partitions", "elections", "snapshots", "reads", "membership"
-]
+ScheduleKind: TypeAlias = Literal["mutants", "cover", RandomKind]
 SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
 _FOR_FEATURES: dict[ScheduleKind, set[str]] = {
     "elections": {"pre_vote", "sticky", "check_quorum", "transfer"},
@@ -41,12 +34,6 @@ _FOR_FEATURES: dict[ScheduleKind, set[str]] = {
     "membership": {*MEMBERSHIP},
 }
 DEFAULT_KINDS = tuple(each for each in SCHEDULE_KINDS if each not in _FOR_FEATURES)
-_GENERATORS = {
-    "partitions": partitioned_runs,
-    "elections": election_runs,
-    "snapshots": snapshot_runs,
-    "reads": read_runs,
-}
 
 JOB = 20
 """The number of runs that a worker gets at once."""
@@ -143,7 +130,7 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
                 with deadline.phase("generating the covering runs"):
                     covering = cover(plan.cover_bounds(plan.voters or servers), deadline=deadline)
                 yield from _in_jobs(kind, covering.runs)
-            case "random" | "partitions" | "elections" | "snapshots" | "reads" | "membership":
+            case _:
                 for batch, first in enumerate(range(0, plan.walks, BATCH)):
                     walks = min(BATCH, plan.walks - first)
                     yield Job(
@@ -158,14 +145,19 @@ def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator
 
 def runs_of(job: Job, servers: int) -> Sequence[Sequence[RaftAction]]:
     """The runs of a job; random walks are generated now."""
-    if not job.walks:
-        return job.runs
-    voters = job.voters or servers
-    if job.kind == "membership":
-        return membership_runs(servers, voters, job.features, job.seed, job.batch, job.walks)
-    if job.kind == "random":
-        return random_walks(voters, job.seed, job.batch, job.walks)
-    return _GENERATORS[job.kind](voters, job.features, job.seed, job.batch, job.walks)
+    match job.kind:
+        case "mutants" | "cover":
+            return job.runs
+        case kind:
+            return random_runs(
+                kind,
+                servers,
+                job.features,
+                voters=job.voters,
+                seed=job.seed,
+                batch=job.batch,
+                count=job.walks,
+            )
 
 
 def _in_jobs(kind: ScheduleKind, runs: Sequence[tuple[RaftAction, ...]]) -> Iterator[Job]:

@@ -11,7 +11,6 @@ import random
 from collections.abc import Collection, Iterator
 
 from model_check.oracle.play.generators.partitions import PartitionedRun
-from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction
@@ -31,12 +30,12 @@ TURNS = 5
 
 
 def election_runs(
-    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
-) -> list[list[RaftAction]]:
-    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
-    chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
+    servers: int, features: Collection[str], chance: random.Random
+) -> Iterator[list[RaftAction]]:
+    """Runs without end."""
     bounds = with_features(Bounds(servers=servers), features)
-    return [_ElectionRun(bounds, chance).generate() for _ in range(count)]
+    while True:
+        yield _ElectionRun(bounds, chance).generate()
 
 
 class _ElectionRun(PartitionedRun):

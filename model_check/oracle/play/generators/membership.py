@@ -8,12 +8,11 @@ configuration. Then servers restart, compact, read and stand for election, membe
 from __future__ import annotations
 
 import random
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from model_check.oracle.adapter.configurations import change_towards, last_members
 from model_check.oracle.play.generators.partitions import PartitionedRun
-from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, extension_events
@@ -22,13 +21,13 @@ from raft_ref.features import MEMBERSHIP
 
 
 def membership_runs(
-    servers: int, voters: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
-) -> list[list[RaftAction]]:
-    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
-    chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
+    servers: int, voters: int, features: Collection[str], chance: random.Random
+) -> Iterator[list[RaftAction]]:
+    """Runs without end; with both kinds of changes, if ``features`` has neither."""
     used = MEMBERSHIP.union(features) if MEMBERSHIP.isdisjoint(features) else features
-    bounds = Bounds(servers=servers, voters=voters, max_term=99, max_rounds=99)
-    return [_MembershipRun(with_features(bounds, used), chance).generate() for _ in range(count)]
+    bounds = with_features(Bounds(servers=servers, voters=voters, max_term=99, max_rounds=99), used)
+    while True:
+        yield _MembershipRun(bounds, chance).generate()
 
 
 def random_members(servers: Sequence[NodeId], chance: random.Random, fewest: int = 1) -> Members:

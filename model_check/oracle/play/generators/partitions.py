@@ -8,10 +8,9 @@ servers, and ends at any moment. So logs diverge, and later leaders must repair 
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
 
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, RaftNode
@@ -36,12 +35,12 @@ overtakes others, and that a server restarts."""
 
 
 def partitioned_runs(
-    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
-) -> list[list[RaftAction]]:
-    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
-    chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
-    cores = (Bounds(servers=servers, max_entries=chance.choice((1, 1, 3))) for _ in range(count))
-    return [PartitionedRun(with_features(bounds, features), chance).generate() for bounds in cores]
+    servers: int, features: Collection[str], chance: random.Random
+) -> Iterator[list[RaftAction]]:
+    """Runs without end; in some of them a message carries several entries."""
+    while True:
+        bounds = Bounds(servers=servers, max_entries=chance.choice((1, 1, 3)))
+        yield PartitionedRun(with_features(bounds, features), chance).generate()
 
 
 class PartitionedRun:

@@ -7,10 +7,9 @@ deposed one, which then gets old answers to its heartbeats. Clients also ask fol
 from __future__ import annotations
 
 import random
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from model_check.oracle.play.generators.partitions import PartitionedRun
-from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction
@@ -27,13 +26,13 @@ from raft_ref import (
 
 
 def read_runs(
-    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
-) -> list[list[RaftAction]]:
-    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
-    chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
+    servers: int, features: Collection[str], chance: random.Random
+) -> Iterator[list[RaftAction]]:
+    """Runs without end; with ReadIndex, unless ``features`` has leases."""
     used = features if "lease_reads" in features else {*features, "read_index"}
     bounds = with_features(Bounds(servers=servers), used)
-    return [_ReadRun(bounds, chance).generate() for _ in range(count)]
+    while True:
+        yield _ReadRun(bounds, chance).generate()
 
 
 class _ReadRun(PartitionedRun):

@@ -8,10 +8,9 @@ old snapshots and entries arrive again. Before an election, all servers may rest
 from __future__ import annotations
 
 import random
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from model_check.oracle.play.generators.partitions import PartitionedRun
-from model_check.oracle.play.generators.walks import BATCH
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction
@@ -27,18 +26,13 @@ from raft_ref import (
 
 
 def snapshot_runs(
-    servers: int, features: Collection[str], seed: int, batch: int, count: int = BATCH
-) -> list[list[RaftAction]]:
-    """The first ``count`` runs of this batch, always the same for the same ``seed``."""
-    chance = random.Random(f"{seed}, {batch}")  # noqa: S311 - no secret
-    cores = (
-        Bounds(
-            servers=servers, max_entries=chance.choice((1, 1, 3)), window=chance.choice((None, 4))
-        )
-        for _ in range(count)
-    )
-    used = {*features, "snapshots"}
-    return [_SnapshotRun(with_features(each, used), chance).generate() for each in cores]
+    servers: int, features: Collection[str], chance: random.Random
+) -> Iterator[list[RaftAction]]:
+    """Runs without end, with snapshots whatever the ``features``."""
+    while True:
+        entries, window = chance.choice((1, 1, 3)), chance.choice((None, 4))
+        bounds = Bounds(servers=servers, max_entries=entries, window=window)
+        yield _SnapshotRun(with_features(bounds, {*features, "snapshots"}), chance).generate()
 
 
 class _SnapshotRun(PartitionedRun):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 from collections import Counter
 from collections.abc import Iterator
-from itertools import islice
 from typing import TypeAlias
 
 from model_check.kernel.actions import Action, Occur
@@ -20,23 +19,17 @@ WalkSystem: TypeAlias = InternedSystem[NodeState, Event, Output, Message]
 
 LENGTH = 60
 """The number of actions of a walk."""
-BATCH = 50
-"""The number of walks that share one count of the steps taken."""
 CHOICES = 4
 """The number of actions drawn at random; the one with the rarest local step is taken."""
 MAX_TERM, MAX_LOG, VALUES, MAX_ENTRIES = 6, 5, 2, 2
 
 
-def random_walks(servers: int, seed: int, batch: int, count: int = BATCH) -> list[list[RaftAction]]:
-    """The first ``count`` walks of this batch, always the same for the same ``seed``.
+def random_walks(servers: int, chance: random.Random) -> Iterator[list[RaftAction]]:
+    """Walks without end, which share one count of the steps taken.
 
     A server may crash and restart at any moment, and every message sent may arrive at any time, any
     number of times.
     """
-    return list(islice(_walks(servers, random.Random(f"{seed}, {batch}")), count))  # noqa: S311
-
-
-def _walks(servers: int, chance: random.Random) -> Iterator[list[RaftAction]]:
     bounds = Bounds(
         servers=servers,
         max_term=MAX_TERM,
