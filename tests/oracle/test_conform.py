@@ -20,7 +20,6 @@ from model_check.oracle.adapter.observed import ForeignMessage, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.step import ForeignStep
-from model_check.oracle.learn import confirm
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.table import TableError
 from model_check.oracle.setup import ForeignSetup
@@ -302,11 +301,6 @@ def test_hidden_state_is_reported_with_both_histories() -> None:
         misbehave("hides-state")
     assert "times out" in at.value.reason
     assert "receives hello() from" in at.value.reason
-
-
-def test_failures_are_the_same_if_their_first_lines_are() -> None:
-    assert confirm._is_same("exit status 1\nat line 3", "exit status 1\nat line 4")
-    assert not confirm._is_same("exit status 1", "no answer in 1 s")
 
 
 def test_a_property_of_a_hidden_field_is_not_checked() -> None:

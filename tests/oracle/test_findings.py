@@ -9,6 +9,7 @@ import pytest
 from model_check.kernel.actions import Lose, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import UNLIMITED
+from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.foreign.confirm import confirm
@@ -85,3 +86,19 @@ def test_a_step_that_fails_on_only_one_of_two_processes_is_not_confirmed(
         table = learner.table
         with pytest.raises(AdapterFailed, match=words):
             confirm(adapter((*MISBEHAVING, second)), table, run, histories=table.events_to)
+
+
+def with_last_outcome(run: ForeignReplay, **changes: object) -> ForeignReplay:
+    *earlier, last = run.moments
+    return replace(run, moments=(*earlier, replace(last, outcome=replace(last.outcome, **changes))))
+
+
+def test_failures_are_the_same_if_their_first_lines_are() -> None:
+    space = Setup(bounds=Bounds())
+    with Learner(adapter((*MISBEHAVING, "error-13")), 1) as learner:
+        node = ScheduledNode(learner, space.bounds, TWO_TIMEOUTS)
+        run = replay(foreign_system(node, space, ()), TWO_TIMEOUTS)
+        failure = run.moments[-1].outcome.failure
+        learner.confirm(with_last_outcome(run, failure=f"{failure}\nat line 3"))
+        with pytest.raises(AdapterFailed, match=r"it fails now: .*not today"):
+            learner.confirm(with_last_outcome(run, failure="no answer in 1 s"))
