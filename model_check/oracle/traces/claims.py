@@ -15,14 +15,9 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
 from raft_ref.features import events_of
+from spec.extensions.leases.rules import lease_kept, lease_transfer
 from spec.extensions.membership import rules as membership
-from spec.extensions.reads.rules import (
-    lease_kept,
-    lease_transfer,
-    read_applied,
-    read_leader,
-    read_round,
-)
+from spec.extensions.reads.rules import read_applied, read_leader, read_round
 from spec.extensions.snapshots.rules import (
     snapshot_ahead,
     snapshot_applied,
