@@ -20,8 +20,8 @@ from docs.site.links import broken_links
 from docs.site.source_pages import write_sources
 from model_check.explorer.address import cluster_of
 from model_check.explorer.answers import ExplorerPages
-from model_check.present.html.liveness import write_liveness_study
-from model_check.present.html.pages import write_gallery
+from model_check.pages.liveness import write_liveness_study
+from model_check.pages.pages import write_gallery
 
 
 def _finish(app: Sphinx, error: Exception | None) -> None:

@@ -16,9 +16,9 @@ from model_check.explorer.answers import ExplorerPages
 from model_check.explorer.page import DRAWN
 from model_check.explorer.recordings import finding_files
 from model_check.explorer.scenarios import SCENARIOS
-from model_check.present.html.environment import environment, rule_page
+from model_check.liveness.mutants import LIVENESS_BUGS
+from model_check.pages.environment import environment, rule_page
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.liveness.mutants import LIVENESS_BUGS
 from spec.rules import RULES_BY_ID
 
 _PAGES = {name: f"liveness/{name}.html" for name in LIVENESS_BUGS}

@@ -10,7 +10,20 @@ from pathlib import Path
 import click
 from rich.table import Table
 
-from model_check.cli.cluster import complaining
+from model_check.bench.conform import SLIPS, THIS, BenchFailed, OracleSpeed, measure_oracles
+from model_check.bench.engines import (
+    SIZES,
+    Comparison,
+    Measurement,
+    Size,
+    compare_with_tlc,
+    measure,
+)
+from model_check.bench.on_ray import TimedSearch, compare_with_threads
+from model_check.bench.profile import ProfiledSearch, profile_engine
+from model_check.bench.report import BenchReport, ConformBenchReport, RayBenchReport
+from model_check.bench.tlc import TlcMissing, require_tlc
+from model_check.cli.cluster.commands import complaining
 from model_check.cli.options import POSITIVE, json_option
 from model_check.cli.output import (
     STARTING,
@@ -21,20 +34,7 @@ from model_check.cli.output import (
     write_json,
 )
 from model_check.cli.subcommands import subcommand_follows
-from model_check.present.json.bench import BenchReport, ConformBenchReport, RayBenchReport
 from model_check.present.text.tables import show_table
-from model_check.studies.bench import (
-    SIZES,
-    Comparison,
-    Measurement,
-    Size,
-    compare_with_tlc,
-    measure,
-)
-from model_check.studies.bench_engine import ProfiledSearch, profile_engine
-from model_check.studies.bench_oracle import SLIPS, THIS, BenchFailed, OracleSpeed, measure_oracles
-from model_check.studies.bench_ray import TimedSearch, compare_with_threads
-from model_check.studies.tlc import TlcMissing, require_tlc
 from raft_ref.entry.systems import require
 
 LEAST_STORED = 10_000

@@ -9,17 +9,17 @@ from pathlib import Path
 import click
 from rich.table import Table
 
-from model_check.cli.output import live_status, write_json
-from model_check.present.json.bench_cluster import ClusterBenchReport
-from model_check.present.text.tables import show_table
-from model_check.studies.cluster.bench import (
+from model_check.bench.catch_up import LARGE, CatchUp
+from model_check.bench.cluster import (
     TIMES,
     BenchError,
     ClusterMeasurement,
     measure,
     measure_catch_up,
 )
-from model_check.studies.cluster.catch_up import LARGE, CatchUp
+from model_check.bench.cluster_report import ClusterBenchReport
+from model_check.cli.output import live_status, write_json
+from model_check.present.text.tables import show_table
 
 REMARKS = (
     "The percentages are shares of the leader's time. The clients and all servers share the "

@@ -39,17 +39,19 @@ from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError, Verdict
-from model_check.oracle.schedules.writer import core_schedule_text
-from model_check.present.graph import GRAPH_LIMIT, WRITERS, GraphTooLarge, write_graph
-from model_check.present.json.check import parse_report, replay_report, report
-from model_check.present.json.ladder import core_ladder_report
-from model_check.present.junit import as_junit
-from model_check.present.pytest_file import as_pytest
-from model_check.present.text.ladder import (
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.features import ALL_FEATURES
+from model_check.ladder.junit import as_junit
+from model_check.ladder.report import core_ladder_report
+from model_check.ladder.text import (
     CORE_VERDICTS,
     describe_core_finding,
     summary_of_core_ladder,
 )
+from model_check.oracle.schedules.writer import core_schedule_text
+from model_check.present.graph import GRAPH_LIMIT, WRITERS, GraphTooLarge, write_graph
+from model_check.present.json.check import parse_report, replay_report, report
+from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import (
     as_rows,
@@ -66,8 +68,6 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.option import options_of
 from model_check.raft.own_core import CALLED, never_called
 from model_check.raft.system import AnyDiskAction
-from model_check.studies.ladder.core import CoreSubject
-from model_check.studies.ladder.features import ALL_FEATURES
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
 

@@ -37,6 +37,10 @@ from model_check.cli.output import STARTING, live_progress, live_status, require
 from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
+from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.junit import as_junit, error_as_junit
+from model_check.ladder.report import foreign_ladder_report
+from model_check.ladder.text import text_of_foreign_ladder
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.foreign.finding import Finding
@@ -51,12 +55,9 @@ from model_check.present.json.conform import (
     conform_report,
     failure_report,
 )
-from model_check.present.json.ladder import foreign_ladder_report
 from model_check.present.json.report import Report
-from model_check.present.junit import as_junit, error_as_junit
 from model_check.present.text.campaign import describe_progress, text_of_campaign
 from model_check.present.text.conformance import text_of_conformance
-from model_check.present.text.ladder import text_of_foreign_ladder
 from model_check.present.text.verdict_text import (
     VerdictText,
     annotate,
@@ -68,7 +69,6 @@ from model_check.present.text.verdict_text import (
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
 from model_check.raft.option import options_of
-from model_check.studies.ladder.foreign import foreign_subject
 from spec.monitor.profiles import PAPER
 
 EXIT_CODES: dict[ConformanceVerdict, int] = {

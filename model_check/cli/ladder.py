@@ -20,18 +20,18 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
 from model_check.kernel.worker_processes import workers
-from model_check.present.text.ladder import describe_last_rung
+from model_check.ladder.climb import Workers, climb
+from model_check.ladder.detection import KNOWN_BUGS, MatrixCell, detection
+from model_check.ladder.features import ALL_FEATURES
+from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
+from model_check.ladder.plan import ladder
+from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
+from model_check.ladder.subject import F, Subject
+from model_check.ladder.text import describe_last_rung
+from model_check.ladder.verdict import Climb
 from model_check.present.text.summary import count, describe_bounds
 from model_check.present.text.tables import show_table
 from model_check.raft.check import Setup
-from model_check.studies.ladder.climb import Workers, climb
-from model_check.studies.ladder.detection import KNOWN_BUGS, MatrixCell, detection
-from model_check.studies.ladder.features import ALL_FEATURES
-from model_check.studies.ladder.measure import CellKey, measure_cell, measure_matrix
-from model_check.studies.ladder.plan import ladder
-from model_check.studies.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
-from model_check.studies.ladder.subject import F, Subject
-from model_check.studies.ladder.verdict import Climb
 from raft_ref.entry.systems import require
 
 _C = TypeVar("_C", bound=Callable[..., Any])
@@ -176,7 +176,7 @@ def detection_command(*, kind: SubjectKind, path: Path) -> int:
     """Measure which rung of the standard depth is the first to find each known bug.
 
     FILE gets a line for each rung and mutant that was tried. Lines that it already has are not
-    measured again. The ladders use the files in model_check/studies/ladder/.
+    measured again. The ladders use the files in model_check/ladder/.
 
     Exit codes: 0 it was measured, 2 usage error, 4 interrupted: run it again to continue.
     """

@@ -25,23 +25,12 @@ from model_check.cli.options import (
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.spreading import is_spread, search_each, spreading_options
 from model_check.kernel.explore import Budget
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.learn.learner import Learner
-from model_check.oracle.learn.liveness import TimedAdapter
-from model_check.oracle.setup import ForeignSetup
-from model_check.present.json.conform import failure_report
-from model_check.present.json.liveness import liveness_report
-from model_check.present.text import liveness as text
-from model_check.present.text.summary import as_rows
-from model_check.present.text.tables import show_table
-from model_check.present.text.verdict_text import show_failure, text_of_failure
-from model_check.raft.bounds import Bounds
-from model_check.raft.check import Setup
-from model_check.raft.liveness.assumptions import Assumptions
-from model_check.raft.liveness.reconfigurations import FIXED, Reconfigurations
-from model_check.raft.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
-from model_check.studies.liveness.table import (
+from model_check.liveness import text
+from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.foreign import TimedAdapter
+from model_check.liveness.reconfigurations import FIXED, Reconfigurations
+from model_check.liveness.report import liveness_report
+from model_check.liveness.table import (
     FEATURE_SETS,
     LivenessCell,
     LivenessColumn,
@@ -50,6 +39,17 @@ from model_check.studies.liveness.table import (
     features_in,
     table_rows,
 )
+from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.learn.learner import Learner
+from model_check.oracle.setup import ForeignSetup
+from model_check.present.json.conform import failure_report
+from model_check.present.text.summary import as_rows
+from model_check.present.text.tables import show_table
+from model_check.present.text.verdict_text import show_failure, text_of_failure
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
@@ -268,7 +268,7 @@ def _check(
                 click.echo(f"To see a lasso: {cell.command}")
     if (directory := context.params["html_path"]) is not None:
         # Imported here, since templates take time to import.
-        from model_check.present.html.liveness import write_liveness
+        from model_check.pages.liveness import write_liveness
 
         with usable(directory):
             write_liveness(table, directory)

@@ -26,30 +26,30 @@ from model_check.cli.spreading import search_each, spreading_options
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES
-from model_check.present.json.liveness import (
+from model_check.liveness import text
+from model_check.liveness.dead_ends import find_dead_ends
+from model_check.liveness.known import KNOWN_CASES
+from model_check.liveness.mutants import (
+    LIVENESS_BUGS,
+    LivenessBug,
+    LivenessBugRun,
+    run_liveness_bug,
+)
+from model_check.liveness.report import (
     LivenessBugsReport,
     bug_part,
     dead_ends_report,
     known_report,
     step_bug_part,
 )
-from model_check.present.text import liveness as text
+from model_check.liveness.servers import ELECTION_FEATURES
+from model_check.liveness.step_bugs import STEP_BUGS, StepBug, run_step_bug
+from model_check.liveness.table import LivenessCell
 from model_check.present.text.runs import as_table
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.raft.liveness.dead_ends import find_dead_ends
-from model_check.raft.liveness.servers import ELECTION_FEATURES
-from model_check.studies.liveness.known import KNOWN_CASES
-from model_check.studies.liveness.mutants import (
-    LIVENESS_BUGS,
-    LivenessBug,
-    LivenessBugRun,
-    run_liveness_bug,
-)
-from model_check.studies.liveness.step_bugs import STEP_BUGS, StepBug, run_step_bug
-from model_check.studies.liveness.table import LivenessCell
 
 
 @click.command("liveness known")

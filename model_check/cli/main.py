@@ -66,7 +66,7 @@ _PLACES = {
     "rules membership": "model_check.cli.membership:membership_command",
     "prove": "model_check.cli.prove:prove_command",
     "vectors": "model_check.cli.vectors:vectors_command",
-    "cluster": "model_check.cli.cluster:cluster_command",
+    "cluster": "model_check.cli.cluster.commands:cluster_command",
     "bench": "model_check.cli.bench:bench_command",
 }
 """Where each command is defined."""

@@ -16,16 +16,16 @@ from model_check.cli.options import (
     with_ids,
 )
 from model_check.cli.output import in_turn, require_writable, write_json
-from model_check.present.json.rules import membership_report
 from model_check.present.text.tables import show_table
-from model_check.studies.membership import (
+from model_check.rules.membership import (
     CASES,
     MEMBERSHIP_RULES,
     VARIANTS,
     VariantCase,
     explore_case,
 )
-from model_check.studies.necessity import RuleRun
+from model_check.rules.necessity import RuleRun
+from model_check.rules.report import membership_report
 
 
 @click.command("rules membership")

@@ -18,14 +18,14 @@ from model_check.cli.options import (
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.present.json.prove import prove_report, satisfiable_report
 from model_check.present.text.summary import without_guard
-from model_check.studies.necessity import OF_SEVERAL_SERVERS
-from model_check.studies.proof.execution import EXECUTION, SERVERS
-from model_check.studies.proof.finite_models import find_counterexample, is_possible
-from model_check.studies.proof.prove import ProofResult, ProofVerdict, prove
-from model_check.studies.proof.replay import StepResult, replay
-from model_check.studies.proof.solvers import SOLVER_NAMES, SolverName, missing
+from model_check.proof.execution import EXECUTION, SERVERS
+from model_check.proof.finite_models import find_counterexample, is_possible
+from model_check.proof.prove import ProofResult, ProofVerdict, prove
+from model_check.proof.replay import StepResult, replay
+from model_check.proof.report import prove_report, satisfiable_report
+from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
+from model_check.rules.necessity import OF_SEVERAL_SERVERS
 from raft_ref.entry.installation import how_to_add
 from spec.proof.actions import ACTIONS
 from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS, WITHOUT_GUARD

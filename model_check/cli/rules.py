@@ -21,27 +21,27 @@ from model_check.cli.output import require_writable, usable, write_json
 from model_check.cli.spreading import search_each, spreading_options
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline
+from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
+from model_check.liveness.text import describe_need, needs_table
 from model_check.oracle.describe import changes, describe_action, describe_output
-from model_check.present.json.rules import (
+from model_check.present.text.summary import describe_exercised, without_guard
+from model_check.present.text.tables import show_table
+from model_check.raft.mutants.catalogue import breaking, name_of
+from model_check.rules.departures import ExploredProfile, explore_departures, scopes_for
+from model_check.rules.necessity import (
+    SUFFICIENT,
+    Explored,
+    RuleRun,
+    find_need,
+    find_sufficiency,
+)
+from model_check.rules.report import (
     SufficiencyReport,
     departures_report,
     necessity_report,
     profiles_report,
     rules_report,
     sufficiency_report,
-)
-from model_check.present.text.liveness import describe_need, needs_table
-from model_check.present.text.summary import describe_exercised, without_guard
-from model_check.present.text.tables import show_table
-from model_check.raft.mutants.catalogue import breaking, name_of
-from model_check.studies.departures import ExploredProfile, explore_departures, scopes_for
-from model_check.studies.liveness.mutants import NEEDED_FOR_LIVENESS
-from model_check.studies.necessity import (
-    SUFFICIENT,
-    Explored,
-    RuleRun,
-    find_need,
-    find_sufficiency,
 )
 from spec.monitor.profiles import PROFILES, ProfileError, lock_of, read_profile
 from spec.most_general.reads import is_chosen
@@ -83,7 +83,7 @@ def rules_command(
             click.echo(line)
     if html_path is not None:
         # Imported here, since templates take time to import.
-        from model_check.present.html.pages import write_rules
+        from model_check.pages.pages import write_rules
 
         with usable(html_path):
             write_rules(html_path)

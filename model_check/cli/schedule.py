@@ -12,6 +12,7 @@ from model_check.cli.command import LongCommand
 from model_check.cli.conform import EXIT_CODES, adapter_failed, common_options, foreign_setup
 from model_check.cli.options import given, refuse
 from model_check.cli.sinks import Sinks, sinks_from
+from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
@@ -27,7 +28,6 @@ from model_check.present.text.schedule import text_of_schedule
 from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import show_replay, text_of_replay
 from model_check.raft.bounds import Bounds
-from model_check.studies import mutant_adapter
 
 _EXIT_CODES: dict[ScheduleVerdict, int] = {
     "played": 0,

@@ -248,22 +248,20 @@ MOVED: dict[str, Homes] = {
     ),
     # --- after d06e224: studies ---
     "model_check.bench": "model_check.studies.bench: * Configuration=BenchConfiguration",
-    "model_check.cluster": "model_check.studies.cluster",
+    "model_check.cluster.bench": "model_check.bench.cluster",
     "model_check.cluster.questions": (
         "model_check.studies.cluster.checks: * Answer=ClusterAnswer Judgement=ClusterJudgement "
         "alive=no_errors counted=exactly_once"
     ),
-    "model_check.cluster.report": "model_check.present.json.cluster",
     "model_check.necessity": (
         "model_check.studies.necessity: * Search=SearchScope explore_freest=explore_most_general"
     ),
-    "model_check.proof": "model_check.studies.proof",
     "model_check.proof.examples": (
         "model_check.studies.proof.finite_models: * WORLDS=DOMAINS "
         "Counterexample=CounterexampleToInduction why=find_counterexample possible=is_possible"
     ),
     "model_check.proof.prove": (
-        "model_check.studies.proof.prove: * Verdict=ProofVerdict Try=Strategy TRIES=STRATEGIES "
+        "model_check.proof.prove: Verdict=ProofVerdict Try=Strategy TRIES=STRATEGIES "
         "Question=ProofQuestion Finding=ObligationResult Proof=ProofResult settle=discharge"
     ),
     "model_check.proof.run": (
@@ -308,6 +306,41 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
+    "model_check.studies.ladder": "model_check.ladder",
+    "model_check.present.json.ladder": "model_check.ladder.report",
+    "model_check.present.text.ladder": "model_check.ladder.text",
+    "model_check.present.junit": "model_check.ladder.junit",
+    "model_check.raft.liveness": "model_check.liveness",
+    "model_check.studies.liveness": "model_check.liveness",
+    "model_check.oracle.learn.liveness": "model_check.liveness.foreign",
+    "model_check.present.json.liveness": "model_check.liveness.report",
+    "model_check.present.text.liveness": "model_check.liveness.text",
+    "model_check.studies.necessity": "model_check.rules.necessity",
+    "model_check.studies.departures": "model_check.rules.departures",
+    "model_check.studies.membership": "model_check.rules.membership",
+    "model_check.present.json.rules": "model_check.rules.report",
+    "model_check.studies.proof": "model_check.proof",
+    "model_check.present.json.prove": "model_check.proof.report",
+    "model_check.studies.cluster.bench": "model_check.bench.cluster",
+    "model_check.studies.cluster.catch_up": "model_check.bench.catch_up",
+    "model_check.studies.cluster": "model_check.cluster",
+    "model_check.present.json.cluster": "model_check.cluster.report",
+    "model_check.studies.bench": "model_check.bench.engines",
+    "model_check.studies.bench_engine": "model_check.bench.profile",
+    "model_check.studies.bench_oracle": "model_check.bench.conform",
+    "model_check.studies.bench_ray": "model_check.bench.on_ray",
+    "model_check.studies.tlc": "model_check.bench.tlc",
+    "model_check.present.json.bench": "model_check.bench.report",
+    "model_check.present.json.bench_cluster": "model_check.bench.cluster_report",
+    "model_check.present.html": "model_check.pages",
+    "model_check.raft.known_runs": "model_check.raft.runs.stored",
+    "model_check.studies.kept_runs": "model_check.raft.runs.kept",
+    "model_check.studies.fixed_runs": "model_check.raft.runs.fixed",
+    "model_check.cli.cluster": "model_check.cli.cluster.commands",
+    "model_check.cli.cluster_demo": "model_check.cli.cluster.demo",
+    "model_check.cli.cluster_run": "model_check.cli.cluster.run",
+    "model_check.cli.cluster_simulate": "model_check.cli.cluster.simulate",
+    "model_check.cli.cluster_torture": "model_check.cli.cluster.torture",
     "model_check.oracle.learn.confirm": "model_check.oracle.foreign.confirm",
     "model_check.oracle.learn.finding": "model_check.oracle.foreign.finding",
     "model_check.oracle.learn.difference": "model_check.oracle.foreign.difference",

@@ -25,7 +25,7 @@ from model_check.oracle.describe import (
     describe_output,
     server_name,
 )
-from model_check.present.html.diagram import brief
+from model_check.pages.diagram import brief
 from model_check.raft.most_general import Forged
 from raft_ref import (
     AppendEntries,

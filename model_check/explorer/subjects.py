@@ -20,7 +20,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.disk import monitor_of
 from model_check.raft.most_general import most_general_system
-from model_check.studies.necessity import NECESSITY
+from model_check.rules.necessity import NECESSITY
 from raft_ref import NodeId
 from spec.monitor.checker import RuleChecker
 from spec.most_general.server import GUARDS

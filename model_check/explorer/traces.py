@@ -33,7 +33,7 @@ from model_check.oracle.traces.steps import (
     TraceStep,
     UnmodelledEvent,
 )
-from model_check.present.html.states import MOST_CELLS
+from model_check.pages.states import MOST_CELLS
 from raft_ref import (
     HeartbeatTimeout,
     Log,

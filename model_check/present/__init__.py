@@ -1,2 +1,2 @@
-"""Results for people and programs: `text` for terminals, `html` pages, `json` reports, test files
-for pytest, and state graphs."""
+"""What all reports and texts share, and those of ``check``, ``conform`` and ``trace``: `text` for
+terminals, `json` reports, test files for pytest, and state graphs."""

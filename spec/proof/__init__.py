@@ -51,5 +51,5 @@ saves solvers time.
 `decomposition` (what may happen); `invariants` and `properties` (what holds); `obligations` (what
 is proved). `logic` has formulas as such. `interpretation` evaluates guards on observed steps, and
 `finite_domains` lets solvers find counterexamples. Solvers are called by
-`model_check.studies.proof`, never from here.
+`model_check.proof`, never from here.
 """

@@ -9,11 +9,12 @@ from functools import cache
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.bench import engines as bench
+from model_check.bench import profile as bench_engine
+from model_check.bench.engines import BenchConfiguration, MeasurementError, measure
 from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.studies import bench, bench_engine
-from model_check.studies.bench import BenchConfiguration, MeasurementError, measure
 from spec import formats
 from tests.support.interrupts import interrupt
 

@@ -10,10 +10,10 @@ import sys
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.bench.conform import SLIPS, OracleSpeed
 from model_check.cli import bench
 from model_check.cli.main import run
 from model_check.raft.own_core import mutant_named
-from model_check.studies.bench_oracle import SLIPS, OracleSpeed
 from spec import formats
 
 RELEASE = """

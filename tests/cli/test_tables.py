@@ -13,9 +13,11 @@ from rich.table import Table
 from rich.text import Text
 
 import model_check
+from model_check.bench.cluster import TIMES, ClusterMeasurement
+from model_check.bench.engines import Comparison, Measurement
 from model_check.cli import bench, mutants, rules
 from model_check.cli.bench_cluster import cluster_table
-from model_check.cli.cluster_run import COLUMNS, table_of
+from model_check.cli.cluster.run import COLUMNS, table_of
 from model_check.cli.main import run
 from model_check.cli.rules import necessity_table, sufficiency_table
 from model_check.kernel.counterexample import replay
@@ -23,11 +25,9 @@ from model_check.kernel.explore import Exploration
 from model_check.present.text.runs import as_table
 from model_check.present.text.tables import fitted
 from model_check.raft.check import Setup
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.bench import Comparison, Measurement
-from model_check.studies.cluster.bench import TIMES, ClusterMeasurement
-from model_check.studies.necessity import SUFFICIENT, Explored, RuleRun
+from model_check.raft.runs.stored import recorded_runs
+from model_check.rules.necessity import SUFFICIENT, Explored, RuleRun
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from spec.rules import RULES
 

@@ -16,10 +16,10 @@ from pathlib import Path
 
 import pytest
 
-from model_check.cli import cluster_simulate
+from model_check.cli.cluster.commands import simulate as cluster_simulate
 from model_check.cli.main import run
-from model_check.studies.cluster import simulated
-from model_check.studies.cluster.simulated import judgements
+from model_check.cluster import simulated
+from model_check.cluster.simulated import judgements
 from raft_ref import Log, NodeState
 from raft_ref.cluster.io.wire import LENGTH_SIZE, decode_frame, encode_frame
 from raft_ref.cluster.server.driver import Driver

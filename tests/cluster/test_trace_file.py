@@ -11,8 +11,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from model_check.studies.cluster.checks import conforms
-from model_check.studies.cluster.simulated import as_trace
+from model_check.cluster.checks import conforms
+from model_check.cluster.simulated import as_trace
 from raft_ref import Config, PersistentState
 from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.server.coalescing import ServerStep

@@ -23,6 +23,7 @@ import msgspec
 
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
+from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.oracle.guided.core import CoreServers, Swarm
 from model_check.oracle.guided.environment import Environment
 from model_check.oracle.guided.rarity import Rarity
@@ -32,11 +33,10 @@ from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import Stepped
 from model_check.raft.bounds import ASYNC_DISK, OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.mutant import Mutant, Substitution
 from model_check.raft.own_core import mutant_named
-from model_check.studies.ladder.features import ALL_FEATURES, features_in
+from model_check.raft.runs.stored import recorded_runs
 from raft_ref import Message
 from raft_ref.disk import WriteCompleted
 from spec.observation.events import ObservedEvent

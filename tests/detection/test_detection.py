@@ -8,8 +8,8 @@ import re
 import libcst as cst
 import pytest
 
+from model_check.bench.conform import Slip
 from model_check.raft.own_core import CORE_FUNCTIONS
-from model_check.studies.bench_oracle import Slip
 from tests.detection import record
 from tests.detection.harm import HarmSearch, Suspect, replay_known_runs
 from tests.detection.mutants import CoreMutant

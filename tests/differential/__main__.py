@@ -9,9 +9,9 @@ from typing import Any
 
 import click
 
+from model_check.bench.tlc import TlcMissing
 from model_check.cli.main import EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.kernel.deadline import Deadline
-from model_check.studies.tlc import TlcMissing
 from tests.differential import explorers, guards, tlc, traces
 from tests.differential.harness import Comparison, Findings, Rounds, Tally, until
 from tests.differential.workers import in_parallel

@@ -7,14 +7,14 @@ from typing import Any
 
 import pytest
 
+from model_check.bench import tlc as tlc_study
 from model_check.kernel.engine import explorer
 from model_check.kernel.explore import Exploration
 from model_check.oracle.traces.delivery import Delivery
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
-from model_check.studies import tlc as tlc_study
+from model_check.raft.runs.stored import recorded_runs
 from spec.monitor.profiles import PROFILES, Departure, Profile
 from spec.proof.guards import GUARDS
 from spec.rules import RULES_BY_ID

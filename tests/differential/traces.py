@@ -17,9 +17,9 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.traces.verdict import TraceVerdict
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.mutants.node import MutantNode
+from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
 from spec.monitor.profiles import PAPER
 from tests.differential.harness import Comparison, assert_equal

@@ -8,6 +8,7 @@ from tests.support.paths import ROOT
 
 _FINDINGS = ("confirm", "finding", "result")
 _CONFIRMING = ("escalation", "potential_violations", "replay", "witness")
+_LIVENESS_RESULTS = ("known", "mutants", "step_bugs", "table", "report", "text")
 
 _OWNERS: dict[str, str | None] = {
     "model_check/kernel": "kernel",
@@ -15,6 +16,9 @@ _OWNERS: dict[str, str | None] = {
     "model_check/raft": "system",
     "model_check/raft/mutants": None,  # wrong on purpose
     "model_check/raft/strategies": None,  # inputs of tests
+    "model_check/liveness": "system",
+    "model_check/liveness/foreign.py": "learning",
+    **{f"model_check/liveness/{name}.py": None for name in _LIVENESS_RESULTS},
     "spec": "properties",
     "spec/compat": None,  # tables of old names
     "spec/monitor": "monitor",
@@ -45,7 +49,8 @@ _OWNERS: dict[str, str | None] = {
     "spec/proof/actions": "actions",
     "spec/proof/guards": "guards",
     "spec/proof/logic": "solvers",
-    "model_check/studies/proof": "solvers",
+    "model_check/proof": "solvers",
+    **{f"model_check/proof/{name}.py": None for name in ("report", "text")},
 }
 """A file belongs to the package of the longest of these paths that contains it."""
 

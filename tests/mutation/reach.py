@@ -15,7 +15,17 @@ from tests.mutation import plugin
 from tests.mutation.faults import Fault
 from tests.mutation.workspace import CannotMeasure, Workspace
 
-MEASURED = ("kernel", "spec", "oracle", "studies", "core", "cli", "compatibility")
+MEASURED = (
+    "kernel",
+    "spec",
+    "oracle",
+    "ladder",
+    "liveness",
+    "rules",
+    "core",
+    "cli",
+    "compatibility",
+)
 """The directories of ``tests/`` that test something that judges."""
 FILE_SECONDS = 0.4
 """An estimate of the time to collect the tests of a file."""

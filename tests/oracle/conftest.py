@@ -6,7 +6,7 @@ import pytest
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.play import plan
-from model_check.raft.known_runs import recorded_runs
+from model_check.raft.runs.stored import recorded_runs
 from tests.oracle.small import small_oracle
 
 

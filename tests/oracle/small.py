@@ -11,7 +11,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.learn import escalation, exploration
 from model_check.oracle.play import campaign, plan
 from model_check.oracle.self_test import checks
-from model_check.raft.known_runs import recorded_runs
+from model_check.raft.runs.stored import recorded_runs
 from tests.support import in_process
 
 SAMPLE = (

@@ -31,10 +31,10 @@ from model_check.present.text.verdict_text import show_verdict
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import NetworkName, Setup
 from model_check.raft.cover import cover
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import (
     AppendEntries,

@@ -31,7 +31,7 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.raft.known_runs import recorded_runs
+from model_check.raft.runs.stored import recorded_runs
 from raft_ref import Apply, Entry
 from spec.monitor.profiles import PAPER
 from tests.support.paths import TESTS

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.observed import ForeignMessage, ObservedState, understood
 from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.learn.exploration import conform
@@ -18,7 +19,6 @@ from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.mutant_adapter import COMMAND
 from raft_ref import HeartbeatTimeout, PersistentState
 from raft_ref.disk import AsyncDisk, Write
 from spec.monitor.run import RunMonitor

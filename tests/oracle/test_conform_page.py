@@ -14,7 +14,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.oracle.setup import reported_rules
-from model_check.present.html.verdict import write_verdict
+from model_check.pages.verdict import write_verdict
 from spec.rules import RULES_BY_ID
 from tests.oracle.small import SAMPLE, escalating
 from tests.support.page import Page

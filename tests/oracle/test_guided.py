@@ -12,6 +12,7 @@ import pytest
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import OutOfTime
 from model_check.kernel.monitor import TOTALITY
+from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
@@ -29,7 +30,6 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.ladder.features import ALL_FEATURES, features_in
 from raft_ref import (
     ChangeRequest,
     ClientRequest,

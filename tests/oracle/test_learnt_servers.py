@@ -15,6 +15,7 @@ from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.node import Outcome
+from model_check.liveness.foreign import TimedAdapter
 from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
@@ -28,7 +29,6 @@ from model_check.oracle.adapter.protocol import EventReply, ReadProgress
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
-from model_check.oracle.learn.liveness import TimedAdapter
 from model_check.raft.bounds import Bounds
 from raft_ref import (
     Compact,

@@ -14,8 +14,8 @@ from model_check.oracle.traces.judge import NEVER_SENT, judge_trace
 from model_check.oracle.traces.native import reader
 from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.runs.stored import recorded_runs
 from raft_ref import (
     Receive,
 )

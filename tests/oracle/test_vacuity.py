@@ -25,8 +25,8 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, NetworkName, Setup, check
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
 from raft_ref import (
     AppendEntries,

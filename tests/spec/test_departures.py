@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.studies.departures import scopes_for
+from model_check.rules.departures import scopes_for
 from raft_ref import Entry, Event, HeartbeatTimeout, Restart
 from spec import formats
 from spec.monitor.checker import RuleChecker

@@ -18,8 +18,8 @@ from model_check.cli.main import run
 from model_check.kernel.explore import Budget
 from model_check.raft.check import Means, explore_system
 from model_check.raft.most_general import Forged, most_general_system
-from model_check.studies import necessity
-from model_check.studies.necessity import (
+from model_check.rules import necessity
+from model_check.rules.necessity import (
     NECESSITY,
     Necessity,
     SearchScope,

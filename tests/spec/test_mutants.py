@@ -13,7 +13,7 @@ from jsonschema import Draft202012Validator, ValidationError
 
 from model_check.cli import output
 from model_check.cli.main import run
-from model_check.present.html.pages import found_page, kept_page
+from model_check.pages.pages import found_page, kept_page
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import MutantRun, run_mutant

@@ -14,14 +14,14 @@ from model_check.cli import prove as command
 from model_check.cli.main import run
 from model_check.cli.prove import usual_properties
 from model_check.kernel.deadline import Deadline
-from model_check.studies.proof.prove import (
+from model_check.proof.prove import (
     UNSAT_CORES,
     ProofQuestion,
     ProofResult,
     Strategy,
     prove,
 )
-from model_check.studies.proof.solvers import Attempt, is_proved
+from model_check.proof.solvers import Attempt, is_proved
 from spec import formats
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS

@@ -8,7 +8,7 @@ from itertools import product
 
 import pytest
 
-from model_check.studies.proof.replay import action_named
+from model_check.proof.replay import action_named
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import EVENT, is_single_event
 from spec.proof.logic.formulas import And, Expr, constant

@@ -7,7 +7,7 @@ from itertools import pairwise, product
 
 import pytest
 
-from model_check.studies.proof.solvers import Attempt, is_proved, model
+from model_check.proof.solvers import Attempt, is_proved, model
 from spec.proof.actions import ACTIONS
 from spec.proof.decomposition import Substep, step_hypotheses, substeps
 from spec.proof.finite_domains import FiniteDomains

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from model_check.studies.proof.replay import UNDEFINED, action_named, after
+from model_check.proof.replay import UNDEFINED, action_named, after
 from raft_ref import (
     AppendEntries,
     Apply,

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from model_check.studies.proof.replay import DEFAULTS, UNDEFINED, action_named, after, initial_state
+from model_check.proof.replay import DEFAULTS, UNDEFINED, action_named, after, initial_state
 from raft_ref import Apply, Leader, Output, Receive, Send
 from raft_ref.events import ReadLost, ReadReady, ReadRequest, Restore
 from spec.extensions.reads.evidence import PendingRead

@@ -10,9 +10,9 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.studies.necessity import NECESSITY
-from model_check.studies.proof.finite_models import counterexample, find_counterexample
-from model_check.studies.proof.prove import UNSAT_CORES
+from model_check.proof.finite_models import counterexample, find_counterexample
+from model_check.proof.prove import UNSAT_CORES
+from model_check.rules.necessity import NECESSITY
 from spec.proof.actions import ACTIONS
 from spec.proof.finite_domains import FiniteDomains
 from spec.proof.guards import DERIVED, GUARDS

@@ -10,9 +10,9 @@ from typing import get_args
 
 import pytest
 
-from model_check.studies.proof import finite_models
-from model_check.studies.proof.prove import UNSAT_CORES, ProofQuestion, Strategy, discharge
-from model_check.studies.proof.solvers import (
+from model_check.proof import finite_models
+from model_check.proof.prove import UNSAT_CORES, ProofQuestion, Strategy, discharge
+from model_check.proof.solvers import (
     SOLVER_NAMES,
     Attempt,
     SolverName,

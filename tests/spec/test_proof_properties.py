@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from model_check.studies.proof.replay import action_named, after, initial_state
+from model_check.proof.replay import action_named, after, initial_state
 from raft_ref import (
     Entry,
     Event,

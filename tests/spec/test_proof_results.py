@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.studies.proof.finite_models import counterexample
-from model_check.studies.proof.prove import ProofQuestion, ProofResult, prove
-from model_check.studies.proof.solvers import model
+from model_check.proof.finite_models import counterexample
+from model_check.proof.prove import ProofQuestion, ProofResult, prove
+from model_check.proof.solvers import model
 from spec.proof.actions.action import SERVER
 from spec.proof.finite_domains import FiniteDomains
 from spec.proof.logic.formulas import FALSE, And, Distinct, Equal, Expr, Not, Or, constant, expr_of

@@ -14,8 +14,8 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli import prove as command
 from model_check.cli.main import run
-from model_check.studies.proof.execution import EXECUTION, NEW, OLD, SECOND, ProofStep
-from model_check.studies.proof.replay import broken_invariants, initial_state, replay
+from model_check.proof.execution import EXECUTION, NEW, OLD, SECOND, ProofStep
+from model_check.proof.replay import broken_invariants, initial_state, replay
 from spec import formats
 from spec.proof.actions import ACTIONS
 

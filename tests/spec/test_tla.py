@@ -8,9 +8,9 @@ from importlib.resources import files
 
 import pytest
 
+from model_check.bench.tlc import INVARIANTS, configuration
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.studies.tlc import INVARIANTS, configuration
 
 CONFIGURATIONS = [
     Setup(bounds=Bounds(servers=1, max_term=2, max_log=2, restarts=True), properties=()),

@@ -6,9 +6,9 @@ from functools import cache
 
 from model_check.kernel.counterexample import replay
 from model_check.raft.check import Setup
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.runs.stored import recorded_runs
 from raft_ref import NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.monitor.run import MonitoredStep

@@ -20,13 +20,13 @@ from queue import SimpleQueue
 from types import SimpleNamespace
 
 import raft_ref.adapter
+from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterProcess, Unanswered
-from model_check.studies import mutant_adapter
 
 PROGRAMS = {
     *("adapter.py", "careless_adapter.py", "faulty.py", "feature_bugs.py", "vacuous.py"),
-    *("membership_adapter.py", "mutant_adapter.py", "snapshot_adapter.py"),
+    *("membership_adapter.py", "core.py", "snapshot_adapter.py"),
 }
 """The adapters that need no process: they print one reply to each line that they read."""
 

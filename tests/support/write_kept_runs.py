@@ -1,4 +1,4 @@
-"""Searches for runs of `model_check.studies.kept_runs` again.
+"""Searches for runs of `model_check.raft.runs.kept` again.
 
 ``python -m tests.support.write_kept_runs ID...`` does so for these mutants and rules, and leaves
 the others as they are. Without an id, it searches for those that are missing or violate nothing.
@@ -12,12 +12,12 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import cast
 
-from model_check.raft import known_runs
 from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
-from model_check.studies import kept_runs
-from model_check.studies.kept_runs import KeptAction, encode_kept, run_of_mutant, run_without
-from model_check.studies.necessity import NECESSITY, find_need
+from model_check.raft.runs import kept as kept_runs
+from model_check.raft.runs import stored as known_runs
+from model_check.raft.runs.kept import KeptAction, encode_kept, run_of_mutant, run_without
+from model_check.rules.necessity import NECESSITY, find_need
 from spec.rules import RULES_BY_ID
 
 

@@ -22,9 +22,19 @@ import msgspec
 from msgspec import UNSET, Meta, Struct
 from msgspec.inspect import DataclassType, StructType, multi_type_info
 
+from model_check.bench.cluster_report import ClusterBenchReport
+from model_check.bench.report import BenchReport, ConformBenchReport, RayBenchReport
+from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
 from model_check.compat.files.report_fields import DEPRECATED_FIELDS
+from model_check.ladder.report import CoreLadderReport, ForeignLadderReport
 from model_check.linearizability.format import AnyOperationLine
+from model_check.liveness.report import (
+    DeadEndsReport,
+    KnownCasesReport,
+    LivenessBugsReport,
+    LivenessReport,
+)
 from model_check.oracle.adapter.protocol import MESSAGE_FIELDS, AnyReply
 from model_check.oracle.adapter.requests import AnyRequest
 from model_check.oracle.adapter.schedule import SchedulePart
@@ -36,33 +46,27 @@ from model_check.oracle.traces.native.lines import (
     NamedSnapshotFields,
 )
 from model_check.oracle.vectors.format import VectorFile
-from model_check.present.json.bench import BenchReport, ConformBenchReport, RayBenchReport
-from model_check.present.json.bench_cluster import ClusterBenchReport
 from model_check.present.json.check import CheckReport, ReplayReport
-from model_check.present.json.cluster import SimulationReport, TortureReport
 from model_check.present.json.conform import (
     CampaignReport,
     ExploredReport,
     FailureReport,
     ScheduleReport,
 )
-from model_check.present.json.ladder import CoreLadderReport, ForeignLadderReport
 from model_check.present.json.linearizable import (
     LinearizableReport,
     MalformedHistoryReport,
     NotLinearizableReport,
     UndecidedReport,
 )
-from model_check.present.json.liveness import (
-    DeadEndsReport,
-    KnownCasesReport,
-    LivenessBugsReport,
-    LivenessReport,
-)
 from model_check.present.json.mutants import MutantListReport, MutantsReport
-from model_check.present.json.prove import ProveReport, SatisfiableReport
 from model_check.present.json.report import ReportPart
-from model_check.present.json.rules import (
+from model_check.present.json.schedule import PlayedScheduleReport
+from model_check.present.json.self_test import SelfTestReport
+from model_check.present.json.trace import MalformedTraceReport, TraceReport
+from model_check.present.json.vectors import VectorsReport
+from model_check.proof.report import ProveReport, SatisfiableReport
+from model_check.rules.report import (
     DeparturesReport,
     MembershipReport,
     NecessityReport,
@@ -70,10 +74,6 @@ from model_check.present.json.rules import (
     RulesReport,
     SufficiencyReport,
 )
-from model_check.present.json.schedule import PlayedScheduleReport
-from model_check.present.json.self_test import SelfTestReport
-from model_check.present.json.trace import MalformedTraceReport, TraceReport
-from model_check.present.json.vectors import VectorsReport
 from spec import formats
 
 DIRECTORY = Path(formats.__file__).parent / "schemas"

@@ -13,8 +13,8 @@ from itertools import product
 from pathlib import Path
 
 import spec.proof
-from model_check.studies.proof.prove import UNSAT_CORES
-from model_check.studies.proof.solvers import (
+from model_check.proof.prove import UNSAT_CORES
+from model_check.proof.solvers import (
     SOLVER_NAMES,
     Attempt,
     SolverName,

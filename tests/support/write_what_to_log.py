@@ -10,7 +10,7 @@ import json
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 
-from model_check.raft.known_runs import recorded_runs
+from model_check.raft.runs.stored import recorded_runs
 from tests.support.bug_traces import lines_of
 from tests.support.paths import ROOT
 from tests.support.trace_lines import Json, encoded, verdict_on

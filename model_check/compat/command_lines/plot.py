@@ -7,10 +7,10 @@ from pathlib import Path
 import matplotlib as mpl
 from matplotlib.figure import Figure
 
+from model_check.bench.engines import Measurement
+from model_check.bench.report import BenchReport
 from model_check.cli.output import usable
-from model_check.present.json.bench import BenchReport
 from model_check.present.json.report import Report
-from model_check.studies.bench import Measurement
 
 LEAST_STATES = 1000
 """Earlier samples show only the cost of starting."""

@@ -33,10 +33,10 @@ from model_check.oracle.learn.witness import Explore
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, replayed
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import StepChecker
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import breaking
+from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.scripts import scripted
 from model_check.raft.system import RaftAction
 from raft_ref import ChangeRequest, NodeId, NodeState, Restart

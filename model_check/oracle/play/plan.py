@@ -19,9 +19,9 @@ from model_check.kernel.deadline import Deadline
 from model_check.oracle.play.generators.batches import BATCH, RandomKind, random_runs
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import ADDRESS_HELP
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import option
+from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
 from raft_ref.features import MEMBERSHIP
 

@@ -19,10 +19,10 @@ from model_check.oracle.adapter.protocol import BASIC_NAMES, OptionalName
 from model_check.oracle.self_test.recording import EVENTS
 from model_check.oracle.setup import JUDGED_AS_RULES, judgeable
 from model_check.raft.check import RaftReplay, Setup
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.runs.stored import recorded_runs
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.properties import ALL_PROPERTIES
 from spec.rules import RULES_BY_ID

@@ -41,7 +41,7 @@ from model_check.oracle.vectors.format import (
 )
 from model_check.raft.bounds import Bounds
 from model_check.raft.cover import cover
-from model_check.raft.known_runs import recorded_runs
+from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
 from raft_ref import Config
 from spec import formats

@@ -1,7 +1,7 @@
 """Reported bugs of liveness in extensions of Figure 2, as mutants.
 
 They are not among the `MUTANTS` by which safety checks are measured.
-`model_check.studies.liveness` says how each is killed.
+`model_check.liveness` says how each is killed.
 """
 
 from __future__ import annotations

@@ -10,5 +10,5 @@
 ======================  ==========================================================================
 
 The same seed gives the same plan. It does not give the same run: processes, disks and sockets are
-real. The outcome is checked elsewhere (``model_check.studies.cluster``).
+real. The outcome is checked elsewhere (``model_check.cluster``).
 """

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from model_check.studies.cluster.catch_up import Backlog, catch_up
+from model_check.bench.catch_up import Backlog, catch_up
 
 
 def test_a_lagging_server_catches_up_without_an_election(tmp_path: Path) -> None:

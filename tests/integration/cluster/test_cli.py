@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from model_check.cli.cluster_run import table_of
+from model_check.cli.cluster.run import table_of
 from model_check.cli.main import run
 from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import LocalCluster

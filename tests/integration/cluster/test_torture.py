@@ -14,9 +14,9 @@ from random import Random
 import pytest
 
 from model_check.cli.main import run
-from model_check.present.json.cluster import never_happened
-from model_check.studies.cluster.checks import overall
-from model_check.studies.cluster.tortured import judgements
+from model_check.cluster.checks import overall
+from model_check.cluster.report import never_happened
+from model_check.cluster.tortured import judgements
 from raft_ref import Entry, Log
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.io.local_cluster import HOST
@@ -213,8 +213,8 @@ JUDGING = """
 import sys, time
 from pathlib import Path
 import click
-from model_check.studies.cluster.checks import ClusterJudgement
-from model_check.cli import cluster_torture
+from model_check.cluster.checks import ClusterJudgement
+from model_check.cli.cluster.commands import torture as cluster_torture
 from raft_ref.cluster.torture.run import TortureScale
 
 def slowly(_outcome, _traces):

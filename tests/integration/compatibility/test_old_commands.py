@@ -10,13 +10,14 @@ from xml.etree import ElementTree
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.bench import cluster as cluster_bench
+from model_check.bench import engines as bench
+from model_check.bench import profile as bench_engine
 from model_check.cli import prove, rules
 from model_check.cli.main import run
 from model_check.oracle.vectors import suite
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.studies import bench, bench_engine
-from model_check.studies.cluster import bench as cluster_bench
 from raft_ref.examples import toy
 from spec import formats
 from tests.support.paths import TESTS

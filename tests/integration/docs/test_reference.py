@@ -12,7 +12,7 @@ import pytest
 
 from model_check.cli.main import cli
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.necessity import NECESSITY
+from model_check.rules.necessity import NECESSITY
 from raft_ref.cluster.io.settings import read_settings
 from spec.milestones import DESCRIPTIONS
 from spec.properties import PROPERTY_NAMES

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.raft.known_runs import recorded_runs
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.runs.stored import recorded_runs
 from tests.support.paths import SUPPORT, TESTS
 
 TOY = f"{sys.executable} {TESTS / 'peers/toy/adapter.py'}"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from model_check.bench.tlc import TlcMissing, run_tlc
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
-from model_check.studies.tlc import TlcMissing, run_tlc
 from tests.spec.test_tla import CHANGES, CONFIGURATIONS
 
 

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.bench import cluster as bench
+from model_check.bench.catch_up import Backlog
 from model_check.cli.main import run
-from model_check.studies.cluster import bench
-from model_check.studies.cluster.catch_up import Backlog
 from spec import formats
 
 SCHEMA = formats.schema("bench_cluster_report")

@@ -14,9 +14,9 @@ from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutants import commit_by_vote
-from model_check.studies import departures
-from model_check.studies.departures import explore_departures, scopes_for
-from model_check.studies.necessity import NECESSITY, SearchScope
+from model_check.rules import departures
+from model_check.rules.departures import explore_departures, scopes_for
+from model_check.rules.necessity import NECESSITY, SearchScope
 from spec import formats
 from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of, parse_profile
 from tests.spec.test_departures import EXAMPLE, HARMLESS, RA, RAFT_RS

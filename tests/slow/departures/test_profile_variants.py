@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run
-from model_check.studies.departures import explore_departures, scopes_for
-from model_check.studies.mutant_adapter import COMMAND
+from model_check.oracle.adapter.core import COMMAND
+from model_check.rules.departures import explore_departures, scopes_for
 from spec.monitor.profiles import (
     parse_profile,
 )

@@ -1,4 +1,4 @@
-"""The large cases of `tests.studies.test_ladder`."""
+"""The large cases of `tests.ladder.test_ladder`."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
+from model_check.ladder.climb import climb
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.detection import KNOWN_BUGS, matrix
+from model_check.ladder.features import ALL_FEATURES
+from model_check.ladder.measure import is_worth_trying, measure_cell, measure_matrix
+from model_check.ladder.plan import ladder
+from model_check.ladder.rungs import RUNGS, SubjectKind
+from model_check.ladder.subject import FALLBACKS
+from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.ladder.climb import climb
-from model_check.studies.ladder.core import CoreSubject
-from model_check.studies.ladder.detection import KNOWN_BUGS, matrix
-from model_check.studies.ladder.features import ALL_FEATURES
-from model_check.studies.ladder.measure import is_worth_trying, measure_cell, measure_matrix
-from model_check.studies.ladder.plan import ladder
-from model_check.studies.ladder.rungs import RUNGS, SubjectKind
-from model_check.studies.ladder.subject import FALLBACKS
-from model_check.studies.mutant_adapter import COMMAND
 from tests.detection import record
 from tests.detection.mutants import core_mutants
 from tests.detection.trial import exit_code
-from tests.studies.test_ladder import FILES, TOY, only, rung_named, written
+from tests.ladder.test_ladder import FILES, TOY, only, rung_named, written
 
 __all__ = ["only"]  # fixtures
 

@@ -1,4 +1,4 @@
-"""The large cases of `tests.studies.test_liveness`."""
+"""The large cases of `tests.liveness.test_liveness`."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.dead_ends import find_dead_ends
+from model_check.liveness.mutants import LIVENESS_BUGS
+from model_check.liveness.step_bugs import STEP_BUGS, run_step_bug
+from model_check.liveness.table import FEATURE_SETS
+from model_check.liveness.topology import directed_topologies
 from model_check.raft.bounds import Effective
 from model_check.raft.check import Means, Setup, check
-from model_check.raft.liveness.assumptions import Assumptions
-from model_check.raft.liveness.dead_ends import find_dead_ends
-from model_check.raft.liveness.topology import directed_topologies
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from model_check.studies.liveness.mutants import LIVENESS_BUGS
-from model_check.studies.liveness.step_bugs import STEP_BUGS, run_step_bug
-from model_check.studies.liveness.table import FEATURE_SETS
-from tests.studies import test_liveness as small
-from tests.studies.test_liveness import OF_FEATURES, QUICK, TWO, checked
+from tests.liveness import test_liveness as small
+from tests.liveness.test_liveness import OF_FEATURES, QUICK, TWO, checked
 
 
 @pytest.mark.parametrize("variant", ["single", "joint", "single,on-apply", "joint,on-apply"])

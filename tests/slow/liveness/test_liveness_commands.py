@@ -1,11 +1,11 @@
-"""The large cases of `tests.studies.test_liveness_commands`."""
+"""The large cases of `tests.liveness.test_liveness_commands`."""
 
 from __future__ import annotations
 
 import pytest
 
-from model_check.studies.mutant_adapter import COMMAND
-from tests.studies.test_liveness_commands import Captured, kinds, report
+from model_check.oracle.adapter.core import COMMAND
+from tests.liveness.test_liveness_commands import Captured, kinds, report
 
 ALL = "--option pre_vote=true --option sticky=true --option check_quorum=true"
 

@@ -8,8 +8,8 @@ from itertools import product
 import pytest
 
 from model_check.cli.main import run
-from model_check.studies.kept_runs import run_without
-from model_check.studies.necessity import (
+from model_check.raft.runs.kept import run_without
+from model_check.rules.necessity import (
     find_need,
 )
 from raft_ref import (

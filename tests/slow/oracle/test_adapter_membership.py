@@ -6,11 +6,11 @@ from contextlib import closing
 
 import pytest
 
+from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.play.plan import Plan, named_runs
 from model_check.oracle.play.player import Player
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
-from model_check.studies.mutant_adapter import COMMAND
 from tests.oracle import test_adapter_membership as small
 from tests.oracle.test_adapter_membership import CHANGING, JOINT, ON_APPLY, SINGLE, setup_of
 from tests.support.peers import OF_MEMBERSHIP, diagnoses, options_in, play

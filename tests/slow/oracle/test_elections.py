@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.bounds import Bounds
-from model_check.studies.mutant_adapter import COMMAND
 from tests.oracle import test_elections as small
 from tests.oracle.test_elections import ALL, BROKEN, RULE_IDS, switched_on
 from tests.support.peers import explore, play

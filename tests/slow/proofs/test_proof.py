@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run
-from model_check.studies.proof.prove import (
+from model_check.proof.prove import (
     UNSAT_CORES,
 )
 from tests.spec.test_proof import validated

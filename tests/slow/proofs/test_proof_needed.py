@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run
-from model_check.studies.proof.finite_models import counterexample
-from model_check.studies.proof.prove import ProofQuestion, Strategy, discharge
+from model_check.proof.finite_models import counterexample
+from model_check.proof.prove import ProofQuestion, Strategy, discharge
 from spec.proof.obligations import Obligation
 from tests.spec.test_proof_needed import (
     BY_INVARIANT,

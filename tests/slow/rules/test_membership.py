@@ -1,4 +1,4 @@
-"""The large cases of `tests.studies.test_membership`."""
+"""The large cases of `tests.rules.test_membership`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 from model_check.cli.membership import variant_rows
 from model_check.raft.most_general import most_general_steps
-from model_check.studies.membership import CASES, MEMBERSHIP_RULES, explore_case
+from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
 from raft_ref import NodeState
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations

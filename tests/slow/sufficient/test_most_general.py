@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.kernel.explore import Budget
-from model_check.studies.necessity import (
+from model_check.rules.necessity import (
     SUFFICIENT,
     SearchScope,
     find_sufficiency,

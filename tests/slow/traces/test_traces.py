@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from model_check.raft.known_runs import recorded_runs
+from model_check.raft.runs.stored import recorded_runs
 from tests.oracle import test_traces as small
 from tests.oracle.test_traces_first_rule import VARIATIONS, first_broken_rule
 

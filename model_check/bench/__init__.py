@@ -1,0 +1,9 @@
+"""Measurements of speed and memory on this machine: ``raft-ref bench``.
+
+- `engines`: the same systems on each engine, and on TLC (`tlc`), which also checks our counts;
+- `profile`: where the compiled engine spends its time;
+- `on_ray`: one search on threads and on Ray's actors;
+- `conform`: how fast ``raft-ref conform`` finds bugs;
+- `cluster` and `catch_up`: a live cluster; they and `cluster_report` need the extra ``cluster``;
+- `report` and `text`: the results as JSON, and for a terminal.
+"""

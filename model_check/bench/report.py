@@ -1,0 +1,54 @@
+"""The report of ``raft-ref bench``."""
+
+from __future__ import annotations
+
+import platform
+from collections.abc import Sequence
+from typing import Annotated, Literal
+
+from msgspec import Meta, field
+
+from model_check.bench.conform import OracleSpeed
+from model_check.bench.engines import Comparison, Measurement, Size
+from model_check.bench.on_ray import TimedSearch
+from model_check.bench.profile import ProfiledSearch
+from model_check.present.json.report import Report
+
+
+class MeasuredReport(Report, frozen=True, kw_only=True):
+    """Something measured on one machine."""
+
+    python: str = field(default_factory=platform.python_version)
+    machine: str = field(default_factory=platform.machine)
+
+
+class RayBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """Ray's actors and threads, measured on one machine."""
+
+    command: Literal["bench ray"] = "bench ray"
+    searches: Sequence[TimedSearch]
+
+
+class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """Installations of `raft-ref conform`, measured on one machine."""
+
+    command: Literal["bench conform"] = "bench conform"
+    budget: float
+    """The seconds that each run of `conform` had."""
+    bugs: Sequence[str]
+    """The function of the core that each bug is in."""
+    installations: Annotated[Sequence[OracleSpeed], Meta(min_length=1)]
+    """This one, and then that of `--against`."""
+
+
+class BenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """The explorers, measured on one machine."""
+
+    command: Literal["bench"] = "bench"
+    size: Size
+    measurements: Annotated[Sequence[Measurement], Meta(min_length=1)]
+    """In the order in which they were made: the reference engine first on each configuration."""
+    profiles: Sequence[ProfiledSearch]
+    """One search of the compiled engine: undisturbed, resumed, and with its states in files."""
+    against_tlc: Sequence[Comparison]
+    """Empty unless requested."""

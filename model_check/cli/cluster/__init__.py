@@ -1,0 +1,1 @@
+"""``raft-ref cluster``: its options (`commands`), and a module for each subcommand."""

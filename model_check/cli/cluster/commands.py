@@ -1,0 +1,283 @@
+"""``raft-ref cluster``: run live servers, and test them.
+
+Their dependencies are an extra of the package (``raft-ref[cluster]``), so they are imported only
+when a command needs them.
+"""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+from typing import Any
+
+import click
+
+from model_check.cli.options import POSITIVE, CountOption, DurationOption, jobs_option, json_option
+from model_check.cli.output import require_writable
+from raft_ref.cluster.io.limits import LIMIT_HELP
+from raft_ref.entry.installation import how_to_add
+from raft_ref.entry.systems import require
+
+EXIT_CODES = {"holds": 0, "violated": 1, "inconclusive": 4}
+
+
+_nodes_option = click.option(
+    "--nodes",
+    "servers",
+    type=CountOption(1, 9),
+    default=3,
+    help="Number of servers.",
+)
+
+
+def _clients_option(default: int) -> Callable[[Callable[..., int]], Callable[..., int]]:
+    return click.option(
+        "--clients",
+        type=CountOption(1, 100),
+        default=default,
+        help="Number of clients.",
+    )
+
+
+def _empty(_context: object, _option: object, directory: Path | None) -> Path | None:
+    if directory is not None and directory.exists() and any(directory.iterdir()):
+        raise click.ClickException(f"{directory} is not empty; choose another directory")
+    return directory
+
+
+def _empty_dir_option(help_text: str) -> Callable[[Callable[..., int]], Callable[..., int]]:
+    kind = click.Path(file_okay=False, path_type=Path)
+    return click.option("--dir", "directory", type=kind, callback=_empty, help=help_text)
+
+
+def _limit_options(command: Callable[..., int]) -> Callable[..., int]:
+    """Give ``command`` an option for each limit, with its name in the settings."""
+    for name, text in reversed(list(LIMIT_HELP.items())):
+        command = click.option(f"--{name}", name.replace("-", "_"), help=text)(command)
+    return command
+
+
+def _given(options: Mapping[str, str | None]) -> Mapping[str, str]:
+    return {name.replace("_", "-"): value for name, value in options.items() if value is not None}
+
+
+@click.group("cluster", invoke_without_command=True)
+@click.pass_context
+def cluster_command(context: click.Context) -> None:
+    """Run a live key-value store on the reference core, and test it.
+
+    Clients use the Redis protocol, for example with redis-cli or redis-py, and connect to any
+    server. The commands are GET, SET, DEL, INCR, INCRBY, CAS key old new, RAFT.SESSION, and
+    RAFT.CALL session sequence command, which is applied exactly once even if it is retried. A
+    command has at most 1,000 words and 64 KiB. There are no transactions (with redis-py:
+    pipeline(transaction=False)).
+
+    Exit codes: 0 success, 1 a test found a violation, 2 the cluster could not run, 4 inconclusive.
+    """
+    if context.invoked_subcommand is None:
+        click.echo(context.get_help())
+
+
+@cluster_command.command("node")
+@click.option(
+    "--config",
+    "path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    required=True,
+    help="The settings, a TOML file; raft_ref/cluster/io/settings.py describes them.",
+)
+@click.option(
+    "--secret",
+    type=click.Path(dir_okay=False),
+    help="A file with the secret that the servers of the cluster share. Only its owner may have "
+    "access to it.",
+)
+@_limit_options
+def node_command(*, path: Path, **options: str | None) -> int:
+    """Run one server, as a service, until SIGTERM or Ctrl-C.
+
+    Writes its log to standard error, one JSON object per line. The limits for clients have the
+    names and units of Redis: 64mb is 64 * 1024 * 1024 bytes, and 0 means no limit.
+
+    Exit codes: 0 it was stopped, 2 it could not start or continue, for example because its data is
+    damaged or the disk is full.
+    """
+    with complaining():
+        from raft_ref.cluster.io.logs import report_fatal_problem
+        from raft_ref.cluster.io.server_process import ServiceError, serve
+        from raft_ref.cluster.io.settings import read_settings
+
+        settings = read_settings(path, _given(options))
+        try:
+            serve(settings)
+        except ServiceError as error:
+            report_fatal_problem(str(error), sys.stderr)
+            return 2
+    return 0
+
+
+@cluster_command.command("run")
+@_nodes_option
+@click.option(
+    "--dir",
+    "directory",
+    type=click.Path(file_okay=False, path_type=Path),
+    required=True,
+    help="Directory for the state, logs and traces of the servers. A cluster that it already holds "
+    "continues.",
+)
+@click.option("--budget", "max_seconds", type=DurationOption(), help="Stop after this time.")
+@_limit_options
+def run_command(
+    *, servers: int, directory: Path, max_seconds: float | None, **options: str | None
+) -> int:
+    """Run a cluster on this machine, with one process per server, until Ctrl-C.
+
+    The limits for clients are those of raft-ref cluster node.
+
+    Exit codes: 0 it was stopped, 2 it could not run.
+    """
+    with complaining():
+        from model_check.cli.cluster.run import watch
+        from raft_ref.cluster.io.local_cluster import LocalCluster
+
+        watch(LocalCluster(directory, servers, options=_given(options)), max_seconds)
+    return 0
+
+
+@cluster_command.command("demo")
+@_empty_dir_option("Keep all files in this empty directory. By default, they are deleted.")
+def demo_command(*, directory: Path | None) -> int:
+    """Watch a cluster lose its leader, elect another, and lose no data.
+
+    Runs three servers on this machine, kills the leader and restarts it. Then checks the traces of
+    all servers, as raft-ref trace does.
+
+    Exit codes: 0 the traces conform, 1 they do not, 2 the cluster could not run.
+    """
+    with (
+        complaining(),
+        tempfile.TemporaryDirectory(prefix="raft-ref-")
+        if directory is None
+        else nullcontext(str(directory)) as name,
+    ):
+        from model_check.cli.cluster.demo import play
+
+        return 0 if play(Path(name)) else 1
+
+
+@cluster_command.command("torture")
+@click.option(
+    "--seconds",
+    type=POSITIVE,
+    default=60.0,
+    help="Seconds during which faults happen. Starting, repair and checks take longer.",
+)
+@click.option("--seed", type=int, default=0, help="Determines the faults and their times.")
+@_nodes_option
+@_clients_option(8)
+@_empty_dir_option("Keep all files in this empty directory. By default, only if a check fails.")
+@json_option
+def torture_command(*, directory: Path | None, json_path: Path | None, **scale: Any) -> int:
+    """Inject faults into a live cluster, then check that nothing was lost.
+
+    Kills, pauses and restarts servers. Proxies between them cut links, in one or both directions,
+    reset connections, and lose, repeat, delay and reorder messages. Clients send requests all the
+    time. Then all faults end, and these checks follow: the clients' history is linearizable, every
+    acknowledged write is still there, every call in a session was applied exactly once, the traces
+    of the servers conform to the rules, and all servers agree.
+
+    The same seed gives the same faults, but their effect also depends on the machine.
+
+    Exit codes: 0 all checks hold, 1 one is violated, 2 the cluster could not run, 4 inconclusive.
+    """
+    require_writable(json_path)
+    with complaining():
+        from model_check.cli.cluster.torture import run_torture
+        from raft_ref.cluster.torture.run import TortureScale
+
+        return EXIT_CODES[run_torture(TortureScale(**scale), directory, json_path)]
+
+
+@cluster_command.command("simulate")
+@click.option("--runs", type=CountOption(1), default=1000, help="Number of runs.")
+@click.option(
+    "--seed",
+    type=CountOption(0),
+    default=0,
+    help="Seed of the first run, which determines everything in it. Each further run takes the "
+    "next number.",
+)
+@_nodes_option
+@_clients_option(3)
+@click.option(
+    "--seconds",
+    type=POSITIVE,
+    default=3.0,
+    help="Simulated seconds during which faults happen, in each run.",
+)
+@click.option(
+    "--traces-every",
+    type=CountOption(1),
+    default=10,
+    help="Check the traces of the servers in every Nth run only, since this takes longer than the "
+    "run.",
+)
+@jobs_option("Number of runs at the same time.")
+@_empty_dir_option(
+    "Keep the history and the traces of the last run in this empty directory. By default, only if "
+    "a check fails, which ends the command."
+)
+@json_option
+def simulate_command(
+    *,
+    runs: int,
+    seed: int,
+    traces_every: int,
+    jobs: int,
+    directory: Path | None,
+    json_path: Path | None,
+    **scale: Any,
+) -> int:
+    """Run the servers many times with a simulated clock, network and disk.
+
+    The servers are the same as in a live cluster. Messages are lost, repeated and reordered, the
+    network is partitioned, and servers pause, or crash and lose what was not yet on disk. Clients
+    send requests all the time. Then all faults end, and these checks follow: all servers agree, the
+    clients' history is linearizable, every call in a session was applied exactly once, and the
+    traces conform to the rules.
+
+    A seed gives the same run on every machine: raft-ref cluster simulate --seed 17 --runs 1 repeats
+    the run with seed 17, if all other options are the same.
+
+    Exit codes: 0 all checks hold, 1 one is violated, 2 the cluster could not run, 4 inconclusive.
+    """
+    require_writable(json_path)
+    with complaining(is_live=False):
+        from model_check.cli.cluster.simulate import run_simulations
+        from model_check.cluster.simulated import Series
+        from raft_ref.cluster.simulation import SimulationScale
+
+        of_each = SimulationScale(**scale)
+        series = Series(scale=of_each, seed=seed, runs=runs, traces_every=traces_every)
+        return EXIT_CODES[run_simulations(series, jobs, directory, json_path)]
+
+
+@contextmanager
+def complaining(*, is_live: bool = True) -> Iterator[None]:
+    """Report the errors that keep a cluster from running as a `click.ClickException`."""
+    if is_live:
+        require("cluster")
+    try:
+        from raft_ref.cluster.io.client import ClientError
+        from raft_ref.cluster.io.server_process import ServiceError
+        from raft_ref.cluster.io.settings import SettingsError
+    except ModuleNotFoundError as error:
+        raise click.ClickException(f"{error.name} is missing: {how_to_add('cluster')}") from None
+    try:
+        yield
+    except (ServiceError, SettingsError, ClientError, TimeoutError) as error:
+        raise click.ClickException(str(error)) from None

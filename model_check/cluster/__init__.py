@@ -1,0 +1,8 @@
+"""Checks finished runs of the live cluster, simulated or real: ``raft-ref cluster``.
+
+- `checks`: the checks that are common to all runs;
+- `history`: clients' operations, as histories that can be checked for linearizability;
+- `simulated`: runs and checks simulations, many at a time;
+- `tortured`: checks a torture run;
+- `report` and `text`: the results as JSON, and for a terminal.
+"""

@@ -1,0 +1,105 @@
+"""The checks that are common to all runs of a cluster, live or simulated."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+from model_check.cluster.history import COUNTING, as_history, miscounts
+from model_check.kernel.deadline import Deadline
+from model_check.linearizability.check import (
+    Linearizable,
+    NotLinearizable,
+    SearchBudget,
+    UndecidedHistory,
+    check,
+)
+from model_check.linearizability.explanation import explain, headline
+from model_check.linearizability.models import KeyValueStore
+from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.steps import Trace, TraceError
+from raft_ref.cluster.history import RecordedOperation
+from raft_ref.types import NodeId
+from spec.monitor.profiles import PAPER
+
+ClusterAnswer: TypeAlias = Literal["holds", "violated", "inconclusive"]
+
+MAX_SECONDS = 600.0
+"""The time limit for checking the history, and for judging the traces."""
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterJudgement:
+    """The result of one check."""
+
+    question: str
+    """The property that was checked."""
+    answer: ClusterAnswer
+    reason: str
+    """One line: how much was checked, or why it does not hold."""
+    details: tuple[str, ...] = ()
+    seconds: float = 0.0
+    """How long the check took."""
+
+
+def overall(judged: Iterable[ClusterJudgement]) -> ClusterAnswer:
+    """The worst answer; ``holds`` if there is none."""
+    found = {each.answer for each in judged}
+    order: tuple[ClusterAnswer, ...] = ("violated", "inconclusive")
+    return next((answer for answer in order if answer in found), "holds")
+
+
+def no_errors(errors: Mapping[NodeId, str]) -> ClusterJudgement:
+    """Whether no server has stopped because of an error."""
+    question = "no server stops with an error"
+    for server, error in errors.items():
+        lines = error.splitlines()
+        reason, details = f"S{server} stopped: {lines[-1]}", tuple(lines[:-1])
+        return ClusterJudgement(question, "violated", reason, details)
+    return ClusterJudgement(question, "holds", "all stops were planned")
+
+
+def exactly_once(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
+    """Whether each session has applied each call exactly once."""
+    question = "calls in sessions are applied exactly once"
+    for problem in miscounts(operations):
+        return ClusterJudgement(question, "violated", problem)
+    count = sum(each.name == COUNTING for each in operations)
+    return ClusterJudgement(question, "holds", f"{count:,} calls")
+
+
+def linearizable(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
+    """Whether a store that handles one operation at a time could have given the same replies."""
+    question = "the history is linearizable"
+    found = check(as_history(operations), KeyValueStore(), SearchBudget(max_seconds=MAX_SECONDS))
+    work = found.work
+    reason = f"{work.operations:,} operations on {work.keys:,} keys"
+    match found:
+        case NotLinearizable():
+            details = tuple(explain(found))
+            return ClusterJudgement(question, "violated", headline(found), details, work.seconds)
+        case UndecidedHistory(keys):
+            undecided = f"undecided for {len(keys):,} of {work.keys:,} keys"
+            return ClusterJudgement(question, "inconclusive", undecided, (), work.seconds)
+        case Linearizable():
+            return ClusterJudgement(question, "holds", reason, (), work.seconds)
+
+
+def conforms(read: Callable[[], Trace]) -> ClusterJudgement:
+    """Whether the servers' traces conform to the rules."""
+    question = "the traces conform to the rules"
+    start = time.monotonic()
+    try:
+        trace = read()
+    except TraceError as error:
+        return ClusterJudgement(question, "violated", f"they cannot be read: {error}")
+    verdict = judge_trace(trace, PAPER, Deadline(MAX_SECONDS))
+    seconds = time.monotonic() - start
+    if (violation := verdict.violation) is not None:
+        where = f"{violation.name} at {violation.step.place}: {violation.explanation}"
+        return ClusterJudgement(question, "violated", where, (), seconds)
+    if verdict.reason is not None:
+        return ClusterJudgement(question, "inconclusive", verdict.reason, (), seconds)
+    return ClusterJudgement(question, "holds", f"{verdict.matched:,} steps", (), seconds)

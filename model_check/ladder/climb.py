@@ -1,0 +1,230 @@
+"""Running the rungs of a ladder, in this process or on workers.
+
+Results are taken in the order of the plan, whichever worker finishes first. So the verdict depends
+neither on the number of workers nor on their speed.
+"""
+
+from __future__ import annotations
+
+import pickle
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from threading import Thread
+from typing import Any, Generic, cast
+
+from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
+from model_check.kernel.explore import COMPILING
+from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
+from model_check.ladder.reference import missed_situations
+from model_check.ladder.rungs import Depth, Rung
+from model_check.ladder.subject import F, RungResult, Subject
+from model_check.ladder.verdict import Climb
+
+POLL = 0.2
+"""Seconds between two looks at the compiler."""
+
+
+@dataclass(frozen=True)
+class Workers:
+    """Processes that run rungs."""
+
+    pool: Executor
+    count: int
+    are_local: bool = True
+    """Whether they share this machine's compiled engine, and its processors with the compiler."""
+
+
+def climb(
+    subject: Subject[F],
+    rungs: Sequence[Rung],
+    deadline: Deadline,
+    *,
+    depth: Depth = "standard",
+    stop_at_first: bool = False,
+    workers: Workers | None = None,
+    on_rung: Callable[[Climb[F]], None] = lambda _: None,
+) -> Climb[F]:
+    """Run ``rungs`` until the deadline or an interrupt; ``on_rung`` is called after each."""
+    count = workers.count if workers else 1
+    so_far = Climb(
+        subject=subject, planned=rungs, depth=depth, workers=count, budget=deadline.seconds
+    )
+    is_needed = any(each.stage == "compiled" for each in rungs)
+    queue = _Queue(subject, deadline, workers, stop_at_first=stop_at_first)
+    queue.begin(rungs)
+    try:
+        with _compiling(is_needed=is_needed and (not workers or workers.are_local)) as compiler:
+            queue.compiler = compiler
+            while len(so_far.results) < len(rungs):
+                profile, result = subject.profile, queue.next_result(_known(so_far))
+                if subject.profile is not profile and not so_far.faults:
+                    # The other rungs have not checked the promises of the new profile.
+                    others = [each for each in rungs if each != result.rung]
+                    so_far = replace(so_far, planned=(result.rung, *others), results=())
+                    queue.begin(others)
+                so_far = _with_result(so_far, result)
+                on_rung(so_far)
+                if stop_at_first and so_far.faults:
+                    break
+        if not so_far.faults and not so_far.left:
+            with enforced(deadline), suppress(OutOfTime):  # the verdict does not depend on it
+                so_far = replace(so_far, missed_situations=missed_situations(so_far, deadline))
+    except KeyboardInterrupt as interrupt:
+        for result in queue.results_at_hand(f"stopped by {deadline.interrupted(interrupt)}"):
+            so_far = _with_result(so_far, result)
+    return replace(so_far, stopped_by=deadline.ended if so_far.left else None)
+
+
+def _known(so_far: Climb[F]) -> frozenset[str]:
+    return frozenset(name for each in so_far.faults for name in each.names)
+
+
+def _with_result(so_far: Climb[F], result: RungResult[F]) -> Climb[F]:
+    """Another worker may have found the same faults meanwhile."""
+    new = (each for each in result.faults if not _known(so_far).issuperset(each.names))
+    return replace(so_far, results=(*so_far.results, replace(result, faults=tuple(new))))
+
+
+class _Queue(Generic[F]):
+    """The rungs that are still to be run, and those that workers have begun."""
+
+    def __init__(
+        self,
+        subject: Subject[F],
+        deadline: Deadline,
+        workers: Workers | None,
+        *,
+        stop_at_first: bool,
+    ) -> None:
+        self._subject, self._deadline, self._workers = subject, deadline, workers
+        self._stop_at_first = stop_at_first
+        self.compiler: Thread | None = None
+        """Waits for the engine to be compiled."""
+        self._waiting: deque[Rung] = deque()
+        self._begun: deque[tuple[Rung, Future[bytes | None]]] = deque()
+
+    def begin(self, rungs: Sequence[Rung]) -> None:
+        """Forget all other rungs."""
+        self._waiting, self._begun = deque(rungs), deque()
+
+    def next_result(self, known: frozenset[str]) -> RungResult[F]:
+        """The result of the next rung, in which the ``known`` names need not be found again.
+
+        Raises:
+            KeyboardInterrupt: on an interrupt, or if the deadline passes before the rung begins.
+        """
+        if self._workers is None:
+            self._wait_until_possible()
+            return self._run_here(self._waiting.popleft(), known)
+        while not (self._begun and self._begun[0][1].done()):
+            if not self._begun:
+                self._wait_until_possible()
+            self._submit(self._workers, known)
+            running = [future for _, future in self._begun if not future.done()]
+            wait(running, POLL, FIRST_COMPLETED)
+            # Workers stop by themselves at the deadline, and report what they have done.
+            with self._deadline.finishing(4 * REPLAY_GRACE):
+                self._deadline.check()
+        rung, future = self._begun[0]
+        try:
+            pickled = future.result()
+        except BrokenExecutor:  # killed, as for lack of memory
+            raise WorkerLost(LOSS) from None
+        result = self._run_here(rung, known) if pickled is None else self._received(pickled)
+        self._begun.popleft()
+        return result
+
+    def results_at_hand(self, why: str) -> Iterator[RungResult[F]]:
+        """The results of the rungs that were begun; those not finished are incomplete for the
+        reason ``why``."""
+        for rung, future in self._begun:
+            has_ended = future.done() and not future.cancelled() and future.exception() is None
+            pickled = future.result() if has_ended else None
+            yield self._received(pickled) if pickled else RungResult(rung=rung, incomplete=why)
+
+    def _received(self, pickled: bytes) -> RungResult[F]:
+        result, copy, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
+        self._subject.learn_from(copy)
+        if ended is not None:
+            self._deadline.interrupted(OutOfTime(ended))
+        return cast("RungResult[F]", result)
+
+    def _run_here(self, rung: Rung, known: frozenset[str]) -> RungResult[F]:
+        stop = self._stop_at_first
+        return self._subject.complete(rung, known, self._deadline, stop_at_first=stop)
+
+    def _is_compiling(self) -> bool:
+        return self.compiler is not None and self.compiler.is_alive()
+
+    def _wait_until_possible(self) -> None:
+        self._deadline.check()
+        if self.compiler and self._waiting[0].stage == "compiled" and self._is_compiling():
+            with self._deadline.phase(COMPILING):
+                self.compiler.join(self._deadline.left)
+                self._deadline.check()
+
+    def _submit(self, workers: Workers, known: frozenset[str]) -> None:
+        """Give each idle worker a rung. The compiler counts as one worker."""
+        deadline, is_compiling = self._deadline, self._is_compiling()
+        idle = max(1, workers.count - is_compiling) - sum(not f.done() for _, f in self._begun)
+        for _ in range(min(idle, len(self._waiting))):
+            if deadline.ended or (is_compiling and self._waiting[0].stage == "compiled"):
+                return
+            rung = self._waiting.popleft()
+            end = None if deadline.left is None else time.time() + deadline.left
+            arguments = self._subject, rung, known, deadline.seconds, end, self._stop_at_first
+            try:
+                with leaving_interrupts_to_the_parent():
+                    self._begun.append((rung, workers.pool.submit(_run_there, *arguments)))
+            except BrokenExecutor:
+                raise WorkerLost(LOSS) from None
+
+
+def _run_there(
+    subject: Subject[Any],
+    rung: Rung,
+    known: frozenset[str],
+    seconds: float | None,
+    end: float | None,
+    stop_at_first: bool,
+) -> bytes | None:
+    """Run a rung on a worker, with a budget of ``seconds`` that ends at the time of day ``end``.
+
+    Returns None if the result cannot be sent, since it has values of classes in a user's file.
+    """
+    started = None if seconds is None or end is None else end - seconds
+    deadline = Deadline(seconds, started=started, clock=time.time)
+    result = subject.complete(rung, known, deadline, stop_at_first=stop_at_first)
+    try:
+        pickled = pickle.dumps((result, subject, deadline.ended))
+    except (pickle.PicklingError, AttributeError, TypeError):
+        return None
+    return pickled
+
+
+@contextmanager
+def _compiling(*, is_needed: bool) -> Iterator[Thread | None]:
+    """Have the engine compiled while the first rungs run; gives the thread that waits for it."""
+    if not is_needed:
+        yield None
+        return
+    # Imported here, since it takes a second that other commands need not spend.
+    from model_check.kernel.engine.prepared import is_prepared, prepare
+
+    needed = Deadline()
+
+    def compile_while_needed() -> None:
+        with suppress(OutOfTime):
+            prepare(needed)
+
+    thread = Thread(target=compile_while_needed)
+    thread.start()
+    try:
+        yield None if is_prepared() else thread
+    finally:
+        needed.interrupted(KeyboardInterrupt())
+        thread.join()

@@ -1,0 +1,249 @@
+"""The report of a ladder: plain ``raft-ref check`` and ``raft-ref conform``."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Literal
+
+import msgspec
+
+from model_check.kernel.explore import Exploration, Verdict
+from model_check.ladder.detection import Detection
+from model_check.ladder.rungs import Depth
+from model_check.ladder.subject import F, RungResult
+from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
+from model_check.ladder.verdict import Climb
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.play.campaign import Campaign
+from model_check.oracle.play.plan import ScheduleKind
+from model_check.present.json.check import CheckReport, report
+from model_check.present.json.conform import (
+    AdapterCommand,
+    AdapterName,
+    AdapterOptions,
+    FindingPart,
+    Judged,
+    Judgement,
+    ProfileName,
+    Unjudged,
+    finding_part,
+)
+from model_check.present.json.report import (
+    BoundsPart,
+    Count,
+    Duration,
+    Positive,
+    Report,
+    ReportPart,
+    part_from,
+)
+from model_check.present.text.verdict_text import VerdictText
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import CheckResult, NetworkName, Setup
+
+
+class RungPart(ReportPart, frozen=True, kw_only=True):
+    """One search of the ladder."""
+
+    name: str
+    looks_for: str
+    bounds: BoundsPart | None
+    """Null for guided or played runs. Terms and logs count from the initial ones."""
+    size: Count
+    """The states explored, of a space that may be reduced; or the steps taken."""
+    seconds: Duration
+    violated: Sequence[str]
+    """The properties and rules that this rung was the first to find violated."""
+    incomplete: str | None
+    """Why the rung does not count as completed."""
+    remark: str | None = None
+    """How a completed rung falls short of its bounds."""
+
+
+class PlanPart(ReportPart, frozen=True, kw_only=True):
+    """The planned work, and how much of it is left."""
+
+    depth: Depth
+    seed: Count
+    features: Sequence[str]
+    left: Sequence[str]
+    """The rungs that were cut short or not begun. There are none in a positive verdict."""
+    seconds_left: Duration
+    """An estimate of the time that these would take."""
+    fitting_depth: Depth | None
+    """If rungs are left, a lesser depth that is estimated to fit into the budget."""
+
+
+class CoveragePart(ReportPart, frozen=True, kw_only=True):
+    """What was reached on this subject, also by rungs that were cut short."""
+
+    steps: Count
+    """The steps of guided runs."""
+    reached: Sequence[str]
+    not_reached: Sequence[str]
+    """Milestones, as are those `reached`."""
+    situations: Count
+    """The number of different situations in guided runs."""
+    missed_situations: Sequence[str]
+    """Those that the core often reaches with the same features, and this subject did not. Empty
+    unless the plan was completed without a finding."""
+
+
+class LadderReport(Report, frozen=True, kw_only=True):
+    """The fields of every ladder."""
+
+    plan: PlanPart
+    coverage: CoveragePart
+    detection: Detection
+    profile: ProfileName
+    notes: Sequence[str]
+    rungs: Sequence[RungPart]
+    not_begun: Sequence[str]
+    stopped_by: str | None
+    reason: str | None
+    """Why the verdict is `inconclusive`."""
+
+
+class CoreLadderReport(LadderReport, frozen=True, kw_only=True):
+    """A ladder on a core. `holds`: the whole plan was done, and all features had an effect."""
+
+    command: Literal["check ladder"] = "check ladder"
+    verdict: Verdict
+    findings: Sequence[CheckReport]
+    """One for each violated property or rule. `raft-ref check replay` takes the first."""
+    representative: CheckReport
+    """One exploration in full: the first finding, or else the largest rung that was completed."""
+
+
+class PlayedPart(ReportPart, frozen=True, kw_only=True):
+    """The sums over the rungs that play runs as `raft-ref conform play` does."""
+
+    servers: Positive
+    """The servers in the first of these rungs; others may have more."""
+    seed: Count
+    """Likewise."""
+    schedules: Sequence[ScheduleKind]
+    """The kinds of runs."""
+    walks: Count
+    """The number of random runs requested."""
+    runs: Mapping[ScheduleKind, Count]
+    """The number of runs played, by kind."""
+    actions: Count
+    """Actions of the reference core in these runs."""
+    left_out: Count
+    """Actions skipped because no message in flight matched."""
+    steps_judged: Count
+    seconds: Duration
+    properties: Judged
+
+
+class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
+    """A ladder on an implementation. `conforms` means what `holds` does for a core."""
+
+    command: Literal["conform ladder"] = "conform ladder"
+    verdict: Judgement
+    adapter: AdapterCommand
+    options: AdapterOptions
+    name: AdapterName
+    network: NetworkName
+    unjudged: Unjudged
+    findings: Sequence[FindingPart]
+    """One for each violated property or rule, repeated on a fresh process."""
+    played: PlayedPart
+
+
+def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
+    """The report of a ladder on a core."""
+    findings = [report(each.finding) for each in result.faults]
+    return part_from(
+        CoreLadderReport,
+        None,
+        **_common(result),
+        verdict=CORE_VERDICTS[result.outcome],
+        notes=[*notes_on_ladder(result)],
+        findings=findings,
+        representative=findings[0] if findings else report(_largest(result)),
+    )
+
+
+def _largest(result: Climb[CheckResult]) -> CheckResult:
+    """The largest exploration, a complete one if there is one; an empty one if none was begun."""
+    rungs = result.completed or result.results
+    explored = (each.source for each in rungs if isinstance(each.source, CheckResult))
+    empty = CheckResult(
+        Setup(bounds=Bounds()), "reference", Exploration(stopped_by=result.stopped_by), None
+    )
+    return max(explored, key=lambda each: each.exploration.states, default=empty)
+
+
+def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignLadderReport:
+    """The report of a ladder on an implementation."""
+    return part_from(
+        ForeignLadderReport,
+        text,
+        **_common(result),
+        adapter=text.setup.adapter.command,
+        options=dict(text.setup.adapter.options),
+        network=text.setup.space.network,
+        findings=[finding_part(each) for each in text.findings],
+        played=_played_part(result, text.setup.adapter.servers),
+    )
+
+
+def _played_part(result: Climb[Finding], servers: int) -> PlayedPart:
+    played = [each.source for each in result.results if isinstance(each.source, Campaign)]
+    progress = [each.progress for each in played]
+    return PlayedPart(
+        servers=played[0].setup.adapter.servers if played else servers,
+        seed=played[0].plan.seed if played else 0,
+        schedules=list(dict.fromkeys(kind for each in played for kind in each.plan.kinds)),
+        walks=sum(each.plan.walks for each in played if "random" in each.plan.kinds),
+        runs=dict(sum((each.runs for each in progress), Counter[ScheduleKind]())),
+        actions=sum(each.actions for each in progress),
+        left_out=sum(each.left_out for each in progress),
+        steps_judged=sum(each.steps for each in progress),
+        seconds=round(sum(each.seconds for each in progress), 3),
+        properties=list(dict.fromkeys(name for each in played for name in each.judged)),
+    )
+
+
+def _common(result: Climb[F]) -> dict[str, object]:
+    return {
+        "plan": PlanPart(
+            depth=result.depth,
+            seed=result.subject.seed,
+            features=sorted(result.subject.features),
+            left=[each.name for each in result.left],
+            seconds_left=round(max(result.seconds_left, 0), 1),
+            fitting_depth=result.fitting_depth if result.left else None,
+        ),
+        "coverage": CoveragePart(
+            steps=result.steps,
+            reached=milestone_names(result, reached=True),
+            not_reached=milestone_names(result, reached=False),
+            situations=len(result.situations),
+            missed_situations=[*map(str, result.missed_situations)],
+        ),
+        "detection": result.detection,
+        "profile": result.subject.profile.name,
+        "rungs": [_rung_part(each) for each in result.results],
+        "not_begun": [each.name for each in result.planned[len(result.results) :]],
+        "stopped_by": result.stopped_by,
+        "reason": None if result.faults else result.doubt,
+    }
+
+
+def _rung_part(result: RungResult[F]) -> RungPart:
+    rung = result.rung
+    bounds = msgspec.convert(Setup(bounds=rung.bounds).described_bounds(), BoundsPart)
+    return RungPart(
+        name=rung.name,
+        looks_for=rung.looks_for,
+        bounds=bounds if rung.is_exploration else None,
+        size=result.size,
+        seconds=round(result.seconds, 3),
+        violated=[name for each in result.faults for name in each.names],
+        incomplete=result.incomplete,
+        remark=result.remark,
+    )

@@ -1,0 +1,229 @@
+"""A subject, on which rungs are run, and the result of one rung."""
+
+from __future__ import annotations
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Generic, Self, TypeVar
+
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.monitor import TOTALITY
+from model_check.ladder.rungs import Rung, SubjectKind
+from model_check.oracle.guided.run import Run
+from model_check.oracle.guided.search import GuidedSearch, Reach
+from model_check.oracle.guided.servers import M, Servers
+from model_check.oracle.guided.shortening import Shortening
+from model_check.oracle.play.campaign import Campaign
+from model_check.raft.check import CheckResult, NetworkName
+from model_check.raft.mutants import MUTANTS
+from spec.milestones import RaftMilestone
+from spec.monitor.profiles import PAPER, PROFILES, Profile
+
+F = TypeVar("F")
+"""A finding, with its run."""
+
+FALLBACKS = (PROFILES["harmless"], PROFILES["raft-rs"], PROFILES["even-quorum"])
+"""Profiles that a ladder takes up by itself, where one tolerates a run that breaks a rule. Each was
+explored alone, so they are never combined. None is taken from the start: a server that follows the
+paper need not keep their promises."""
+RESERVE, RESERVED_SHARE = 5.0, 0.1
+"""Guided runs end so many seconds before the budget does, but by at most this share of it, so that
+a late finding can still be shortened."""
+
+
+@dataclass(frozen=True)
+class RungFault(Generic[F]):
+    """A violated property, a broken rule, or a failed step."""
+
+    names: tuple[str, ...]
+    """That which the last action violates; then the rule broken first, if it is another."""
+    actions: int
+    finding: F
+    is_shortened: bool = True
+
+
+@dataclass(frozen=True, kw_only=True)
+class RungResult(Generic[F]):
+    """The result of one rung."""
+
+    rung: Rung
+    faults: tuple[RungFault[F], ...] = ()
+    incomplete: str | None = None
+    """Why the rung does not count as completed."""
+    is_skipped: bool = False
+    """Whether it does not apply to the subject. No amount of time would complete it."""
+    doubt: str | None = None
+    """A potential violation that there was no time to confirm or refute."""
+    remark: str | None = None
+    """How a completed rung falls short of an exhaustive search."""
+    size: int = 0
+    """The states explored, or the steps taken."""
+    reached: Mapping[str, int] = field(default_factory=dict)
+    reach: Reach | None = None
+    """What its guided runs have reached."""
+    unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    seconds: float = 0.0
+    source: CheckResult | Campaign | None = None
+    """The exploration of a core, or the campaign, that these figures are from."""
+
+    @classmethod
+    def skipped(cls, rung: Rung, why: str) -> Self:
+        """The result of a rung that does not apply."""
+        return cls(rung=rung, incomplete=f"skipped: {why}", is_skipped=True)
+
+    @property
+    def is_done(self) -> bool:
+        """Whether nothing is left to do of it."""
+        return self.incomplete is None or self.is_skipped
+
+
+class Subject(ABC, Generic[F]):
+    """A core or an implementation. Workers get copies of it; see `learn_from`."""
+
+    kind: SubjectKind
+    profile: Profile = PAPER
+    features: frozenset[str] = frozenset()
+    """The features that it is checked with; ``async_disk`` counts as one."""
+    seed: int = 0
+    network: NetworkName = "replayable"
+    fallbacks: Sequence[Profile] = FALLBACKS
+    tolerated: RungFault[F] | None = None
+    """The fault because of which `profile` is one of the fallbacks."""
+
+    @abstractmethod
+    def search(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
+        """Run ``rung`` up to a fault, without the ``ignored`` properties and rules."""
+
+    @abstractmethod
+    def obeys(self, finding: F, profile: Profile) -> bool:
+        """Whether the run of ``finding`` is known to obey the rules as ``profile`` weakens them."""
+
+    def shortest(self, fault: RungFault[F], deadline: Deadline) -> RungFault[F]:
+        """``fault`` of an exploration, with the shortest run that a small search finds."""
+        return fault
+
+    def learn_from(self, other: Self) -> None:
+        """Take over what a copy has found out about the subject while it ran a rung."""
+        if self.tolerated is None and other.tolerated is not None:
+            self.profile, self.tolerated = other.profile, other.tolerated
+
+    # --- what a verdict needs ------------------------------------------------------------------
+
+    @property
+    def is_reference(self) -> bool:
+        """Whether it is the unchanged core."""
+        return False
+
+    @property
+    def milestones(self) -> Sequence[RaftMilestone]:
+        """The milestones that it can reach."""
+        return ()
+
+    @property
+    def events(self) -> frozenset[type]:
+        """The classes of the events that must have an effect on it."""
+        return frozenset()
+
+    @property
+    def promised(self) -> frozenset[str]:
+        """The features that must have an effect."""
+        return frozenset()
+
+    def shortfalls(self) -> Iterator[str]:
+        """Reasons of its own why finding no fault means nothing."""
+        return iter(())
+
+    def invisible(self) -> frozenset[str]:
+        """The known bugs that the rungs may not show in this subject: a departure may excuse the
+        step by which they were found."""
+        weakened = self.profile.weakened
+        return frozenset(each.id for each in MUTANTS.values() if each.breaks in weakened)
+
+    # --- running a rung ------------------------------------------------------------------------
+
+    def run(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
+        """`search`, without the faults that a fallback tolerates. If there are no others, that
+        fallback is in force from now on, and the search is repeated."""
+        result = self.search(rung, ignored, deadline)
+        for profile in self.fallbacks if self.profile == PAPER else ():
+            others = tuple(
+                each
+                for each in result.faults
+                if not (
+                    profile.weakened.issuperset(each.names) and self.obeys(each.finding, profile)
+                )
+            )
+            if result.faults and not others:
+                self.profile, self.tolerated = profile, result.faults[0]
+                return self.search(rung, ignored, deadline)
+            if len(others) < len(result.faults):
+                return replace(result, faults=others)
+        return result
+
+    def complete(
+        self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
+    ) -> RungResult[F]:
+        """`run` again after each new fault, without what it violates, so that it hides no other."""
+        started = time.monotonic()
+        last: RungResult[F] = RungResult(rung=rung)
+        faults: list[RungFault[F]] = []
+        try:
+            with enforced(deadline):
+                while True:
+                    last = self.run(rung, known, deadline)
+                    new = [each for each in last.faults if not known.issuperset(each.names)]
+                    faults += new
+                    known = known.union(*(each.names for each in new))
+                    if stop_at_first or not new:
+                        break
+                    deadline.check()
+                if not rung.steps:
+                    faults = [self.shortest(each, deadline) for each in faults]
+        except KeyboardInterrupt as interrupt:
+            last = replace(last, incomplete=f"stopped by {deadline.interrupted(interrupt)}")
+        if last.faults and deadline.ended is None:
+            is_failure = last.faults[0].names[0] == TOTALITY
+            why = "a server failed on a step" if is_failure else "stopped at the first finding"
+            last = replace(last, incomplete=why)
+        return replace(last, faults=tuple(faults), seconds=time.monotonic() - started)
+
+    def guided(
+        self,
+        rung: Rung,
+        servers: Servers[M],
+        confirmed: Callable[[Run[M]], RungFault[F]],
+        deadline: Deadline,
+    ) -> RungResult[F]:
+        """The guided runs of ``rung`` on ``servers``, up to a fault. ``confirmed`` repeats a run
+        with a violation by independent means."""
+        reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
+        search = GuidedSearch(servers, f"{self.seed} {rung.name}", partial(deadline.check, reserve))
+        faults: tuple[RungFault[F], ...] = ()
+        incomplete, reach = None, search.reach
+        try:
+            run = search.violating_run(rung.steps)
+        except KeyboardInterrupt as interrupt:
+            run, incomplete = None, f"stopped by {deadline.interrupted(interrupt)}"
+        if run is not None and run.violated in servers.setup.ignored:  # a failure, shown before
+            incomplete = "a server failed on a step"
+        elif run is not None:
+            shortening = Shortening(run, deadline.check)
+            try:
+                shortening.complete()
+            except KeyboardInterrupt as interrupt:
+                deadline.interrupted(interrupt)
+            with deadline.finishing():
+                fault = confirmed(shortening.shortest)
+            faults = (replace(fault, is_shortened=deadline.ended is None),)
+        return RungResult(
+            rung=rung,
+            faults=faults,
+            incomplete=incomplete,
+            size=reach.steps,
+            reached=reach.milestones,
+            reach=reach,
+            unjudged=reach.undecided,
+        )

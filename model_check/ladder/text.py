@@ -1,0 +1,176 @@
+"""The result of a ladder as text: plain ``raft-ref check`` and ``raft-ref conform``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import groupby
+from operator import attrgetter
+
+from model_check.kernel.explore import Verdict
+from model_check.ladder.foreign import ForeignSubject
+from model_check.ladder.rungs import Rung
+from model_check.ladder.subject import F, RungResult
+from model_check.ladder.verdict import Climb, duration_text
+from model_check.oracle.foreign.finding import Finding, verdict_on
+from model_check.oracle.setup import judged_vacuously
+from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.summary import as_rows, count, describe_vacuous, describe_violation
+from model_check.present.text.verdict_text import VerdictText, describe_adapter, describe_rules
+from model_check.raft.check import CheckResult
+
+CORE_VERDICTS: dict[str, Verdict] = {
+    "passed": "holds",
+    "failed": "violated",
+    "inconclusive": "inconclusive",
+}
+SHOWN_SITUATIONS = 3
+"""The report has all that were missed."""
+
+
+def describe_rung(result: RungResult[F]) -> str:
+    """The findings of a rung, its size, and why it was not completed."""
+    names = ", ".join(name for each in result.faults for name in each.names)
+    unit = "states" if result.rung.is_exploration else "steps"
+    size = f"{result.size:,} {unit}, in {result.seconds:.1f} s" if result.size else ""
+    return "; ".join(
+        filter(None, (names and f"violates {names}", size, result.remark, result.incomplete))
+    )
+
+
+def describe_last_rung(so_far: Climb[F]) -> str:
+    """One line of progress, with an estimate of the time that is left."""
+    last = so_far.results[-1]
+    line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
+    if so_far.subject.tolerated is not None:
+        line += f"; with the profile {so_far.subject.profile.name}"
+    if last.is_done and len(so_far.results) < len(so_far.planned):
+        line += f"; about {duration_text(so_far.seconds_left)} left"
+    return line
+
+
+def _otherwise(result: Climb[F]) -> str:
+    return result.doubt or f"no violation in the whole plan of the depth {result.depth}"
+
+
+def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
+    yield "findings", ", ".join(name for each in result.faults for name in each.names)
+    runs = sum(each.reach.runs for each in result.results if each.reach)
+    guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
+    yield "guided", guided if runs else ""
+    yield "completed", _names(each.rung for each in result.completed)
+    for label, why in (("incomplete", attrgetter("incomplete")), ("limited", attrgetter("remark"))):
+        for reason in dict.fromkeys(filter(None, map(why, result.results))):
+            names = _names(each.rung for each in result.results if why(each) == reason)
+            yield label, f"{names}: {reason}"
+    rest = _names(result.planned[len(result.results) :])
+    yield "not begun", rest and f"{rest}: stopped by {result.stopped_by or 'the first finding'}"
+    yield "bounds", f"each rung has its own: see raft-ref check rungs --of {result.subject.kind}"
+    yield "reached", ", ".join(milestone_names(result, reached=True))
+    yield "not reached", ", ".join(milestone_names(result, reached=False))
+    yield "situations", _situations(result)
+    yield "detection", "" if result.faults else str(result.detection)
+
+
+def _names(rungs: Iterable[Rung]) -> str:
+    """The names of ``rungs``; of many guided ones in a row, only the first and the last."""
+    parts: list[str] = []
+    for is_guided, group in groupby(rungs, lambda rung: bool(rung.steps)):
+        names = [each.name for each in group]
+        parts += [f"{names[0]} to {names[-1]}"] if is_guided and len(names) > 2 else names
+    return ", ".join(parts)
+
+
+def milestone_names(result: Climb[F], *, reached: bool) -> list[str]:
+    """The milestones of the subject that were ``reached``, or those that were not."""
+    names = (each.name for each in result.subject.milestones)
+    return [name for name in names if (name in result.reached) == reached]
+
+
+def _situations(result: Climb[F]) -> str:
+    text, missed = f"{len(result.situations):,} reached", result.missed_situations
+    if not missed:
+        return text if result.situations else ""
+    shown = "; ".join(map(str, missed[:SHOWN_SITUATIONS]))
+    rest = len(missed) - SHOWN_SITUATIONS
+    more = f"; and {rest:,} more, see --json" if rest > 0 else ""
+    return f"{text}, but not these, which the core reaches: {shown}{more}"
+
+
+def describe_core_finding(finding: CheckResult) -> str:
+    """The violated property or rule, in one line."""
+    found = finding.exploration
+    assert found.violation is not None
+    return f"violated: {describe_violation(found.violation, found.depth)}"
+
+
+def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
+    """The verdict, the detection power, and the rungs."""
+    headline = f"{CORE_VERDICTS[result.outcome]}: {_otherwise(result)}"
+    if result.faults:
+        headline = describe_core_finding(result.faults[0].finding)
+    elif result.outcome == "passed":
+        headline += describe_departures(result.subject.profile)
+    rows = ("features", ", ".join(sorted(result.subject.features))), *_rows(result)
+    return "\n".join([headline, *as_rows(rows), *notes_on_ladder(result)])
+
+
+def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
+    """The findings that were not shortened, and the `notes_on_profile`."""
+    for fault in result.faults:
+        if not fault.is_shortened:
+            yield (
+                f"note: the run to {fault.names[0]} was not shortened to the end, and may have "
+                "actions that it does not need"
+            )
+    yield from notes_on_profile(result)
+
+
+def notes_on_profile(result: Climb[F]) -> Iterator[str]:
+    """The tolerated departures, and why, if the user has not asked for them."""
+    profile, fault = result.subject.profile, result.subject.tolerated
+    if fault is not None:
+        yield (
+            f"note: a run of {count(fault.actions, 'action')} breaks {fault.names[-1]} in a way "
+            f"that exploration has shown to be safe, so the profile {profile.name} was used; "
+            "--profile paper shows that run as a finding"
+        )
+    yield from notes_on_departures(profile)
+
+
+def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> VerdictText:
+    """The verdict, the detection power, the rungs, and every finding."""
+    setup, findings = subject.setup, tuple(each.finding for each in result.faults)
+    rows = (
+        *describe_adapter(subject.init.name, setup),
+        *_rows(result),
+        ("network", setup.space.network),
+        ("rules", describe_rules(setup, result.unjudged)),
+    )
+    return VerdictText(
+        setup=setup,
+        name=subject.init.name,
+        verdict=verdict_on(findings, conforms=result.outcome == "passed"),
+        otherwise=_otherwise(result),
+        rows=rows,
+        unjudged=result.unjudged,
+        notes=tuple(_notes(result, subject)),
+        findings=findings,
+        hidden=subject.tested.hidden,
+    )
+
+
+def _notes(result: Climb[Finding], subject: ForeignSubject) -> Iterator[str]:
+    yield from (f"warning: {each}" for each in subject.tested.warnings)
+    yield from notes_on_ladder(result)
+    if subject.failure is not None:
+        yield f"warning: the adapter has failed, too: {subject.failure.reason}"
+    if result.outcome != "passed":
+        return
+    space = subject.setup.space
+    if space.network != "replayable":
+        yield (
+            "note: detection was measured on the replayable network; bugs that need a message "
+            f"to be repeated or overtaken may not show on {space.network}"
+        )
+    vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
+    yield from describe_vacuous(vacuous, "these rungs")

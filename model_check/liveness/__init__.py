@@ -1,0 +1,22 @@
+"""Liveness: does the cluster end up with one leader that stays and commits?
+
+No consensus algorithm is live in an asynchronous network, so the question comes with assumptions on
+links, timing and fairness. ``docs/explanation/liveness.md`` explains them. The modules, in the
+order in which to read them:
+
+- `topology`: which links are dead;
+- `reconfigurations`: the changes of the members that an operator asks for;
+- `assumptions`: the environment of which the question is asked;
+- `servers`: the steps of single servers, as a table;
+- `timing`: the timing network, in which messages are faster than timers;
+- `quotient`: a finite graph, although terms rise for ever;
+- `marks`: fairness and the kinds of failure, as conditions on cycles;
+- `lasso`: a counterexample, replayed with true terms;
+- `search`: one check from start to end;
+- `dead_ends`: a weaker question that needs no timing: is a commit always still possible?
+- `foreign`: the servers of another implementation on the timing network;
+- `table`: topologies against sets of features;
+- `known`: the failures that are known from the literature and from outages, and their cures;
+- `mutants` and `step_bugs`: the bugs that cost liveness, and the rules that liveness needs;
+- `report` and `text`: the results as JSON, and for a terminal.
+"""

@@ -1,0 +1,137 @@
+"""The learnt steps of foreign servers on the timing network (`model_check.liveness`).
+
+Each tick causes the timer events that the adapter offers. An adapter does not report when it resets
+an election timer, so that is taken from Figure 2.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+
+from model_check.kernel.actions import Deliver, Occur
+from model_check.kernel.node import Outcome
+from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.servers import ExtensionTimer, OutsideModel, TimedServers
+from model_check.oracle.adapter.observed import (
+    ForeignEvent,
+    ForeignMessage,
+    ForeignMoment,
+    ForeignOutcome,
+    ForeignReplay,
+    ForeignSend,
+    ObservedState,
+    understood,
+)
+from model_check.oracle.foreign.servers import ForeignServers
+from model_check.oracle.foreign.step import outcome_of
+from model_check.oracle.learn.learner import Learner
+from raft_ref import (
+    ContactLost,
+    ElectionTimeout,
+    Leader,
+    NodeId,
+    QuorumCheck,
+    RequestVoteReply,
+    Term,
+    TransferTimeout,
+)
+from raft_ref.disk import WriteCompleted
+from raft_ref.messages import LeaderRequest
+
+_NEEDED = (
+    *("current_term", "role", "log", "commit_index"),
+    *("election_timeout", "heartbeat_timeout", "propose"),
+)
+_TIMER_OF_FEATURE = {
+    "sticky": "contact_lost",
+    "lease_reads": "contact_lost",
+    "check_quorum": "quorum_check",
+}
+_TIMERS: dict[str, ExtensionTimer] = {
+    "contact_lost": ContactLost(),
+    "quorum_check": QuorumCheck(),
+    "transfer_timeout": TransferTimeout(),
+}
+
+
+class _LearntServers(ForeignServers):
+    """Servers without bounds, whose events the timing network chooses."""
+
+    def __init__(self, learner: Learner) -> None:
+        super().__init__(learner.table)
+        self._learner = learner
+
+    def events(self, node: NodeId, state: ObservedState) -> tuple[()]:
+        return ()
+
+    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+        learnt = self._learner.step((node, state, event))
+        if learnt.failure is not None:
+            return Outcome(state, failure=learnt.failure)
+        return outcome_of(state, event, learnt, self.count)
+
+
+class TimedAdapter(TimedServers):
+    """The servers behind an adapter. Their methods may raise `AdapterFailed`."""
+
+    def __init__(self, learner: Learner) -> None:
+        self._learner, self._table = learner, learner.table
+        self.offered = [name for name in _TIMERS if name in self._table.init.provided]
+        """The names of the further timer events."""
+        timers = (_TIMERS[name] for name in self.offered)
+        super().__init__(_LearntServers(learner), timers, has_term_quotient=False)
+        self._sent_by_leader: set[tuple[ForeignMessage, Term]] = set()
+
+    def require(self, assumptions: Assumptions) -> None:
+        """A timer that the adapter cannot fire would make a correct implementation look stuck."""
+        init = self._table.init
+        needed = [*_NEEDED, *filter(None, map(_TIMER_OF_FEATURE.get, init.features))]
+        needed += ["transfer", "transfer_timeout"] if assumptions.has_transfers else []
+        if missing := [name for name in needed if name not in init.provided]:
+            raise OutsideModel(f"an adapter that does not provide {', '.join(missing)}")
+
+    def timer_event(self, server: NodeId, state: int, timer: ExtensionTimer) -> Hashable | None:
+        """Without ``quorum_check``, a leader gets an election timeout, on which many check their
+        quorum. If it would campaign or fail instead, it is taken to have no such timer."""
+        if timer != QuorumCheck() or timer in self.timers:
+            return super().timer_event(server, state, timer)
+        before = self.states[state]
+        tried = self.node.step(server, before, ElectionTimeout())
+        campaigns = tried.messages and not isinstance(tried.state.role, Leader)
+        if tried.failure or campaigns or tried.state.current_term != before.current_term:
+            return None
+        return ElectionTimeout()
+
+    def resets_timer(self, moment: ForeignMoment) -> bool:
+        """The server leads, votes, or hears from the leader of its term."""
+        before, outcome = moment.before, moment.outcome
+        assert before is not None
+        assert outcome is not None
+        term = outcome.state.current_term
+        made = [each.message for each in outcome.outputs if isinstance(each, ForeignSend)]
+        if isinstance(outcome.state.role, Leader):
+            self._sent_by_leader.update((each, term) for each in made)
+            return True
+        replies = (each for each in map(understood, made) if isinstance(each, RequestVoteReply))
+        votes = term, outcome.state.voted_for
+        is_new_vote = votes[1] is not None and votes != (before.current_term, before.voted_for)
+        if is_new_vote or any(each.vote_granted for each in replies):
+            return True
+        if not isinstance(moment.action, Deliver):
+            return False
+        known = understood(moment.action.message)
+        if known is None:  # it may be a heartbeat
+            return (moment.action.message, term) in self._sent_by_leader
+        return isinstance(known, LeaderRequest) and known.term == term
+
+    def prompt_events(self, moment: ForeignMoment) -> Iterable[Hashable]:
+        """Disks are faster than timers, too: each write that the step submits is completed."""
+        assert moment.before is not None
+        assert moment.outcome is not None
+        completed = isinstance(moment.action, Occur) and moment.action.event == WriteCompleted()
+        more = moment.outcome.state.outstanding_writes - moment.before.outstanding_writes
+        return [WriteCompleted()] * (more + completed)
+
+    def confirm(self, run: ForeignReplay) -> None:
+        """Repeat ``run`` on a new process."""
+        self._learner.confirm(run)

@@ -1,0 +1,296 @@
+"""The timing network: messages on working links arrive before any timer fires (§5.6).
+
+So a run is a sequence of *steps* between *quiet* states, in which no message is in flight. A step
+is one of these, with all the messages that follow from it:
+
+``tick``
+    The minimum election timeout passes. Leaders send heartbeats. Afterwards, each election timer
+    that was not reset meanwhile has *expired*, and its server loses contact; and leaders check
+    their quorum and abandon transfers.
+``timeout``
+    One expired election timer fires. Randomised timeouts are assumed to keep two apart.
+``request``, ``transfer``, ``reconfigure``
+    A client or an operator asks a leader.
+``change``
+    The links change, once in a run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Literal, NamedTuple, TypeAlias, assert_never
+
+from model_check.kernel.interning import Memo
+from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.reconfigurations import Reconfigurations
+from model_check.liveness.servers import OutsideModel, ServerInput, TimedServers
+from model_check.liveness.topology import DirectedLink
+from raft_ref import (
+    ChangeRequest,
+    ClientRequest,
+    ContactLost,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    Leader,
+    NodeId,
+    NodeState,
+    QuorumCheck,
+    TransferRequest,
+    TransferTimeout,
+)
+
+StimulusKind: TypeAlias = Literal["tick", "timeout", "request", "transfer", "reconfigure", "change"]
+
+MOST_MESSAGES = 2_000
+"""A step with more messages is taken to have no end."""
+PROBE_HEARTBEATS = 3
+"""The heartbeats within which a leader must commit a request."""
+
+_REQUEST = ClientRequest("v1")
+_ENDLESS = f"an exchange of more than {MOST_MESSAGES:,} messages without a pause"
+
+
+class Stimulus(NamedTuple):
+    """The cause of a step."""
+
+    kind: StimulusKind
+    server: NodeId | None = None
+    target: int | None = None
+    """The server that is to take over, or the number of a change of the members."""
+
+
+class QuietState(NamedTuple):
+    """The state of a cluster, without its messages."""
+
+    nodes: tuple[int, ...]
+    """The number of each server's state."""
+    expired: int
+    """Bit ``i`` says whether the election timer of server ``i`` may fire."""
+    has_changed: bool
+    losses_left: int
+    transfers_left: int
+
+
+Trail: TypeAlias = Sequence[tuple[ServerInput, bool]]
+"""The inputs of a step in order, each with whether it was lost."""
+
+
+class TimingNetwork:
+    """The runs of some servers under some assumptions.
+
+    Its methods raise `OutsideModel` if a server fails, or if messages never end.
+    """
+
+    def __init__(self, servers: TimedServers, assumptions: Assumptions) -> None:
+        self.servers = servers
+        self.assumptions = assumptions
+        self.topology = assumptions.topology
+        self._dead = assumptions.topology_before.dead, self.topology.dead
+        self.reliable = assumptions.reliable
+        self._flaky = frozenset[DirectedLink](), self.reliable.dead - self.topology.dead
+        self._all = sum(1 << server for server in self.topology.ids)
+        self.leaders = Memo(self._leaders)
+        """By `QuietState.nodes`: the servers that consider themselves leader."""
+        self.terms = Memo(self._terms)
+        """Likewise: the term of each server."""
+        self.committing = Memo(self._committing)
+        """Likewise: the leader that would commit a request over the reliable links, if any."""
+        self.operator = Reconfigurations(assumptions.configurations, servers.features)
+        self.is_stuck = Memo(self._is_stuck)
+        """Likewise: whether that leader would not complete the next change of the members, although
+        it reaches all the new members."""
+
+    def initial(self) -> QuietState:
+        """All servers have started, and their timers have expired."""
+        states = [*map(self.servers.node.initial, self.topology.ids)]
+        for first in self.operator.configurations[:1]:
+            states = [each.with_log(replace(each.log, snapshot_members=first)) for each in states]
+        limits = self.assumptions.max_losses, self.assumptions.max_transfers
+        return QuietState(tuple(map(self.servers.states.number, states)), self._all, False, *limits)
+
+    def states(self, nodes: tuple[int, ...]) -> tuple[NodeState, ...]:
+        """The states with these numbers."""
+        return tuple(map(self.servers.states.__getitem__, nodes))
+
+    def stimuli(self, state: QuietState) -> Iterator[Stimulus]:
+        """Everything that may happen next."""
+        if not state.has_changed:
+            yield Stimulus("change")
+        yield Stimulus("tick")
+        for server in self.topology.ids:
+            if state.expired >> server & 1:
+                yield Stimulus("timeout", server)
+        for leader in self.leaders[state.nodes]:
+            log = self.servers.states[state.nodes[leader - 1]].log
+            changes = self.operator.count and sum(each.members is not None for each in log.entries)
+            if log.last_index - changes < self.assumptions.max_log:
+                yield Stimulus("request", leader)
+            for number in self.operator.askable(log):
+                yield Stimulus("reconfigure", leader, number)
+            for target in self.topology.ids:
+                is_wanted = state.transfers_left or target == self.assumptions.transfer_to
+                if is_wanted and target != leader:
+                    yield Stimulus("transfer", leader, target)
+
+    def take(self, state: QuietState, stimulus: Stimulus) -> dict[QuietState, Trail]:
+        """The states in which a step may end, each with one way to it."""
+        event: ElectionTimeout | ClientRequest | TransferRequest | ChangeRequest
+        match stimulus.kind:
+            case "change":
+                return {state._replace(has_changed=True, losses_left=0): ()}
+            case "tick":
+                return self._tick(state)
+            case "timeout":
+                event = ElectionTimeout()
+            case "request":
+                event = _REQUEST
+            case "transfer":
+                assert stimulus.target is not None
+                event = TransferRequest(stimulus.target)
+                if stimulus.target != self.assumptions.transfer_to:
+                    state = state._replace(transfers_left=state.transfers_left - 1)
+            case "reconfigure":
+                assert stimulus.server is not None
+                assert stimulus.target is not None
+                log = self.servers.states[state.nodes[stimulus.server - 1]].log
+                is_repeated = stimulus.target == self.operator.done(log, log.last_index)
+                event = self.operator.request(stimulus.target, is_repeated=is_repeated)
+            case _:
+                assert_never(stimulus.kind)
+        assert stimulus.server is not None
+        # A timer that fires has been used up, and a leader has none.
+        state = state._replace(expired=state.expired & ~(1 << stimulus.server))
+        return self._settle(state, [self.servers.events[stimulus.server, event]])
+
+    def _tick(self, state: QuietState) -> dict[QuietState, Trail]:
+        events, leaders = self.servers.events, self.leaders[state.nodes]
+        aged = state._replace(expired=self._all - sum(1 << each for each in leaders))
+        heard = self._settle(aged, [events[each, HeartbeatTimeout()] for each in leaders])
+        return {
+            after: (*first, *second)
+            for middle, first in heard.items()
+            for after, second in self._settle(middle, self._due(middle)).items()
+        }
+
+    def _due(self, state: QuietState) -> list[ServerInput]:
+        """The timers of extensions that fire at the end of a tick."""
+        expired = [each for each in self.topology.ids if state.expired >> each & 1]
+        leaders = self.leaders[state.nodes]
+        due = (ContactLost(), expired), (TransferTimeout(), leaders), (QuorumCheck(), leaders)
+        return [
+            self.servers.events[server, event]
+            for timer, servers in due
+            for server in servers
+            if (event := self.servers.timer_event(server, state.nodes[server - 1], timer))
+            is not None
+        ]
+
+    def _settle(self, state: QuietState, inputs: list[ServerInput]) -> dict[QuietState, Trail]:
+        # In order first: messages that multiply are noticed here before they fill the memory.
+        handled = list(inputs)
+        after = self._in_order(state, handled, self._dead[state.has_changed])
+        if self.assumptions.order == "any" or state.losses_left or self._flaky[state.has_changed]:
+            return self._in_every_way(state, inputs)
+        return {after: [(each, False) for each in handled]}
+
+    def _in_order(
+        self, state: QuietState, queue: list[ServerInput], dead: frozenset[DirectedLink]
+    ) -> QuietState:
+        """Handle the inputs in ``queue``, and append those that they cause."""
+        nodes, expired, steps = list(state.nodes), state.expired, self.servers.steps
+        for _, server, action in queue:
+            nodes[server - 1], caused, resets = steps[nodes[server - 1], action]
+            expired &= ~(resets << server)
+            if caused:
+                queue += [each for each in caused if each[:2] not in dead]
+                if len(queue) > MOST_MESSAGES:
+                    raise OutsideModel(_ENDLESS)
+        return QuietState(tuple(nodes), expired, *state[2:])
+
+    def _in_every_way(
+        self, start: QuietState, inputs: list[ServerInput]
+    ) -> dict[QuietState, Trail]:
+        """Breadth first. Levels are not compared, so a cycle of messages exceeds the limit."""
+        is_ordered = self.assumptions.order == "sent"
+        quiet: dict[QuietState, Trail] = {}
+        level: dict[tuple[QuietState, tuple[ServerInput, ...]], Trail] = {(start, (*inputs,)): ()}
+        for _ in range(MOST_MESSAGES):
+            current, level = level, {}
+            for (state, queue), trail in current.items():
+                if not queue:
+                    quiet.setdefault(state, trail)
+                for position, each in enumerate(queue[:1] if is_ordered else queue):
+                    rest = queue[:position] + queue[position + 1 :]
+                    for after, caused, is_lost in self._fates(state, each):
+                        waiting = (*rest, *caused)
+                        key = after, waiting if is_ordered else tuple(sorted(waiting))
+                        if key not in level:
+                            level[key] = (*trail, (each, is_lost))
+            if not level:
+                return quiet
+        raise OutsideModel(_ENDLESS)
+
+    def _fates(
+        self, state: QuietState, waiting: ServerInput
+    ) -> Iterator[tuple[QuietState, list[ServerInput], bool]]:
+        """An input is handled, or lost: the next state, the inputs caused, and which it is."""
+        sender, server, action = waiting
+        nodes, dead = list(state.nodes), self._dead[state.has_changed]
+        nodes[server - 1], caused, resets = self.servers.steps[nodes[server - 1], action]
+        after = QuietState(tuple(nodes), state.expired & ~(resets << server), *state[2:])
+        yield after, [each for each in caused if each[:2] not in dead], False
+        if (sender, server) in self._flaky[state.has_changed]:
+            yield state, [], True
+        elif state.losses_left and sender != server:
+            yield state._replace(losses_left=state.losses_left - 1), [], True
+
+    def _leaders(self, nodes: tuple[int, ...]) -> tuple[NodeId, ...]:
+        states = enumerate(self.states(nodes), start=1)
+        return tuple(server for server, state in states if isinstance(state.role, Leader))
+
+    def _terms(self, nodes: tuple[int, ...]) -> tuple[int, ...]:
+        return tuple(state.current_term for state in self.states(nodes))
+
+    def _committing(self, nodes: tuple[int, ...]) -> NodeId | None:
+        for leader in self.leaders[nodes]:
+            before = self.servers.states[nodes[leader - 1]]
+            for after in self._probe(nodes, leader, _REQUEST):
+                # It may commit its own removal with the request, and step down in its term.
+                is_own = isinstance(after.role, Leader) or after.current_term == before.current_term
+                if is_own and after.commit_index > before.log.last_index:
+                    return leader
+        return None
+
+    def _is_stuck(self, nodes: tuple[int, ...]) -> bool:
+        leader, operator = self.committing[nodes], self.operator
+        if leader is None or not operator.count:
+            return False
+        before = self.servers.states[nodes[leader - 1]]
+        number = operator.done(before.log, before.commit_index) + 1
+        reached = self.reliable.neighbours(leader)
+        if number > operator.count or not operator.configurations[number].servers <= reached:
+            return False
+        # A request first: the leader may need a commit in its term.
+        for after in self._probe(nodes, leader, _REQUEST, operator.request(number)):
+            if (
+                not isinstance(after.role, Leader)
+                or operator.done(after.log, after.commit_index) >= number
+            ):
+                return False
+        return True
+
+    def _probe(
+        self, nodes: tuple[int, ...], leader: NodeId, *requests: ClientRequest | ChangeRequest
+    ) -> Iterator[NodeState]:
+        """Try requests, each followed by heartbeats, on a copy of the cluster, so that the logs of
+        the run do not grow. Yields the leader's states, up to the one in which it steps down."""
+        state = QuietState(nodes, 0, True, 0, 0)
+        for request in requests:
+            for event in (request, *[HeartbeatTimeout()] * PROBE_HEARTBEATS):
+                inputs = [self.servers.events[leader, event]]
+                state = self._in_order(state, inputs, self.reliable.dead)
+                after = self.servers.states[state.nodes[leader - 1]]
+                yield after
+                if not isinstance(after.role, Leader):
+                    return

@@ -1,0 +1,263 @@
+"""An adapter for the core with a bug of the catalogue, to measure what ``raft-ref conform`` finds.
+
+    raft-ref conform --option mutant=ID -- python -m model_check.studies.mutant_adapter
+
+The core is configured as in the mutant's bounds. Without a mutant, it is the unchanged core, and
+``--option disk=async`` gives it an asynchronous disk. Its other settings are options, too.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterable, Mapping
+from functools import lru_cache
+from typing import Any, cast, get_args, get_type_hints
+
+import msgspec
+
+from model_check.kernel.network import Replayable
+from model_check.oracle.adapter.protocol import FeatureName
+from model_check.raft.bounds import OF_THE_CORE, Bounds
+from model_check.raft.disk import with_disks
+from model_check.raft.mutants.mutant import Mutant
+from model_check.raft.mutants.node import MutantNode
+from model_check.raft.own_core import mutant_named
+from model_check.raft.system import RaftNode
+from raft_ref import (
+    Apply,
+    ChangeRequest,
+    ClientRequest,
+    Compact,
+    ContactLost,
+    ElectionTimeout,
+    Follower,
+    HeartbeatTimeout,
+    Leader,
+    LeaseExpired,
+    Members,
+    Message,
+    NodeState,
+    NotLeader,
+    Output,
+    PersistentState,
+    QuorumCheck,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
+    Receive,
+    Restart,
+    Restore,
+    TransferRequest,
+    TransferTimeout,
+    members,
+    role_name,
+)
+from raft_ref.codec import decode_message, dumps, encode, parse
+from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.features import events_of
+from raft_ref.tracing import message_part
+from raft_ref.types import Reads
+from spec.extensions.disk.evidence import DiskState, disk_of
+
+COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
+
+_Part = dict[str, Any]
+
+
+def configured(
+    servers: int, options: Mapping[str, str], voters: int | None = None
+) -> tuple[Mutant | None, Bounds]:
+    """The mutant and the configuration of the core that ``options`` name.
+
+    Raises:
+        ValueError: if there is no such option, value or mutant.
+    """
+    mutant = mutant_named(options["mutant"]) if "mutant" in options else None
+    of_core = {name: getattr(mutant.bounds if mutant else Bounds(), name) for name in OF_THE_CORE}
+    for name in sorted(options.keys() - {"mutant"}):
+        if name not in of_core:
+            raise ValueError(f"the core has no option {name!r}; it has {', '.join(of_core)}")
+        try:
+            kind = get_type_hints(Bounds)[name]
+            of_core[name] = msgspec.convert(options[name], kind, strict=False)
+        except msgspec.ValidationError as error:
+            raise ValueError(f"option {name}: {error}") from None
+    bounds = Bounds(servers=servers, voters=voters, max_writes=sys.maxsize, **of_core)
+    if not bounds.config(1).changes_members and (voters or servers) < servers:
+        raise ValueError("only some servers are voters, so the core needs the option membership")
+    return mutant, bounds
+
+
+class _Servers:
+    """All servers of the adapter."""
+
+    def __init__(self, init: _Part) -> None:
+        count = len(init["nodes"])
+        mutant, bounds = configured(count, init["options"], len(init.get("voters", ())) or None)
+        core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
+        self._node = with_disks(core, Replayable[Message]())
+        self._states = {node: self._node.initial(node) for node in range(1, count + 1)}
+        reports = {"applied", "redirect", "in_contact", "transferee", *events_of(bounds.features)}
+        reports |= {"contact_lost"} if bounds.pre_vote else set()
+        reports |= {"disk"} if bounds.disk == "async" else set()
+        reports |= {"compact"} if bounds.snapshots else set()
+        reports |= {"change", "members"} if bounds.membership != "none" else set()
+        self._has_reads = "read" in reports
+        self._pending = dict.fromkeys(self._states, frozenset[int]())
+        """The reads that clients wait for; a mutant may keep them anywhere, or forget them."""
+        self.init = {
+            "name": mutant.id if mutant else "raft-ref's reference core",
+            "unobservable": [],
+            "unsupported": [],
+            "reports": sorted(reports),
+            "features": sorted(bounds.features.intersection(get_args(FeatureName))),
+            "states": [{"node": node, **self._shown(node)} for node in self._states],
+        }
+
+    def answer(self, request: _Part) -> _Part:
+        """The fields of the reply to a request other than ``init``."""
+        node = request["node"]
+        if request["type"] == "crash":
+            return {}
+        if request["type"] == "reset":
+            self._states[node] = self._node.initial(node)
+            self._pending[node] = frozenset()
+            return {"messages": [], **self._shown(node)}
+        event = _event(request)
+        (outcome,) = self._node.outcomes(node, self._states[node], event)
+        self._states[node] = outcome.state
+        reply: _Part = {"messages": list(map(_message, outcome.messages))}
+        if self._has_reads:
+            reply["read_ready"] = self._answered(node, event, outcome.outputs)
+        for each in outcome.outputs:
+            if isinstance(each, Restore):
+                reply["restored"] = {"index": each.index, "term": each.term}
+        reply["applied"] = [
+            {"index": each.index, **cast(_Part, encode(each.entry))}
+            for each in outcome.outputs
+            if isinstance(each, Apply)
+        ]
+        if request["type"] == "propose":
+            named = (each.leader for each in outcome.outputs if isinstance(each, NotLeader))
+            reply["redirect"] = next(named, None)
+        return reply | self._shown(node)
+
+    def _answered(self, node: int, event: ServerEvent, outputs: Iterable[Output]) -> list[_Part]:
+        pending = set() if isinstance(event, Restart) else {*self._pending[node]}
+        pending |= {event.id} if isinstance(event, ReadRequest) else set()
+        answers = []
+        for each in outputs:
+            if isinstance(each, ReadReady) and each.id in pending:
+                answers.append({"read": each.id, "index": each.index})
+            if isinstance(each, ReadReady | ReadLost):
+                pending.discard(each.id)
+        self._pending[node] = frozenset(pending)
+        return answers
+
+    def _shown(self, node: int) -> _Part:
+        state, pending = self._states[node], self._pending[node] if self._has_reads else None
+        if self._core.bounds.membership == "none":
+            return _view(state, pending, None)
+        config = self._core.bounds.config(node)
+        view = _view(state, pending, Members(config.servers))
+        with self._core.in_force():
+            server = state.server if isinstance(state, DiskState) else state
+            in_force = members.members(config, server)
+        return view | {"state": view["state"] | {"members": encode(in_force)}}
+
+
+_EVENTS: Mapping[str, ServerEvent] = {
+    "election_timeout": ElectionTimeout(),
+    "heartbeat_timeout": HeartbeatTimeout(),
+    "restart": Restart(),
+    "persist": WriteCompleted(),
+    "contact_lost": ContactLost(),
+    "quorum_check": QuorumCheck(),
+    "transfer_timeout": TransferTimeout(),
+}
+
+
+def _event(request: _Part) -> ServerEvent:
+    match request["type"]:
+        case "deliver":
+            return _arrival(request["payload"])
+        case "propose":
+            return ClientRequest(request["command"])
+        case "transfer":
+            return TransferRequest(request["target"])
+        case "compact":
+            return Compact(request["index"])
+        case "read":
+            return ReadRequest(request["read"])
+        case "lease_expired":
+            return LeaseExpired(request["round"])
+        case "change":
+            groups = {name: frozenset(servers) for name, servers in request["members"].items()}
+            return ChangeRequest(Members(**groups))
+        case kind:
+            return _EVENTS[kind]
+
+
+@lru_cache(maxsize=1 << 14)
+def _arrival(payload: str) -> Receive:
+    return Receive(decode_message(parse(payload)))
+
+
+@lru_cache(maxsize=1 << 14)
+def _message(message: Message) -> _Part:
+    return {**message_part(message), "payload": dumps(message)}
+
+
+@lru_cache(maxsize=1 << 14)
+def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | None) -> _Part:
+    """``everyone`` stands in for members that a snapshot lacks; None if they cannot change."""
+    shown = _stored(state.persistent, everyone)
+    shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
+    shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact
+    shown["transferee"] = state.role.transferee if isinstance(state.role, Leader) else None
+    if (disk := disk_of(state)) is not None:
+        writes = [
+            {
+                "durable": _stored(each.persistent, everyone),
+                "messages": list(map(_message, each.messages)),
+            }
+            for each in disk.writes
+        ]
+        shown["disk"] = {"durable": _stored(disk.durable, everyone), "writes": writes}
+    if pending is not None:
+        reads = state.role.reads if isinstance(state.role, Leader) else Reads()
+        shown["reads"] = {
+            "pending": sorted(pending),
+            "round": reads.round,
+            "expired": reads.expired,
+        }
+    return {"state": shown, "fingerprint": f"{state!r} {sorted(pending or ())}"}
+
+
+def _stored(state: PersistentState, everyone: Members | None) -> _Part:
+    log = [encode(entry) for entry in state.log.entries]
+    base: _Part = {
+        "snapshot_index": state.log.snapshot_index,
+        "snapshot_term": state.log.snapshot_term,
+    }
+    if everyone is not None:
+        base["snapshot_members"] = encode(state.log.snapshot_members or everyone)
+    return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log} | base
+
+
+def main() -> None:
+    """Answer the requests on standard input."""
+    servers = None
+    for request in map(json.loads, sys.stdin):
+        try:
+            servers = servers or _Servers(request)
+            fields = servers.init if request["type"] == "init" else servers.answer(request)
+        except Exception as error:  # some bugs make the core raise
+            fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}
+        reply = {"type": f"{request['type']}_ok", "in_reply_to": request["msg_id"], **fields}
+        print(json.dumps(reply), flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,1 @@
+"""Results as HTML pages, which need neither a network nor scripts."""

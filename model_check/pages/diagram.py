@@ -1,0 +1,415 @@
+"""Layout of a run as a space-time diagram: a line for each server, time downwards, arrows for
+messages.
+
+An arrow leads from the step that sent a message to the step in which it arrived, so a message that
+was long in flight is a long arrow. A message that is still in flight is a dotted line that ends
+before its receiver. This module computes positions; a template draws them. Runs of implementations
+are drawn like those of the core.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+from textwrap import wrap
+from types import MappingProxyType
+from typing import Literal, TypeAlias, assert_never
+
+from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.oracle.adapter.observed import (
+    Arrival,
+    ForeignMessage,
+    understood,
+)
+from model_check.oracle.describe import (
+    AnyEvent,
+    AnyMessage,
+    AnyMoment,
+    AnyReplay,
+    changes,
+    describe_entries,
+    describe_event,
+    describe_members,
+    describe_message,
+    describe_output,
+    describe_outputs,
+    describe_way,
+)
+from model_check.pages.routes import GUTTER, Point, lanes, svg_path
+from model_check.pages.states import describe_state
+from model_check.raft.most_general import Forged
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    ChangeRefused,
+    ChangeRequest,
+    ClientRequest,
+    ConflictHint,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    InstallSnapshot,
+    Message,
+    NodeId,
+    PreVote,
+    PreVoteReply,
+    ReadLost,
+    ReadReady,
+    Receive,
+    RequestVote,
+    RequestVoteReply,
+    Restart,
+    TimeoutNow,
+    role_name,
+)
+from raft_ref.disk import WriteCompleted
+from spec.monitor.run import RuleViolation
+
+Alarms: TypeAlias = Mapping[int, tuple[str, ...]]
+"""By the number of an action, from 1: what is wrong with it."""
+NO_ALARMS: Alarms = MappingProxyType({})
+Face: TypeAlias = Literal["heading", "change", "alarm"]
+"""The style of a line of text."""
+
+BOX, MARGIN = 232, 44
+COLUMN = BOX + GUTTER
+"""Widths in pixels: of a box, of the margin with the numbers, and of a server's column."""
+LINE, PADDING, GAP = 16, 8, 10
+"""Heights in pixels: of a line of text, of the padding of a box, and between two boxes."""
+CHARACTERS = 31
+"""The length of a line of text in a box."""
+TOP = 46
+
+
+@dataclass(frozen=True, slots=True)
+class Box:
+    """A step: the event, and the fields that it changes."""
+
+    number: int
+    left: float
+    top: float
+    height: float
+    heading: tuple[str, ...]
+    lines: tuple[str, ...]
+    role: str
+    """The role of the server after the step; ``lost`` for a message that is lost."""
+    alarms: tuple[str, ...]
+    """The problem with it."""
+    server: NodeId
+    term: int | None
+    """The term of the server after the step, if that is known."""
+    state: str
+    """All of the server's state after the step."""
+    outputs: tuple[str, ...]
+
+    width: float = BOX
+
+    @property
+    def middle(self) -> float:
+        """The height at which arrows begin."""
+        return self.top + self.height / 2
+
+    def baselines(self) -> Iterator[tuple[float, str, Face]]:
+        """Each line of text with its position and style."""
+        texts: list[tuple[str, Face]] = [(text, "heading") for text in self.heading]
+        texts += [(text, "change") for text in self.lines]
+        texts += [(text, "alarm") for text in self.alarms]
+        for position, (text, face) in enumerate(texts):
+            yield self.top + PADDING + LINE * position + 12, text, face
+
+
+@dataclass(frozen=True, slots=True)
+class Arrow:
+    """A message from sending to arrival."""
+
+    start: Point
+    lane: float
+    end: Point
+    text: str
+    is_alarming: bool
+    """Whether something is wrong with the step in which it arrived."""
+    is_lost: bool
+
+    @property
+    def path(self) -> str:
+        """Its way, for SVG."""
+        return svg_path(self.start, self.lane, self.end)
+
+
+@dataclass(frozen=True, slots=True)
+class InFlight:
+    """The messages of one step to one server that have neither arrived nor been lost."""
+
+    start: Point
+    end: Point
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class Segment:
+    """A part of a server's line in which its role stays the same."""
+
+    x: float
+    top: float
+    bottom: float
+    role: str
+
+
+@dataclass(frozen=True, slots=True)
+class Diagram:
+    """All elements of the drawing."""
+
+    width: float
+    height: float
+    servers: tuple[tuple[float, str], ...]
+    """By server, the position of its line and its name."""
+    segments: tuple[Segment, ...]
+    arrows: tuple[Arrow, ...]
+    in_flight: tuple[InFlight, ...]
+    boxes: tuple[Box, ...]
+
+
+def alarms_of(run: AnyReplay, breach: RuleViolation | None) -> Alarms:
+    """The action that breaks the first rule, and the one that violates the property."""
+    alarms: dict[int, tuple[str, ...]] = {}
+    if breach is not None:
+        alarms[breach.action] = (f"breaks {breach.rule.id}",)
+    if run.violation is not None and (breach is None or run.violation.property != breach.rule.id):
+        last = len(run.moments)
+        alarms[last] = (*alarms.get(last, ()), f"violates {run.violation.property}")
+    return alarms
+
+
+def diagram(
+    run: AnyReplay,
+    alarms: Alarms = NO_ALARMS,
+    hidden: Collection[str] = (),
+    first: int = 1,
+    headings: Mapping[int, str] = MappingProxyType({}),
+) -> Diagram:
+    """Lay out ``run``, of whose servers the fields ``hidden`` are not known.
+
+    If it is a part of a longer run, ``first`` is the number of its first action there. ``headings``
+    replace those of the actions with these numbers.
+    """
+    moments: tuple[AnyMoment, ...] = run.moments
+    boxes = tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings))
+    bottom = (boxes[-1].top + boxes[-1].height if boxes else TOP) + GAP
+    servers = range(1, len(run.initial) + 1)
+    return Diagram(
+        width=MARGIN + COLUMN * len(run.initial) - GUTTER + 2,
+        height=bottom,
+        servers=tuple((_line(server), f"S{server}") for server in servers),
+        segments=tuple(
+            segment for server in servers for segment in _segments(server, run, boxes, bottom)
+        ),
+        arrows=tuple(_arrows(run.moments, boxes)),
+        in_flight=tuple(_in_flight(moments, boxes)),
+        boxes=boxes,
+    )
+
+
+def brief(message: AnyMessage) -> str:
+    """A message in a few words."""
+    match message:
+        case Forged(sender, forged):
+            return f"{brief(forged)}, forged by S{sender}"
+        case ForeignMessage():
+            known = understood(message)
+            return describe_message(message) if known is None else brief(known)
+        case _:
+            return _brief(message)
+
+
+def _brief(message: Message) -> str:
+    match message:
+        case RequestVote(term=term, by_transfer=by_transfer):
+            cause = ", by transfer" if by_transfer else ""
+            return f"RequestVote of term {term}, {_last_entry(message)}{cause}{_claim(message)}"
+        case RequestVoteReply(term=term, vote_granted=granted):
+            return f"vote {'granted' if granted else 'refused'} in term {term}{_claim(message)}"
+        case PreVote(term=term):
+            return f"PreVote for term {term}, {_last_entry(message)}"
+        case PreVoteReply(term=term, vote_granted=granted):
+            return f"pre-vote {'granted for' if granted else 'refused in'} term {term}"
+        case TimeoutNow(term=term):
+            return f"TimeoutNow of term {term}"
+        case AppendEntries(term=term, entries=entries):
+            what = describe_entries(entries) if entries else "nothing"
+            after = f"{message.prev_log_index} of term {message.prev_log_term}"
+            where = f"after {after}" if message.prev_log_index else "at the beginning"
+            commit = f"commit {message.leader_commit}"
+            return f"AppendEntries of term {term}: {what} {where}, {commit}{_round(message)}"
+        case InstallSnapshot(term=term, last_included_index=index, last_included_term=last):
+            named = f", members {describe_members(message.members)}" if message.members else ""
+            return f"InstallSnapshot of term {term}: up to {index} of term {last}{named}"
+        case AppendEntriesReply(term=term, success=True, match_index=index):
+            return f"success in term {term}: match {index}{_round(message)}"
+        case AppendEntriesReply(term=term, hint=hint):
+            return f"rejection in term {term}{_conflict(hint)}{_round(message)}"
+        case _:
+            assert_never(message)
+
+
+def _last_entry(request: RequestVote | PreVote) -> str:
+    index, term = request.last_log_index, request.last_log_term
+    return f"last entry {index} of term {term}" if index else "log empty"
+
+
+def _round(message: AppendEntries | AppendEntriesReply) -> str:
+    return f", round {message.round}" if message.round else ""
+
+
+def _claim(vote: RequestVote | RequestVoteReply) -> str:
+    claim = vote.committed
+    return "" if claim is None else f", committed {claim.index} of term {claim.term}"
+
+
+def _conflict(hint: ConflictHint | None) -> str:
+    match hint:
+        case None:
+            return ""
+        case ConflictHint(index, None):
+            return f": log ends before {index}"
+        case ConflictHint(index, term):
+            return f": conflict with term {term} from {index} on"
+
+
+def _heading(moment: AnyMoment) -> str:
+    match moment.action:
+        case Deliver(message):
+            return f"from S{message.source}: {brief(message)}"
+        case Lose(message):
+            return f"lost, from S{message.source}: {brief(message)}"
+        case Occur(event=event):
+            return _event(moment.action.node, event)
+
+
+def _event(node: NodeId, event: AnyEvent) -> str:
+    match event:
+        case ElectionTimeout():
+            return "election timeout"
+        case HeartbeatTimeout():
+            return "heartbeat timeout"
+        case ClientRequest(command):
+            return f"a client asks for {command}"
+        case ChangeRequest(members):
+            return f"asked to change the members to {describe_members(members)}"
+        case Restart():
+            return "crash and restart"
+        case WriteCompleted():
+            return "write completed"
+        case Receive() | Arrival():
+            raise AssertionError(f"{event} is no event of the environment")
+        case _:
+            return describe_event(node, event)
+
+
+def _where(moment: AnyMoment) -> NodeId:
+    """The server at which an action happens."""
+    if isinstance(moment.action, Deliver | Lose):
+        return moment.action.message.destination
+    return moment.action.node
+
+
+def _line(server: NodeId) -> float:
+    return MARGIN + COLUMN * (server - 1) + BOX / 2
+
+
+def _boxes(
+    moments: Iterable[tuple[int, AnyMoment]],
+    alarms: Alarms,
+    hidden: Collection[str],
+    headings: Mapping[int, str],
+) -> Iterator[Box]:
+    top: float = TOP
+    for number, moment in moments:
+        changed, outputs, role, term, state = [], [], "lost", None, ""
+        if moment.before is not None and moment.outcome is not None:
+            after = moment.outcome.state
+            changed = changes(moment.before, after)
+            answers = (
+                each
+                for each in moment.outcome.outputs
+                if isinstance(each, ReadReady | ReadLost | ChangeRefused)
+            )
+            changed += map(describe_output, answers)
+            changed += [f"fails: {moment.outcome.failure}"] if moment.outcome.failure else []
+            outputs = list(describe_outputs(moment.outcome))
+            role, state = role_name(after.role), describe_state(after, hidden)
+            term = None if "current_term" in hidden else after.current_term
+        heading, lines = _wrapped(headings.get(number) or _heading(moment)), _wrapped(*changed)
+        warned, server = _wrapped(*alarms.get(number, ())), _where(moment)
+        height = LINE * len((*heading, *lines, *warned)) + 2 * PADDING
+        place = number, _line(server) - BOX / 2, top, height
+        yield Box(*place, heading, lines, role, warned, server, term, state, tuple(outputs))
+        top += height + GAP
+
+
+@lru_cache(maxsize=1024)
+def _wrapped(*texts: str) -> tuple[str, ...]:
+    lines = (wrap(text, CHARACTERS, break_on_hyphens=False, max_lines=8) for text in texts)
+    return tuple(line for each in lines for line in each)
+
+
+def _side(box: Box, towards: NodeId) -> float:
+    """The edge of a box that faces another server."""
+    return box.left + BOX if box.server < towards else box.left
+
+
+def _arrows(moments: tuple[AnyMoment, ...], boxes: tuple[Box, ...]) -> Iterator[Arrow]:
+    sent: dict[AnyMessage, list[Box]] = {}
+    gone: Counter[AnyMessage] = Counter()
+    ways: list[tuple[Point, Point]] = []
+    arrived: list[tuple[AnyMessage, Box]] = []
+    for moment, box in zip(moments, boxes, strict=True):
+        # A part of a run, or a trace, may lack the step that sent a message.
+        if isinstance(moment.action, Deliver | Lose) and moment.action.message in sent:
+            message = moment.action.message
+            # What was sent again is taken to arrive in the order in which it was sent.
+            sender = sent[message][: gone[message] + 1][-1]
+            gone[message] = min(gone[message] + 1, len(sent[message]))
+            if sender.server != box.server:
+                start = _side(sender, box.server), sender.middle
+                ways.append((start, (_side(box, sender.server), box.top + PADDING)))
+                arrived.append((message, box))
+        for message in _sent_in(moment):
+            sent.setdefault(message, []).append(box)
+    for (start, end), lane, (message, box) in zip(ways, lanes(ways), arrived, strict=True):
+        yield Arrow(start, lane, end, describe_way(message), bool(box.alarms), box.role == "lost")
+
+
+def _sent_in(moment: AnyMoment) -> tuple[AnyMessage, ...]:
+    return () if moment.outcome is None else moment.outcome.messages
+
+
+def _in_flight(moments: tuple[AnyMoment, ...], boxes: tuple[Box, ...]) -> Iterator[InFlight]:
+    waiting: dict[AnyMessage, list[Box]] = {}
+    for moment, box in zip(moments, boxes, strict=True):
+        if isinstance(moment.action, Deliver | Lose):
+            del waiting.get(moment.action.message, [])[:1]
+        for message in _sent_in(moment):
+            waiting.setdefault(message, []).append(box)
+    texts: dict[tuple[Box, NodeId], list[str]] = {}
+    for message, senders in waiting.items():
+        for box in senders:
+            texts.setdefault((box, message.destination), []).append(describe_way(message))
+    for (box, receiver), lines in texts.items():
+        if receiver != box.server:
+            y, short = box.top + box.height - PADDING, 10 if box.server < receiver else -10
+            end = _line(receiver) - short, y
+            yield InFlight((_side(box, receiver), y), end, "\n".join(lines))
+
+
+def _segments(
+    server: NodeId, run: AnyReplay, boxes: tuple[Box, ...], bottom: float
+) -> Iterator[Segment]:
+    top = TOP - 14.0
+    role: str = role_name(run.initial[server - 1].role)
+    moments: tuple[AnyMoment, ...] = run.moments
+    for moment, box in zip(moments, boxes, strict=True):
+        if moment.node == server:
+            yield Segment(_line(server), top, box.top, role)
+            top, role = box.top, box.role
+    yield Segment(_line(server), top, bottom, role)

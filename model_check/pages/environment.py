@@ -1,0 +1,93 @@
+"""The templates of all pages, and the functions that they use."""
+
+from __future__ import annotations
+
+import inspect
+import re
+from functools import cache
+
+from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
+from markupsafe import Markup, escape
+from pygments import highlight
+from pygments.formatters import HtmlFormatter
+from pygments.lexers import get_lexer_by_name
+
+from model_check.oracle.describe import describe_members, server_name
+from model_check.pages.states import state_view, term_class
+from raft_ref import role_name
+from spec.rule_forms import CoreFunction
+from spec.rules import RULES_BY_ID
+
+PAPER_URL = "https://raft.github.io/raft.pdf"
+_ISSUE = re.compile(r"\b([\w.-]+/[\w.-]+)#(\d+)")
+
+
+def environment(*packages: str, site: str | None = None) -> Environment:
+    """The environment for all templates, here and in ``packages``. Everything shown is escaped.
+
+    ``site`` is the way from a page to the root of the site. Without it, a page stands alone: it
+    holds its style, and the rules that it links to.
+    """
+    environment = Environment(
+        loader=ChoiceLoader([PackageLoader(each) for each in (*packages, __package__)]),
+        autoescape=True,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+        auto_reload=False,
+    )
+    environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
+    environment.filters |= {
+        "role": role_name,
+        "members": describe_members,
+        "server": server_name,
+        "term_class": term_class,
+        "prose": _prose,
+        "sentence": lambda text: f"{text[:1].upper()}{text[1:]}.",
+        "cited": _cited,
+        "with_issues": _with_issues,
+        "coloured": _coloured,
+        "source": inspect.getsource,
+        "place": _place,
+        "rule_href": lambda name: f"#{name}" if site is None else f"{site}{rule_page(name)}",
+    }
+    return environment
+
+
+def rule_page(name: str) -> str:
+    """The path of a rule's page on the site."""
+    return f"gallery/rule-{name}.html"
+
+
+def _prose(text: str) -> Markup:
+    """Text in which words in backticks become code."""
+    parts = str(escape(text)).split("`")
+    return Markup(  # noqa: S704 - it has been escaped
+        "".join(f"<code>{part}</code>" if number % 2 else part for number, part in enumerate(parts))
+    )
+
+
+def _cited(citation: str) -> Markup:
+    """A citation, as a link if it is one of the paper."""
+    if "dissertation" in citation.partition(";")[0].lower():
+        return _prose(citation)
+    page = "#page=4" if re.search(r"Fig(\.|ure) 2", citation) else ""
+    return Markup('<a href="{}{}">{}</a>').format(PAPER_URL, page, _prose(citation))
+
+
+def _with_issues(text: str) -> Markup:
+    """Text in which ``owner/repository#1`` becomes a link."""
+    link = r'<a href="https://github.com/\1/issues/\2">\g<0></a>'
+    return Markup(_ISSUE.sub(link, str(escape(text))))  # noqa: S704 - it has been escaped
+
+
+@cache
+def _coloured(source: str, language: str = "python") -> Markup:
+    coloured = highlight(source, get_lexer_by_name(language), HtmlFormatter(nowrap=True))
+    return Markup(coloured)  # noqa: S704 - Pygments escapes what it is given
+
+
+def _place(function: CoreFunction) -> tuple[str, int]:
+    """The file of a function in the repository, and its first line."""
+    line = inspect.unwrap(function).__code__.co_firstlineno
+    return f"{function.__module__.replace('.', '/')}.py", line

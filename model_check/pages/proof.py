@@ -1,0 +1,154 @@
+"""The structure of the proof as a drawing: a matrix with a dot wherever one formula is needed for
+another.
+
+"Needed" means that solvers used it: it is in an unsat core (`UNSAT_CORES`). Another proof may need
+others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from functools import cache
+from typing import Literal, get_args
+
+from model_check.proof.prove import UNSAT_CORES
+from spec.proof.actions import ACTIONS
+from spec.proof.actions.action import ProofAction
+from spec.proof.guards import GUARDS
+from spec.proof.invariants import INVARIANTS
+from spec.proof.invariants.consequences import CONSEQUENCES
+from spec.proof.invariants.invariant import Invariant, Layer
+from spec.proof.obligations import PROPERTY_LAYERS
+
+
+@dataclass(frozen=True, slots=True)
+class ProofRow:
+    """An invariant, or a consequence of invariants."""
+
+    invariant: Invariant
+    is_consequence: bool
+
+
+@dataclass(frozen=True, slots=True)
+class ProofColumn:
+    """Something that is proved: an invariant, a property, or that an action preserves all
+    invariants."""
+
+    block: Layer | Literal["property", "action"]
+    """The part of the matrix that is drawn as one table."""
+    heading: str
+    title: str
+    needed: frozenset[str]
+    """The names of all hypotheses that its proofs need."""
+
+
+@dataclass(frozen=True, slots=True)
+class ActionRules:
+    """The rules that are needed for an action to preserve all invariants."""
+
+    action: ProofAction
+    rules: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ProofDrawing:
+    """The matrix, and the rules that each action needs."""
+
+    rows: tuple[ProofRow, ...]
+    columns: tuple[ProofColumn, ...]
+    actions: tuple[ActionRules, ...]
+
+    @property
+    def layers(self) -> tuple[Layer, ...]:
+        """The layers of the proof, in order."""
+        return tuple(dict.fromkeys(row.invariant.layer for row in self.rows))
+
+    def part(self, columns: Iterable[ProofColumn]) -> tuple[ProofRow, ...]:
+        """The rows that have a dot in one of ``columns``."""
+        needed = frozenset[str]().union(*(column.needed for column in columns))
+        return tuple(row for row in self.rows if row.invariant.name in needed)
+
+    @property
+    def dots(self) -> tuple[tuple[ProofRow, ProofColumn], ...]:
+        """The cells whose row is needed for their column."""
+        return tuple(
+            (row, column)
+            for row in self.rows
+            for column in self.columns
+            if row.invariant.name in column.needed
+        )
+
+
+def proof_drawing() -> ProofDrawing:
+    """The drawing of the proof."""
+    rows = tuple(_rows())
+    invariants = [
+        ProofColumn(
+            row.invariant.layer, row.invariant.name, row.invariant.name, _needed_for_row(row)
+        )
+        for row in rows
+    ]
+    properties = [
+        ProofColumn("property", name, name, _needed_for("property", name))
+        for name in PROPERTY_LAYERS
+    ]
+    actions = [
+        ProofColumn("action", each.name, each.does, _needed_for_action(each)) for each in ACTIONS
+    ]
+    rules = tuple(
+        ActionRules(each, tuple(rule for rule in GUARDS if rule in _needed_for_action(each)))
+        for each in ACTIONS
+    )
+    return ProofDrawing(rows, (*invariants, *properties, *actions), rules)
+
+
+def _rows() -> Iterator[ProofRow]:
+    """Layer by layer; in each, the consequences come last."""
+    for layer in get_args(Layer):
+        for each in (*INVARIANTS, *CONSEQUENCES):
+            if each.layer == layer:
+                yield ProofRow(each, each in CONSEQUENCES)
+
+
+# --- needed hypotheses ---------------------------------------------------------------------------
+
+
+def _needed_for_row(row: ProofRow) -> frozenset[str]:
+    """The hypotheses needed for a consequence; or for actions to preserve an invariant, except the
+    invariant itself."""
+    name = row.invariant.name
+    return _needed_for("lemma" if row.is_consequence else "consecution", name) - {name}
+
+
+def _needed_for(kind: str, about: str) -> frozenset[str]:
+    """The hypotheses needed for all obligations of a kind about one formula."""
+    return _union(
+        name for name in UNSAT_CORES if name.split("/")[0] == kind and name.split("/")[-2] == about
+    )
+
+
+def _needed_for_action(action: ProofAction) -> frozenset[str]:
+    """The hypotheses needed for an action to preserve all invariants."""
+    return _union(name for name in UNSAT_CORES if name.startswith(f"consecution/{action.name}/"))
+
+
+def _union(obligations: Iterable[str]) -> frozenset[str]:
+    return frozenset().union(*map(_needed_hypotheses, obligations))
+
+
+@cache
+def _needed_hypotheses(obligation: str) -> frozenset[str]:
+    """The hypotheses needed for an obligation, and for the lemmas of its action that it needs."""
+    _, *action, _, _ = obligation.split("/")
+    needed = set(UNSAT_CORES[obligation])
+    if action:
+        lemmas = [
+            name
+            for name in UNSAT_CORES
+            if name.startswith(f"lemma/{action[0]}/")
+            and name.split("/")[2] in needed
+            and name.split("/")[2] != obligation.split("/")[2]
+        ]
+        needed |= _union(lemmas)
+    return frozenset(needed)

@@ -1,0 +1,9 @@
+"""The proof of `spec.proof`, carried out: SMT solvers are asked to prove its obligations.
+
+- `prove` asks solvers to prove each obligation.
+- `finite_models` finds finite models: counterexamples to induction, and actions that are possible.
+- `execution` holds a run, and `replay` replays it, to show that the hypotheses do not contradict
+  each other.
+- `solvers` is the only module that imports solvers.
+- `report` and `text` give the results as JSON, and for a terminal.
+"""

@@ -1,0 +1,1 @@
+"""Runs that are stored, because finding them takes long."""

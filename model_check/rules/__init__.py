@@ -1,0 +1,7 @@
+"""Questions about the rules of `spec.rules`: ``raft-ref rules``.
+
+- `necessity`: whether the rules suffice, and whether each is needed;
+- `membership`: which variant of membership changes needs which rule;
+- `departures`: whether the weaker rules of a profile are safe;
+- `report` and `text`: the results as JSON, and for a terminal.
+"""

@@ -1,0 +1,215 @@
+"""Whether departures are safe: searches with the most general server that the weaker rules allow.
+
+All departures of a profile are explored together, since two may be unsafe only in combination.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Literal, TypeAlias, cast
+
+from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
+from model_check.raft.monitored import StepChecker
+from model_check.rules.necessity import NECESSITY, Explored, SearchScope, explore_most_general
+from spec.monitor.profiles import ON_APPLY, Departure, Profile
+from spec.monitor.run import MonitoredStep
+from spec.most_general.server import GUARDS
+from spec.observation.aspects import ASPECTS
+from spec.observation.observed_step import ObservedStep
+from spec.properties import PROPERTY_NAMES
+from spec.property_forms import Milestone
+from spec.rule_forms import Mismatch, Rule
+
+DepartureVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
+
+_FOR_EVERY_PROFILE = (
+    SearchScope(restarts=False),
+    SearchScope(max_term=1, values=2),
+    SearchScope(candidates=(1, 2)),
+    SearchScope(max_log=2, restarts=False, candidates=(1, 2), participants=((1, 3),)),
+    SearchScope(max_term=3, restarts=False, candidates=(1, 2, 3), participants=((1, 3), (2, 3))),
+    SearchScope(servers=5, max_term=1, max_log=0, restarts=False),
+    # A candidate that returns: something that a server keeps from its first term may matter again.
+    SearchScope(max_term=3, restarts=False, candidates=(1, 2, 1), participants=((1, 3),)),
+)
+_EVEN = (
+    SearchScope(servers=2, max_term=4, restarts=False),
+    SearchScope(servers=4, restarts=False, candidates=(1, 2)),
+)
+_ONE_CHANGE = SearchScope(values=0, restarts=False, configurations=((1, 2, 3), (1, 2)), joint=True)
+_CHANGING = (
+    # The bug of 2015: the leaders of two terms each remove another voter.
+    SearchScope(
+        servers=4,
+        max_term=3,
+        values=0,
+        restarts=False,
+        configurations=((1, 2, 3, 4), (1, 3, 4), (1, 2, 3)),
+        candidates=(1, 2, 1),
+        participants=((1, 3, 4), (2, 3, 4), (1, 4)),
+    ),
+    # On append, a single change needs room for a command before it.
+    replace(
+        _ONE_CHANGE,
+        joint=False,
+        max_log=2,
+        values=1,
+        candidates=(1, 2),
+        participants=((1, 2), (2, 3)),
+    ),
+    SearchScope(
+        servers=2, max_log=2, restarts=False, configurations=((1,), (1, 2)), candidates=(1, 2)
+    ),
+    replace(_ONE_CHANGE, candidates=(1,), participants=((1, 2),)),
+    replace(_ONE_CHANGE, servers=2, restarts=True, configurations=((1, 2), (2,))),
+    replace(
+        _ONE_CHANGE,
+        servers=2,
+        max_log=2,
+        configurations=((1,), (2,)),
+        candidates=(1, 2),
+        participants=((1, 2), (2,)),
+    ),
+)
+"""Both kinds of change, whichever a profile names: the rules allow both to every server."""
+_changing = partial(SearchScope, max_log=2, restarts=False)
+_AFTER_A_CHANGE = (
+    _changing(servers=2, configurations=((1, 2), (2,)), candidates=(1,)),
+    _changing(
+        max_log=3,
+        configurations=((1,), (1, 2), (1, 2, 3)),
+        candidates=(1, 2),
+        participants=((1, 3), (2, 3)),
+    ),
+)
+"""Elections in which a removed server stands, and a second change that builds on the first."""
+
+
+def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
+    """The scopes that show what each departed rule is needed for, those for every profile, and
+    those of its variant of membership."""
+    of_rules = [
+        scope for each in profile.safety_departures for scope in NECESSITY[each.rule.id].searches
+    ]
+    needs = {name for each in profile.departures for name in each.keeps.needs | each.promises.needs}
+    chosen = [*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ())]
+    of_changes = {"configurations" in each.keeps.needs for each in profile.safety_departures}
+    if any(of_changes):  # with fixed members, such a departure tolerates nothing
+        chosen = [*(() if all(of_changes) else chosen), *_AFTER_A_CHANGE]
+    if profile.membership:
+        chosen += [*_CHANGING, *map(_with_removal, filter(_has_other_feature, of_rules))]
+    on_apply = ON_APPLY in (profile.membership or ())
+    scopes = (
+        replace(
+            each,
+            reduced=True,
+            on_apply=on_apply and bool(each.configurations),
+            direct_replies="direct_replies" in needs,
+            commit_claims="commit_claims" in needs,
+        )
+        for each in chosen
+    )
+    return tuple(dict.fromkeys(scopes))
+
+
+def _has_other_feature(scope: SearchScope) -> bool:
+    """Whether it has steps that no scope of `_CHANGING` has, among fixed members."""
+    has_more = bool(scope.features) or scope.asynchronous_disks or scope.redirects
+    return has_more and not scope.configurations
+
+
+def _with_removal(scope: SearchScope) -> SearchScope:
+    voters = tuple(range(1, scope.servers + 1))
+    changing = replace(scope, configurations=(voters, voters[:-1]), joint=True)
+    return replace(changing, max_log=max(scope.max_log, 1))
+
+
+@dataclass(frozen=True)
+class ExploredProfile:
+    """The searches for a profile, up to the first that did not hold."""
+
+    profile: Profile
+    explored: tuple[Explored, ...]
+
+    @property
+    def unused(self) -> tuple[str, ...]:
+        """The departures that no explored step has used, so that nothing is known of them. With a
+        variant of membership, only the scopes with changing members count."""
+        counted = (
+            each
+            for each in self.explored
+            if each.search.configurations or not self.profile.membership
+        )
+        used = {name for each in counted for name in each.exploration.reached}
+        return tuple(each.id for each in self.profile.safety_departures if each.id not in used)
+
+    @property
+    def verdict(self) -> DepartureVerdict:
+        """``holds`` only if all scopes were explored, and every departure was used."""
+        verdicts = [each.exploration.verdict for each in self.explored]
+        if "violated" in verdicts:
+            return "violated"
+        is_complete = verdicts == ["holds"] * len(scopes_for(self.profile))
+        return "holds" if is_complete and not self.unused else "inconclusive"
+
+
+def explore_departures(
+    profile: Profile,
+    scope: SearchScope,
+    budget: Budget = UNLIMITED,
+    on_progress: Callable[[Figures], None] = ignore,
+) -> Explored:
+    """Check the properties on servers that do everything that ``profile`` tolerates."""
+    steps = StepChecker(scope.servers)
+
+    def uses(departure: Departure, step: object) -> bool:
+        return any(
+            departure.rule.predicate(each) and departure.tolerates(each)
+            for each in steps.observed(cast(MonitoredStep, step))
+        )
+
+    return explore_most_general(
+        scope,
+        tuple(_guards(profile)),
+        set(PROPERTY_NAMES) - profile.replaced_properties,
+        budget,
+        on_progress,
+        [
+            Milestone(each.id, each.statement, partial(uses, each))
+            for each in profile.safety_departures
+        ],
+    )
+
+
+def _guards(profile: Profile) -> Iterator[Rule]:
+    """The weakened rules, and the promises. These have new ids, so the most general server takes
+    none of the shortcuts that rely on the original rules."""
+    for rule in GUARDS:
+        departures = tuple(profile.departing_from(rule))
+        if not departures:
+            yield rule
+            continue
+        yield replace(
+            rule,
+            id=f"{rule.id}, weakened",
+            observes=rule.observes.union(*(each.keeps.observes for each in departures)),
+            allowed_by=profile.evidence_for(rule),
+            predicate=partial(_weakened, rule, departures),
+        )
+        for each in departures:
+            if each.promises.parts:
+                name, observes = f"promises of {each.id}", each.promises.observes
+                yield replace(
+                    rule,
+                    id=name,
+                    observes=observes,
+                    concerns=ASPECTS,
+                    predicate=each.broken_promise,
+                )
+
+
+def _weakened(rule: Rule, departures: tuple[Departure, ...], step: ObservedStep) -> Mismatch | None:
+    mismatch = rule.predicate(step)
+    return None if mismatch and any(each.tolerates(step) for each in departures) else mismatch

@@ -1,0 +1,542 @@
+"""Ladders: their verdicts, their budget, and the measurements behind their detection power."""
+
+from __future__ import annotations
+
+import json
+import pickle
+import sys
+from collections.abc import Callable
+from concurrent.futures import Executor, Future
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+import click
+import pytest
+from jsonschema import Draft202012Validator
+
+from model_check.cli.main import run
+from model_check.cli.options import DurationOption
+from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.kernel.engine.prepared import prepare
+from model_check.ladder.climb import Workers, climb
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.detection import MatrixCell, bug_situations, detection, matrix
+from model_check.ladder.features import ALL_FEATURES, features_in, pairs
+from model_check.ladder.measure import measure_matrix
+from model_check.ladder.plan import ladder
+from model_check.ladder.rungs import DEPTHS, RUNGS, Rung, SubjectKind
+from model_check.ladder.subject import RungFault, RungResult, Subject
+from model_check.ladder.verdict import Climb
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.guided.search import Reach
+from model_check.raft.bounds import Bounds
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.own_core import CORE_FUNCTIONS, mutant_named
+from model_check.raft.runs.stored import recorded_runs
+from raft_ref import Restart
+from spec import formats
+from spec.monitor.profiles import Profile
+from spec.rules import ALL_RULES
+from tests.support import in_process
+from tests.support.paths import PEERS, SUPPORT
+
+PLAIN = ladder("core", "quick", frozenset())[:3]
+TOY = PEERS / "toy/adapter.py"
+REACHED = {"election": 3, "commit": 6}
+
+
+def rung_named(kind: SubjectKind, name: str) -> Rung:
+    return next(each for each in RUNGS[kind] if each.name == name)
+
+
+# --- climbing ------------------------------------------------------------------------------------
+
+
+class Prepared(Subject[str]):
+    """Each search gives the next of these fields of a result, or raises it."""
+
+    kind = "core"
+    is_reference = True
+    events = promised = frozenset()
+
+    def __init__(self, *results: dict[str, Any] | BaseException) -> None:
+        self._results = iter(results)
+
+    def search(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[str]:
+        fields = next(self._results, {})
+        if isinstance(fields, BaseException):
+            raise fields
+        return replace(RungResult[str](rung=rung, reached=REACHED), **fields)
+
+    def obeys(self, finding: str, profile: Profile) -> bool:
+        return finding == profile.name
+
+
+def climbed(*results: dict[str, Any] | BaseException) -> Climb[str]:
+    return climb(Prepared(*results), PLAIN, Deadline())
+
+
+def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() -> None:
+    assert climbed().outcome == "passed"
+    result = climbed({}, OutOfTime("the budget"))
+    assert [each.incomplete for each in result.results] == [None, "stopped by the budget"]
+    assert (result.outcome, result.left) == ("inconclusive", PLAIN[1:])
+    assert "2 of the 3 rungs of the depth standard are left, which would take about" in result.doubt
+
+
+@pytest.mark.parametrize(
+    ("budget", "advice"),
+    [
+        (1, "no depth would fit"),
+        (20, "--depth quick would fit"),
+        (200, "--depth standard would fit"),
+    ],
+)
+def test_the_depth_that_would_fit_follows_from_the_speed_so_far(budget, advice) -> None:
+    rungs = ladder("core", "deep", frozenset())
+    half = RungResult(rung=rung_named("core", "random-1"), size=5000, seconds=1, incomplete="cut")
+    result = Climb(
+        subject=Prepared(),
+        planned=rungs,
+        depth="deep",
+        budget=budget,
+        results=(half,),
+        stopped_by="the budget",
+    )
+    assert result.doubt.endswith(advice)
+    assert (result.steps, replace(result, workers=2).seconds_left) == (0, result.seconds_left / 2)
+
+
+def test_a_rung_that_does_not_apply_is_not_left_to_do() -> None:
+    assert climbed({"incomplete": "skipped", "is_skipped": True}).outcome == "passed"
+    assert climbed({"incomplete": "stopped by too little memory"}).outcome == "inconclusive"
+
+
+def test_each_declared_event_and_feature_must_have_an_effect() -> None:
+    def doubt(**fields) -> str | None:
+        subject = Prepared(fields)
+        subject.events, subject.promised = frozenset({Restart}), frozenset({"snapshots"})
+        return climb(subject, PLAIN, Deadline()).doubt
+
+    assert doubt() == (
+        "no restart had any effect; the feature snapshots had no effect: in no run a server "
+        "compacted its log"
+    )
+    assert doubt(reach=Reach(effective={Restart}), reached={"compaction": 9}) is None
+
+
+class Copying(Executor):
+    """Gives each call copies of its arguments, as a process gets them; and makes it at once."""
+
+    def submit(self, function, /, *arguments):
+        future = Future()
+        future.set_result(function(*pickle.loads(pickle.dumps(arguments))))  # noqa: S301 - ours
+        return future
+
+
+@pytest.mark.parametrize(
+    ("mutant", "outcome"),
+    [
+        (None, (False, "paper")),
+        ("vote-not-persisted", (True, "paper")),
+        ("candidate-clears-its-vote", (False, "harmless")),
+    ],
+)
+def test_workers_give_the_same_result_as_one_process(mutant, outcome) -> None:
+    votes = rung_named("core", "votes")
+    votes = replace(votes, bounds=replace(votes.bounds, script=("timeout 1", "timeout 2")))
+    rungs = [votes, replace(rung_named("core", "random-1"), steps=200)]
+
+    def result(workers: Workers | None) -> tuple[object, ...]:
+        subject = CoreSubject(mutant=mutant)
+        found = climb(subject, rungs, Deadline(), stop_at_first=True, workers=workers)
+        return bool(found.faults), subject.profile.name, found.situations, found.reached
+
+    alone = result(None)
+    assert (alone[:2], result(Workers(Copying(), 2))) == (outcome, alone)
+
+
+def test_an_interrupt_keeps_the_finding_of_a_worker_that_has_overtaken_another(monkeypatch) -> None:
+    class Overtaking(Copying):
+        def submit(self, function, /, *arguments):
+            return Future() if arguments[1] == PLAIN[1] else super().submit(function, *arguments)
+
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("model_check.ladder.climb.wait", interrupt)
+    subject, workers = CoreSubject(mutant="vote-not-persisted"), Workers(Overtaking(), 2)
+    found = climb(subject, PLAIN[1::-1], Deadline(), stop_at_first=True, workers=workers)
+    assert (found.outcome, found.results[0].incomplete) == ("failed", "stopped by an interrupt")
+
+
+def test_a_feature_that_is_left_out_is_in_no_rung() -> None:
+    subject = CoreSubject(excluded=frozenset({"pipelining", "joint_consensus"}))
+    used = (features_in(each.bounds) for each in ladder("core", "deep", subject.features))
+    assert ALL_FEATURES.difference(*used) == {"pipelining", "joint_consensus", "auto_leave"}
+
+
+def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
+    result = climbed({}, KeyboardInterrupt())
+    assert (len(result.results), result.outcome) == (2, "inconclusive")
+    fault = RungFault(("VOTE-ONCE",), 4, "")
+    assert climbed({"faults": (fault,)}, KeyboardInterrupt()).faults == (fault,)
+
+
+@pytest.mark.parametrize(
+    "fields", [{"reached": {"election": 3}}, {"reached": {"commit": 6}}, {"doubt": "unconfirmed"}]
+)
+def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
+    assert climbed(fields, fields, fields).outcome == "inconclusive"
+
+
+def test_with_a_fallback_the_earlier_rungs_are_run_again() -> None:
+    harmless, promise = (RungFault(("VOTE-SELF",), 3, each) for each in ("harmless", ""))
+    result = climbed({}, {"faults": (harmless,)}, {}, {"faults": (promise,)})
+    assert [each.rung for each in result.results] == [PLAIN[1], PLAIN[0], PLAIN[2]]
+    assert (result.subject.tolerated, result.faults) == (harmless, (promise,))
+
+
+def test_a_fallback_hides_no_property_and_is_not_combined() -> None:
+    unsafe = RungFault(("ElectionSafety", "VOTE-SELF"), 6, "harmless")
+    assert climbed({"faults": (unsafe,)}).faults == (unsafe,)
+    first, other = (
+        RungFault(("ACK-TERM",), 3, "harmless"),
+        RungFault(("COMMIT-CLAIMED",), 9, "raft-rs"),
+    )
+    assert climbed({"faults": (first,)}, {}, {"faults": (other,)}).faults == (other,)
+    assert climbed({"faults": (first, unsafe)}, OutOfTime("time")).faults == (unsafe,)
+
+
+def test_a_failure_that_cannot_be_ignored_is_listed_once() -> None:
+    failure = {"faults": (RungFault(("Totality",), 1, ""),)}
+    result = climbed(*[failure] * 4)
+    assert (len(result.faults), result.completed) == (1, ())
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"),
+    [("90", 90), ("90s", 90), ("1.5m", 90), ("2 minutes", 120), ("1h30m", 5400)],
+)
+def test_durations(text: str, seconds: float) -> None:
+    assert DurationOption().convert(text, None, None) == seconds
+
+
+@pytest.mark.parametrize("text", ["", "0s", "-2m", "5ms", "1m30", "soon", "inf"])
+def test_other_texts_are_no_durations(text: str) -> None:
+    with pytest.raises(click.BadParameter):
+        DurationOption().convert(text, None, None)
+
+
+# --- the commands --------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]:
+    """Lets commands run only the rungs with these names, in an empty directory.
+
+    A keyword gives the rung of its name a script, which leaves it few states. ``steps`` adds a
+    rung with so many steps of guided runs.
+    """
+    monkeypatch.chdir(tmp_path)
+    prepare(Deadline())
+
+    def choose(*names: str, steps: int = 0, **scripts: str) -> None:
+        def rungs(kind: SubjectKind, *_: object) -> list[Rung]:
+            chosen = [rung_named(kind, each) for each in names]
+            for name, script in scripts.items():
+                rung = rung_named(kind, name)
+                bounds = replace(rung.bounds, script=tuple(script.split(", ")))
+                chosen.append(replace(rung, bounds=bounds))
+            return chosen + [replace(rung_named(kind, "random-1"), steps=steps)] * bool(steps)
+
+        monkeypatch.setattr("model_check.cli.ladder.ladder", rungs)
+
+    return choose
+
+
+@pytest.fixture
+def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    runs = {each: recorded_runs()[each] for each in ("entries-not-stored", "conflict-leaves-tail")}
+    monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.REPETITIONS", 2)
+    monkeypatch.setattr("model_check.oracle.schedules.episodes.EPISODES", 2)
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+
+
+COMMIT = "timeout 1, request 1, heartbeat 1"
+TWO_CANDIDATES = "timeout 1, timeout 2"
+
+
+FILES = ("--json", "report.json", "--junit", "junit.xml", "--workers", "1")
+
+
+def written(schema: str) -> tuple[Any, ElementTree.Element]:
+    report = json.loads(Path("report.json").read_text("utf-8"))
+    Draft202012Validator(formats.schema(schema)).validate(report)
+    return report, ElementTree.parse("junit.xml").getroot()  # noqa: S314 - written just now
+
+
+BASIC = [word for each in sorted(ALL_FEATURES) for word in ("--no-feature", each)]
+
+
+def test_the_core_holds_with_what_was_reached(
+    only: Callable[..., None], capsys: pytest.CaptureFixture[str]
+) -> None:
+    only(restarts=f"{COMMIT}, restart 2", order=COMMIT, steps=400)
+    assert run(["check", *FILES, *BASIC]) == 0
+    (report, suite), shown = written("check_report"), capsys.readouterr()
+    assert f"a run like this finds {len(report['detection']['found'])}; not those of" in shown.out
+    assert "vote-not-persisted" in report["detection"]["found"]
+    assert "quorum-of-three" in report["detection"]["missed"]
+    assert (report["plan"]["left"], report["coverage"]["steps"] >= 400) == ([], True)
+    assert f"reached      {', '.join(report['coverage']['reached'])}\n" in shown.out
+    assert shown.err.count(" s left") == 2
+    assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("4", "0", "0")
+
+
+def test_a_budget_that_is_too_short_gives_no_verdict(only: Callable[..., None]) -> None:
+    only(restarts=COMMIT, steps=10**7)
+    assert run(["check", *FILES, "--budget", "0.5s", "--depth", "quick"]) == 4
+    report = written("check_report")[0]
+    assert (report["verdict"], report["plan"]["left"][-1]) == ("inconclusive", "random-1")
+
+
+WIPES_VOTE = """
+from dataclasses import replace
+from raft_ref.extensions.prevote import start_pre_vote as original
+
+def start_pre_vote(config, state):
+    return original(config, replace(state, persistent=replace(state.persistent, voted_for=None)))
+"""
+
+
+def test_a_function_of_any_feature_is_checked_without_naming_the_feature(only) -> None:
+    only(steps=3000)
+    Path("wipes.py").write_text(WIPES_VOTE)
+    mutant = ["--mutant", f"{Path.cwd()}/wipes.py:start_pre_vote"]
+    assert run(["check", *FILES, *mutant, "--stop-at-first", "--save-schedule", "run.txt"]) == 1
+    (finding,) = written("check_report")[0]["findings"]
+    assert (finding["bounds"]["pre_vote"], finding["violation"]["depth"] <= 6) == (True, True)
+    assert run(["check", "replay", "report.json"]) == 1
+
+
+@pytest.mark.parametrize("options", [BASIC, ["--engine", "reference", "--servers", "1"]])
+def test_a_function_that_is_never_called_gives_no_verdict(only, options, capsys) -> None:
+    only(steps=300)
+    Path("wipes.py").write_text(WIPES_VOTE)
+    mutant = f"{Path.cwd()}/wipes.py:start_pre_vote"
+    assert run(["check", "--mutant", mutant, *options, *(FILES if options is BASIC else ())]) == 4
+    assert f"the core never called {mutant}" in capsys.readouterr().out
+
+
+def test_the_function_of_each_rule_can_be_replaced() -> None:
+    functions = {each.implemented_by for each in ALL_RULES}
+    assert {CORE_FUNCTIONS.get(each.__name__) for each in functions} == functions
+
+
+def test_a_method_can_be_replaced(only) -> None:
+    only(steps=1000)
+    Path("half.py").write_text("def is_quorum(self, servers):\n    return True\n")
+    mutant = f"{Path.cwd()}/half.py:Members.is_quorum"
+    assert run(["check", *FILES, "--mutant", mutant, "--stop-at-first"]) == 1
+    assert mutant_named(mutant).title == "in place of raft_ref.types.Members.is_quorum"
+
+
+def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None:
+    only(votes=TWO_CANDIDATES)
+    arguments = ["check", "--mutant", "vote-forgets-voted-for", "--budget", "2m", *FILES]
+    assert run(arguments) == 1
+    report, suite = written("check_report")
+    assert {*report["rungs"][0]["violated"]} == {
+        "VoteOncePerTerm",
+        "VOTE-ONCE",
+        "VOTE-SELF",
+        "ElectionSafety",
+    }
+    assert suite.get("failures") == "1"
+    assert run(["check", "replay", "report.json"]) == 1
+    assert run([*arguments, "--stop-at-first"]) == 1
+    assert len(written("check_report")[0]["findings"]) == 1
+
+
+@pytest.mark.parametrize(
+    "declared", [(), ("snapshots",), ("lease_reads", "transfer"), ("joint_consensus",)]
+)
+def test_a_core_gets_the_rungs_and_bugs_of_its_features_alone(declared: tuple[str, ...]) -> None:
+    subject = CoreSubject(core="raft_ref:step", declared=frozenset(declared))
+    rungs = ladder("core", "deep", subject.features)
+    assert {name for each in rungs for name in each.bounds.needed_features} == {*declared}
+    bugs = Climb(subject=subject, planned=rungs).detection.missed
+    assert {name for bug in bugs for name in MUTANTS[bug].bounds.needed_features} == {*declared}
+
+
+def test_explorations_cover_each_feature_and_at_the_greatest_depth_each_pair() -> None:
+    def explored(depth) -> list[frozenset[str]]:
+        rungs = ladder("core", depth, CoreSubject().features)
+        return [features_in(each.bounds) for each in rungs if each.is_exploration]
+
+    assert frozenset().union(*explored("standard")) == ALL_FEATURES
+    deep = explored("deep")
+    assert [pair for pair in pairs() if not any(pair <= each for each in deep)] == []
+
+
+@pytest.mark.parametrize("kind", RUNGS)
+def test_each_depth_begins_with_the_one_before_and_has_one_to_seven_servers(kind) -> None:
+    quick, standard, deep = (ladder(kind, each, ALL_FEATURES) for each in DEPTHS)
+    assert (standard[: len(quick)], deep[: len(standard)]) == (quick, standard)
+    assert len({each.name for each in deep}) == len(deep)
+    assert {each.bounds.servers for each in standard if each.steps} == {*range(1, 8)}
+    assert "compiled" not in {each.stage for each in quick}
+
+
+def test_a_core_that_changes_members_on_apply_is_not_judged_on_append() -> None:
+    subject = CoreSubject(mutant="campaign-waits-for-apply")
+    result = subject.search(rung_named("core", "changes"), frozenset(), Deadline())
+    assert result.incomplete == "skipped: this core changes members on apply"
+
+
+def test_a_harmless_departure_is_a_note(
+    only: Callable[..., None], capsys: pytest.CaptureFixture[str]
+) -> None:
+    only(restarts=COMMIT, votes=TWO_CANDIDATES, steps=300)
+    arguments = ["check", "--mutant", "candidate-clears-its-vote", "--budget", "2m", *FILES]
+    assert run(arguments) == 0
+    assert "with departures from VOTE-ONCE" in capsys.readouterr().out.splitlines()[0]
+    report = written("check_report")[0]
+    assert report["profile"] == "harmless"
+    assert "vote-cleared-by-append" in report["detection"]["missed"]
+    assert run([*arguments, "--profile", "paper"]) == 1
+
+
+def test_a_finding_of_the_core_has_a_shortest_run_and_is_saved(only: Callable[..., None]) -> None:
+    only(**{"four-servers": "timeout 1"})
+    options = ["--mutant", "quorum-is-half", "--stop-at-first", "--save-schedule", "run.txt"]
+    assert run(["check", *FILES, *options]) == 1
+    assert written("check_report")[0]["findings"][0]["shortest"]
+    assert run(["schedule", "run.txt", "--mutant", "quorum-is-half"]) == 1
+
+
+@pytest.mark.usefixtures("_few_runs_in_process")
+def test_conforms_carries_its_detection_power_everywhere(
+    only: Callable[..., None], capsys: pytest.CaptureFixture[str]
+) -> None:
+    only("known-runs", steps=700)
+    assert run(["conform", *FILES, "--html", "page.html", "--", sys.executable, str(TOY)]) == 0
+    power = written("conform_report")[0]["detection"]
+    texts = [
+        capsys.readouterr().out,
+        *(Path(each).read_text() for each in ("page.html", "junit.xml")),
+    ]
+    assert all(f"a run like this finds {len(power['found'])};" in each for each in texts)
+    assert "vote-not-persisted" in power["found"]
+    # This adapter reports no disk.
+    assert "vote-sent-before-it-is-durable" in power["missed"]
+
+
+@pytest.mark.usefixtures("_few_runs_in_process")
+def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) -> None:
+    only("episodes")
+    options = ["--option", "bug=ignores-logs", "--stop-at-first"]
+    assert run(["conform", *FILES, *options, "--", sys.executable, str(TOY)]) == 1
+    (finding,) = written("conform_report")[0]["findings"]
+    assert finding["first_breach"]["rule"] == "VOTE-UP-TO-DATE"
+    assert finding["depth"] <= 40
+
+
+@pytest.mark.usefixtures("_few_runs_in_process")
+def test_an_adapter_that_delivers_nothing_is_inconclusive(only: Callable[..., None]) -> None:
+    only("known-runs", restarts=COMMIT)
+    assert (
+        run(
+            [
+                "conform",
+                *FILES,
+                "--",
+                sys.executable,
+                str(SUPPORT / "vacuous.py"),
+                "ignores-deliver",
+            ]
+        )
+        == 4
+    )
+    report, suite = written("conform_report")
+    assert "no leader was elected" in report["reason"]
+    assert suite.get("errors") == "1"
+
+
+def test_an_adapter_that_does_not_start_is_an_error_in_junit(only: Callable[..., None]) -> None:
+    only("known-runs")
+    assert run(["conform", *FILES, "--", sys.executable, "-c", ""]) == 3
+    assert written("conform_report")[1].get("errors") == "1"
+
+
+DEAF = """
+from raft_ref.adapter import serve
+from tests.peers.reference.adapter import ReferenceServer
+
+class Deaf(ReferenceServer):
+    def {event}(self, *_):
+        return []
+
+serve("deaf", Deaf)
+"""
+
+
+@pytest.mark.usefixtures("_few_runs_in_process")
+@pytest.mark.parametrize("event", ["restart", "compact"])
+def test_an_adapter_that_ignores_an_event_is_inconclusive(only, event) -> None:
+    only(steps=400)
+    Path("adapter.py").write_text(DEAF.format(event=event))
+    command = "--", sys.executable, str(Path.cwd() / "adapter.py")
+    assert run(["conform", *FILES, "--option", "snapshots=true", *command]) == 4
+    assert f"no {event} had any effect" in written("conform_report")[0]["reason"]
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        ["--servers", "2"],
+        ["--feature", "noop", "--no-feature", "noop"],
+        ["--address", "auto"],
+        ["--core", "raft_ref:step", "--feature", "auto_leave"],
+    ],
+)
+def test_options_that_exclude_each_other(other: list[str]) -> None:
+    assert run(["check", "--depth", "quick", *other]) == 2
+
+
+# --- the measurements ----------------------------------------------------------------------------
+
+
+def test_a_bug_is_tried_until_a_rung_finds_it() -> None:
+    first, second = "vote-not-persisted", "quorum-is-half"
+    finds = {"a": [first], "b": [first, second], "c": []}
+
+    def measure(rung: Rung, bug: str | None) -> MatrixCell:
+        return MatrixCell(rung.name, bug, ("X",) if bug in finds[rung.name] else (), 0, 1)
+
+    rungs = [Rung(each, "", "plain", Bounds()) for each in finds]
+    cells = measure_matrix(rungs, [first, second], measure)
+    assert [(each.rung, each.mutant) for each in cells] == [
+        *(("a", None), ("a", first), ("a", second)),
+        *(("b", None), ("b", second)),
+        ("c", None),
+    ]
+
+
+def test_a_bug_does_not_count_if_its_situation_was_not_reached() -> None:
+    cell = next(each for each in matrix("core") if each.found_by)
+    rungs, needed = {cell.rung: ()}, bug_situations(cell.mutant)
+    assert cell.mutant in detection("core", rungs, situations=needed).found
+    others = [each._replace(term="other") for each in needed]
+    assert cell.mutant in detection("core", rungs, situations=others).missed
+
+
+def test_a_bug_does_not_count_if_its_rule_was_not_checked() -> None:
+    cell = next(each for each in matrix("adapter") if each.found_by)
+    assert cell.mutant in detection("adapter", {cell.rung: ()}).found
+    assert cell.mutant in detection("adapter", {cell.rung: cell.found_by}).missed
