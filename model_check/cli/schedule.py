@@ -14,13 +14,13 @@ from model_check.cli.options import given, refuse
 from model_check.cli.sinks import Sinks, sinks_from
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
 from model_check.oracle.learn.replay import replay_schedule
 from model_check.oracle.schedules.interpreter import ScheduleVerdict, play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.present.json.conform import conform_replay_report
 from model_check.present.json.schedule import played_schedule_report
 from model_check.present.text.runs import as_mermaid, as_table

@@ -306,6 +306,16 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
+    "model_check.oracle.adapter.protocol": (
+        "model_check.oracle.adapter.replies",
+        "model_check.oracle.adapter.declarations",
+        "model_check.oracle.adapter.states",
+        "model_check.oracle.adapter.requests: PROTOCOL_VERSION",
+        "model_check.oracle.wire.decoding",
+        "model_check.oracle.wire.messages",
+        "model_check.oracle.wire.values",
+    ),
+    "model_check.raft.json_parts": "model_check.oracle.wire.parts",
     "model_check.studies.ladder": "model_check.ladder",
     "model_check.present.json.ladder": "model_check.ladder.report",
     "model_check.present.text.ladder": "model_check.ladder.text",

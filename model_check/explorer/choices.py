@@ -17,7 +17,7 @@ from model_check.explorer.reasons import (
 )
 from model_check.explorer.run import LivePosition, SentRecord, SubjectOutcome, outcomes_of
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import Arrival, ForeignMessage, understood
+from model_check.oracle.adapter.observed import Arrival
 from model_check.oracle.describe import (
     AnyMessage,
     describe_log,
@@ -25,6 +25,7 @@ from model_check.oracle.describe import (
     describe_output,
     server_name,
 )
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.pages.diagram import brief
 from model_check.raft.most_general import Forged
 from raft_ref import (

@@ -23,24 +23,24 @@ from model_check.oracle.adapter.observed import (
     NO_READS,
     Arrival,
     ForeignEvent,
-    ForeignMessage,
     ForeignOutcome,
     ForeignOutput,
     ForeignReplay,
     ObservedState,
 )
 from model_check.oracle.adapter.process import STEP_TIMEOUT
-from model_check.oracle.adapter.protocol import ReadProgress
 from model_check.oracle.adapter.schedule import (
     Schedule,
     local_event,
     parse_schedule,
     write_schedule,
 )
+from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.step import ForeignStep, outcome_of, step_in_outcome
 from model_check.oracle.learn.table import LocalEvent
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup, schedule_of
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
 from raft_ref import (
     Apply,

@@ -11,11 +11,11 @@ from model_check.explorer.recordings import setup_for
 from model_check.explorer.run import SubjectAction
 from model_check.kernel.actions import Occur
 from model_check.oracle.adapter import core as mutant_adapter
-from model_check.oracle.adapter.observed import understood
 from model_check.oracle.adapter.schedule import Schedule
 from model_check.oracle.schedules.interpreter import play_once
 from model_check.oracle.schedules.steps import EventStep, TextSchedule
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.wire.messages import understood
 from raft_ref import ClientRequest
 from spec.monitor.profiles import PAPER
 

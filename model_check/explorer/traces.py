@@ -16,7 +16,7 @@ from model_check.explorer.run import RunAlarm, RunPosition, SubjectAction, Subje
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
-from model_check.oracle.adapter.observed import ForeignMessage, ForeignSend
+from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.traces.delivery import in_order
 from model_check.oracle.traces.describe import describe_step
 from model_check.oracle.traces.judge import judge_trace
@@ -33,6 +33,7 @@ from model_check.oracle.traces.steps import (
     TraceStep,
     UnmodelledEvent,
 )
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.pages.states import MOST_CELLS
 from raft_ref import (
     HeartbeatTimeout,

@@ -15,9 +15,8 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungFault, RungResult, Subject
-from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import InitOk
+from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
 from model_check.oracle.foreign.finding import Finding, first_rule_violation
 from model_check.oracle.foreign.reader import StepReader
@@ -31,6 +30,7 @@ from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, unjudged, with_features
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import Means
 from raft_ref import ClientRequest, ContactLost, Leader

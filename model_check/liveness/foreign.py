@@ -14,17 +14,16 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.servers import ExtensionTimer, OutsideModel, TimedServers
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
-    ForeignMessage,
     ForeignMoment,
     ForeignOutcome,
     ForeignReplay,
     ForeignSend,
     ObservedState,
-    understood,
 )
 from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.foreign.step import outcome_of
 from model_check.oracle.learn.learner import Learner
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from raft_ref import (
     ContactLost,
     ElectionTimeout,

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from model_check.oracle.adapter.protocol import MESSAGE_TYPES
+from model_check.oracle.wire.messages import MESSAGE_TYPES
 from raft_ref import NodeId
 
 UndecidedRules: TypeAlias = dict[str, tuple[str, ...]]

@@ -12,14 +12,13 @@ from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
-    ForeignMessage,
     ForeignMoment,
     ForeignOutput,
     ForeignReplay,
     ObservedState,
-    understood,
 )
 from model_check.oracle.adapter.observed import ForeignSend as ForeignSent
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.check import RaftReplay
 from model_check.raft.most_general import Forged, MostGeneralRun, SentMessage
 from raft_ref import (

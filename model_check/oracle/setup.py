@@ -8,8 +8,8 @@ from typing import Any, Literal, TypeAlias, get_args
 
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.configurations import last_members
+from model_check.oracle.adapter.declarations import FeatureName
 from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.adapter.protocol import FeatureName
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, unexercised

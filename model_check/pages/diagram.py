@@ -18,11 +18,7 @@ from types import MappingProxyType
 from typing import Literal, TypeAlias, assert_never
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import (
-    Arrival,
-    ForeignMessage,
-    understood,
-)
+from model_check.oracle.adapter.observed import Arrival
 from model_check.oracle.describe import (
     AnyEvent,
     AnyMessage,
@@ -37,6 +33,7 @@ from model_check.oracle.describe import (
     describe_outputs,
     describe_way,
 )
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.pages.routes import GUTTER, Point, lanes, svg_path
 from model_check.pages.states import describe_state
 from model_check.raft.most_general import Forged

@@ -4,7 +4,7 @@ import re
 from importlib import import_module
 
 from model_check.kernel import checkpoints
-from model_check.oracle.adapter.protocol import PROTOCOL_VERSION
+from model_check.oracle.adapter.requests import PROTOCOL_VERSION
 from model_check.oracle.learn.table_file import TABLE_VERSION
 from model_check.oracle.vectors.format import FORMAT_VERSION
 from raft_ref.cluster.io import sqlite

@@ -13,7 +13,7 @@ from unittest.mock import patch
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
-from model_check.oracle.adapter.protocol import AdapterReply, AnyReply
+from model_check.oracle.adapter.replies import AdapterReply, AnyReply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
 from model_check.raft.system import RaftNode
 from raft_ref import Event, Transition

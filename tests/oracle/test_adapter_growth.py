@@ -13,14 +13,11 @@ from msgspec import UNSET, UnsetType
 from model_check.cli.main import run
 from model_check.oracle.adapter.observed import ForeignEvent, ObservedState, observed_state
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
-    InitialState,
-    InitOk,
-    StatePart,
-)
+from model_check.oracle.adapter.replies import InitialState, InitOk
+from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.learn.table import Table
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref import ElectionTimeout, PreVote, RequestVote, TransferRequest
 from raft_ref.tracing import kind_name
 from tests.oracle.test_conform import explore

@@ -20,7 +20,7 @@ from model_check.oracle.adapter.configurations import (
     require_initial_voters,
 )
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import AdapterProtocolError, InitOk
+from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.learn.replay import replay_schedule
@@ -32,6 +32,7 @@ from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.self_test.recording import RunRecorder
 from model_check.oracle.setup import ForeignSetup, schedule_of, with_features
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup, check
 from raft_ref import ChangeRequest, Log, Members

@@ -14,15 +14,12 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
-    DeliverOk,
-    EntryPart,
-    ErrorReply,
-    MessagePart,
-    StatePart,
-)
+from model_check.oracle.adapter.replies import DeliverOk, ErrorReply
 from model_check.oracle.adapter.requests import DeliverRequest, decode_reply, encode_request
+from model_check.oracle.adapter.states import StatePart
+from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.messages import MessagePart
+from model_check.oracle.wire.values import EntryPart
 from model_check.raft.bounds import Bounds
 from spec import formats
 from tests.oracle.test_conform import explore

@@ -12,7 +12,7 @@ import pytest
 
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.adapter.protocol import InitOk
+from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.schedules.interpreter import PlayedSchedule

@@ -15,7 +15,6 @@ from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign, shortened
 from model_check.oracle.play.generators.batches import BATCH, random_runs
@@ -25,6 +24,7 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.play.similarity import most_similar
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.vectors.bugs import BUGS
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.present.json.conform import campaign_report
 from model_check.present.text.campaign import text_of_campaign
 from model_check.present.text.verdict_text import show_verdict

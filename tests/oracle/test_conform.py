@@ -16,13 +16,14 @@ from jsonschema import Draft202012Validator
 
 from model_check.oracle.adapter import process
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.observed import ForeignMessage, ObservedState
+from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.table import TableError
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.present.json.conform import conform_report
 from model_check.present.json.report import Report, as_json
 from model_check.raft.bounds import Bounds, following

@@ -7,14 +7,14 @@ import sys
 import pytest
 
 from model_check.kernel.actions import Deliver
-from model_check.oracle.adapter.observed import ForeignMessage
-from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.adapter.schedule import (
     NetworkPart,
     Schedule,
     parse_schedule,
     write_schedule,
 )
+from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.present.json.conform import campaign_report, conform_report
 from model_check.present.text.campaign import text_of_campaign
 from tests.oracle.test_campaign import play_runs

@@ -14,21 +14,21 @@ from msgspec import UNSET, convert, structs, to_builtins
 
 from model_check.cli.main import run
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
+from model_check.oracle.adapter.declarations import OptionalName
+from model_check.oracle.adapter.replies import (
     AppliedPart,
     HeartbeatTimeoutOk,
     InitialState,
     InitOk,
-    OptionalName,
     ProposeOk,
     ResetOk,
-    StatePart,
 )
+from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.table import Table
 from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup, unjudged
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.runs.stored import recorded_runs

@@ -10,11 +10,12 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.oracle.adapter.core import COMMAND
-from model_check.oracle.adapter.observed import ForeignMessage, ObservedState, understood
+from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.play.player import Player
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check

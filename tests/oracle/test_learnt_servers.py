@@ -19,16 +19,17 @@ from model_check.liveness.foreign import TimedAdapter
 from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
-    ForeignMessage,
     ForeignMoment,
     ForeignOutcome,
     ForeignSend,
     ObservedState,
 )
-from model_check.oracle.adapter.protocol import EventReply, ReadProgress
+from model_check.oracle.adapter.replies import EventReply
+from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import Bounds
 from raft_ref import (
     Compact,

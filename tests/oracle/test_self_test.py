@@ -11,7 +11,7 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.protocol import BASIC_NAMES
+from model_check.oracle.adapter.declarations import BASIC_NAMES
 from model_check.oracle.self_test.checks import CHECKS, SelfTest, self_test
 from model_check.oracle.self_test.visibility import visibility
 from spec import formats

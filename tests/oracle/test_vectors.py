@@ -18,13 +18,13 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.vectors import format as vectors
 from model_check.oracle.vectors.bugs import BUGS, bugs_within, remembers
 from model_check.oracle.vectors.check import check_suite, wrong_cases
 from model_check.oracle.vectors.reading import NoSuite, Written, read_suite
 from model_check.oracle.vectors.suite import Suite, make_suite
 from model_check.oracle.vectors.values import EventPart, NodeStatePart, OutputPart
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.strategies import configs, situations

@@ -18,12 +18,12 @@ import msgspec
 import pytest
 from hypothesis import strategies as st
 
-from model_check.oracle.adapter.observed import ForeignMessage, understood
 from model_check.oracle.describe import describe_way
 from model_check.oracle.traces.native.lines import ObservedMessagePart
 from model_check.oracle.traces.native.parts import Parts
 from model_check.oracle.traces.steps import Place
 from model_check.oracle.vectors import values
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.pages.diagram import brief
 from model_check.raft import strategies
 from model_check.raft.strategies.malformed import _faults

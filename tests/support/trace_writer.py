@@ -10,11 +10,11 @@ import msgspec
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
-    ForeignMessage,
     ForeignOutput,
     ForeignSend,
     ObservedState,
 )
+from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     Event,
     Index,

@@ -35,7 +35,7 @@ from model_check.liveness.report import (
     LivenessBugsReport,
     LivenessReport,
 )
-from model_check.oracle.adapter.protocol import MESSAGE_FIELDS, AnyReply
+from model_check.oracle.adapter.replies import AnyReply
 from model_check.oracle.adapter.requests import AnyRequest
 from model_check.oracle.adapter.schedule import SchedulePart
 from model_check.oracle.traces.native.lines import (
@@ -46,6 +46,7 @@ from model_check.oracle.traces.native.lines import (
     NamedSnapshotFields,
 )
 from model_check.oracle.vectors.format import VectorFile
+from model_check.oracle.wire.messages import MESSAGE_FIELDS
 from model_check.present.json.check import CheckReport, ReplayReport
 from model_check.present.json.conform import (
     CampaignReport,

@@ -12,17 +12,11 @@ from typing import assert_never, cast
 
 from msgspec import UNSET
 
-from model_check.oracle.adapter.configurations import configuration_part
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
-from model_check.oracle.adapter.protocol import (
-    PROTOCOL_VERSION,
-    AnyReply,
-    ErrorReply,
-    EventReply,
-    InitOk,
-)
+from model_check.oracle.adapter.replies import AnyReply, ErrorReply, EventReply, InitOk
 from model_check.oracle.adapter.requests import (
+    PROTOCOL_VERSION,
     AnyRequest,
     BeginChangeRequest,
     BeginReadRequest,
@@ -43,6 +37,7 @@ from model_check.oracle.adapter.requests import (
     RestartRequest,
     TransferTimeoutRequest,
 )
+from model_check.oracle.wire.values import configuration_part
 from raft_ref import (
     ChangeRequest,
     ClientRequest,

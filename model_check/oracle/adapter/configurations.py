@@ -5,27 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from msgspec import UnsetType
-
-from model_check.oracle.adapter.protocol import AdapterProtocolError, ConfigurationPart
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref import ChangeRequest, Log, Members, NodeId
 from spec.describe import members_text, servers_text
-
-
-def configuration_part(members: Members) -> ConfigurationPart:
-    """``members`` as JSON data."""
-    voters, outgoing, learners = ((*sorted(each),) for each in (*members.halves, members.learners))
-    return ConfigurationPart(voters=voters, outgoing=outgoing, learners=learners)
-
-
-def members_in(part: ConfigurationPart) -> Members:
-    """The members that ``part`` names."""
-    return Members(*map(frozenset, (part.voters, part.outgoing, part.learners)))
-
-
-def optional_members(part: ConfigurationPart | UnsetType | None) -> Members | None:
-    """The members of a field that may be missing."""
-    return members_in(part) if isinstance(part, ConfigurationPart) else None
 
 
 def last_members(log: Log) -> Members:

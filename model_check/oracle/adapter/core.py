@@ -17,7 +17,7 @@ from typing import Any, cast, get_args, get_type_hints
 import msgspec
 
 from model_check.kernel.network import Replayable
-from model_check.oracle.adapter.protocol import FeatureName
+from model_check.oracle.adapter.declarations import FeatureName
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant

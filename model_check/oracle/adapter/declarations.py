@@ -1,8 +1,58 @@
-"""The features, fields and events that an adapter must declare together."""
+"""The features, fields and events that an adapter declares, and which of them go together."""
 
 from __future__ import annotations
 
+from typing import Literal, TypeAlias, get_args
+
 from raft_ref.features import MEMBERSHIP
+
+StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "commit_index"]
+"""The fields of a state that every adapter gives, except those it lists as unobservable."""
+EventName: TypeAlias = Literal["election_timeout", "heartbeat_timeout", "propose", "restart"]
+"""The events that every adapter can cause, except those it lists as unsupported."""
+OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
+"""Fields and events that an adapter provides only if it lists them in `InitOk.reports`.
+
+``disk`` stands for that field of a state, and for the event ``persist``.
+
+An extension of the protocol adds its names here, never to the two lists above: adapters that were
+written before it do not list them, and keep working.
+"""
+FeatureName: TypeAlias = Literal[
+    "noop",
+    "pre_vote",
+    "sticky",
+    "check_quorum",
+    "transfer",
+    "snapshots",
+    "read_index",
+    "lease_reads",
+    "single_server_changes",
+    "joint_consensus",
+    "auto_leave",
+    "members_on_apply",
+]
+"""The features (`raft_ref.features`) that an adapter may declare, so that their rules bind it."""
+FeatureReport: TypeAlias = Literal[
+    "contact_lost",
+    "quorum_check",
+    "transfer",
+    "transfer_timeout",
+    "in_contact",
+    "transferee",
+    "compact",
+    "read",
+    "lease_expired",
+    "change",
+    "members",
+]
+"""As `OptionalName`: the events and fields of features. Nothing is missing without the feature.
+
+``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply.
+"""
+
+BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *get_args(EventName)})
+
 
 _FEATURES_OF = {
     "compact": ("snapshots",),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from functools import cache, lru_cache
+from functools import cache
 from typing import Literal, TypeAlias
 
 import msgspec
@@ -16,23 +16,16 @@ from msgspec import UNSET, Struct, UnsetType
 
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
-from model_check.oracle.adapter.configurations import optional_members
-from model_check.oracle.adapter.protocol import (
-    BASIC_NAMES,
-    MESSAGE_FIELDS,
-    MESSAGE_TYPES,
-    AdapterProtocolError,
-    EntryPart,
-    EventReply,
+from model_check.oracle.adapter.declarations import BASIC_NAMES
+from model_check.oracle.adapter.replies import EventReply, ProposeOk, ResetOk
+from model_check.oracle.adapter.states import ReadProgress, StatePart, StoredPart
+from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.messages import (
+    ForeignMessage,
     MessagePart,
-    ProposeOk,
-    ReadProgress,
-    ResetOk,
-    StatePart,
-    StoredPart,
-    decode_strictly,
+    understood,
 )
-from model_check.raft.json_parts import value_of
+from model_check.oracle.wire.values import EntryPart, optional_members
 from raft_ref import (
     AppendEntries,
     Apply,
@@ -47,7 +40,6 @@ from raft_ref import (
     Leader,
     LeaseExpired,
     Log,
-    Message,
     NodeId,
     NotLeader,
     Output,
@@ -94,19 +86,6 @@ class ObservedState(ReportedState):
 
     def __hash__(self) -> int:
         return hash(self.fingerprint)
-
-
-@dataclass(frozen=True, slots=True)
-class ForeignMessage:
-    """A message between foreign servers."""
-
-    source: NodeId
-    destination: NodeId
-    kind: str
-    fields: str
-    """Its fields as a JSON object, for readers and for the rules."""
-    payload: str
-    """The message as the adapter encodes it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -330,26 +309,6 @@ def describe_undelivered(addresses: Iterable[NodeId]) -> str:
         f"messages to {servers_text(addresses)}, not among the nodes of init, were checked but not "
         "delivered"
     )
-
-
-@lru_cache(maxsize=1 << 16)
-def understood(message: ForeignMessage) -> Message | None:
-    """``message`` as a message of the core; None if its kind is unknown.
-
-    Raises:
-        AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
-    """
-    message_type = MESSAGE_TYPES.get(message.kind)
-    if message_type is None:
-        return None
-    fields = decode_strictly(message.fields.encode(), _FIELD_DECODERS[message.kind])
-    found: Message = value_of(
-        message_type, fields, source=message.source, destination=message.destination
-    )
-    return found
-
-
-_FIELD_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in MESSAGE_FIELDS.items()}
 
 
 def observed_event(event: ForeignEvent) -> ObservedEvent:

@@ -13,13 +13,9 @@ from dataclasses import dataclass
 from typing import IO
 
 from model_check.kernel.node import ExternalFailure
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
-    AdapterReply,
-    AnyReply,
-    looks_like_reply,
-)
+from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref.entry.systems import require
 
 STEP_TIMEOUT = 10.0

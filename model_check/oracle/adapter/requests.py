@@ -1,4 +1,4 @@
-"""The requests of the adapter protocol as types; `protocol` has the replies."""
+"""The requests of the adapter protocol as types; `replies` has the replies."""
 
 from __future__ import annotations
 
@@ -7,15 +7,11 @@ from typing import Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
-    AdapterReply,
-    AnyReply,
-    ConfigurationPart,
-    Natural,
-    NodeNumber,
-    decode_strictly,
-)
+from model_check.oracle.adapter.replies import AdapterReply, AnyReply
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
+from model_check.oracle.wire.values import ConfigurationPart, Natural, NodeNumber
+
+PROTOCOL_VERSION: Literal[1] = 1
 
 
 class AdapterRequest(

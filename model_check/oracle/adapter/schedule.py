@@ -13,20 +13,16 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
-from model_check.oracle.adapter.configurations import configuration_part, is_requestable, members_in
-from model_check.oracle.adapter.observed import (
-    Arrival,
-    ForeignEvent,
-    ForeignMessage,
-    foreign_message,
-)
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
+from model_check.oracle.adapter.configurations import is_requestable
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
+from model_check.oracle.wire.messages import ForeignMessage, MessagePart
+from model_check.oracle.wire.values import (
     ConfigurationPart,
-    MessagePart,
     Natural,
     NodeNumber,
-    decode_strictly,
+    configuration_part,
+    members_in,
 )
 from raft_ref import (
     ChangeRequest,

@@ -10,8 +10,8 @@ from typing import Any, get_args
 
 import msgspec
 
+from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, ObservedState
-from model_check.oracle.adapter.protocol import StateField
 from model_check.oracle.describe import describe_action
 from model_check.oracle.foreign.step import ForeignStep, kind_of_failure, step_in_outcome
 from raft_ref import Entry, Follower, Leader, PersistentState, role_name

@@ -8,23 +8,19 @@ import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.configurations import require_initial_voters
+from model_check.oracle.adapter.declarations import OptionalName, StateField
 from model_check.oracle.adapter.observed import (
     NO_READS,
-    ForeignMessage,
     ObservedState,
     foreign_message,
     observed_state,
     reported_outputs,
 )
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
-    EventReply,
-    InitOk,
-    OptionalName,
-    StateField,
-)
+from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.describe import describe_log
 from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     NodeId,
     role_name,

@@ -14,13 +14,13 @@ from model_check.oracle.adapter.observed import (
     Arrival,
     EnvironmentEvent,
     ForeignEvent,
-    ForeignMessage,
     ForeignOutput,
     ObservedState,
 )
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.setup import foreign_milestones
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
 from raft_ref import (
     NodeId,

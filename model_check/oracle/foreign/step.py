@@ -10,7 +10,6 @@ from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import (
     EnvironmentEvent,
     ForeignEvent,
-    ForeignMessage,
     ForeignOutcome,
     ForeignOutput,
     ForeignSend,
@@ -20,12 +19,10 @@ from model_check.oracle.adapter.observed import (
     lost_reads,
     observed_event,
     require_begun_rounds,
-    understood,
 )
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
-)
+from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from raft_ref import (
     Apply,
     ChangeRequest,

@@ -14,13 +14,13 @@ from model_check.oracle.adapter.observed import (
     Arrival,
     EnvironmentEvent,
     ForeignEvent,
-    ForeignMessage,
     ObservedState,
     observed_event,
 )
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import InitOk, ReadProgress
+from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.finding import Finding, first_rule_violation
 from model_check.oracle.foreign.reader import StepReader
@@ -29,6 +29,7 @@ from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
 from model_check.oracle.play.player import Played, Player
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
+from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from spec.observation.events import ObservedEvent

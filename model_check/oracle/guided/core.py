@@ -10,8 +10,9 @@ from typing import Any, cast
 
 from model_check.kernel.actions import Action
 from model_check.kernel.network import Fifo
+from model_check.oracle.adapter.declarations import BASIC_NAMES
 from model_check.oracle.adapter.observed import EVENT_TYPES, NO_READS, EnvironmentEvent
-from model_check.oracle.adapter.protocol import BASIC_NAMES, ReadProgress
+from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.guided.requests import VALUES
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
 from model_check.oracle.setup import with_features

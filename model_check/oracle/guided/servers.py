@@ -9,8 +9,9 @@ from random import Random
 from typing import Generic, NamedTuple, TypeVar
 
 from model_check.kernel.actions import Action
-from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage
-from model_check.oracle.adapter.protocol import ReadProgress
+from model_check.oracle.adapter.observed import EnvironmentEvent
+from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
 from raft_ref import Message, NodeId, NodeState
 from spec.milestones import RaftMilestone

@@ -19,7 +19,6 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import Node, Outcome
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
-    ForeignMessage,
     ForeignOutput,
     ForeignReplay,
     observed_event,
@@ -31,6 +30,7 @@ from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import MonitoredForeignNode
 from model_check.oracle.learn.witness import Explore
 from model_check.oracle.setup import with_features
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, replayed
 from model_check.raft.monitored import StepChecker

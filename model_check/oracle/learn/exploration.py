@@ -12,14 +12,8 @@ from typing import TypeAlias
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
-from model_check.oracle.adapter.observed import (
-    ForeignEvent,
-    ForeignMessage,
-    ForeignReplay,
-    describe_undelivered,
-    understood,
-)
-from model_check.oracle.adapter.protocol import StateField
+from model_check.oracle.adapter.declarations import StateField
+from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
@@ -36,6 +30,7 @@ from model_check.oracle.setup import (
     judgeable,
     judged_vacuously,
 )
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.check import FASTEST, EngineName, Means, explore_system, replayed
 from spec.milestones import RaftMilestone
 from spec.property_forms import Property

@@ -8,18 +8,12 @@ from math import inf
 
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.node import Outcome
-from model_check.oracle.adapter.observed import (
-    Arrival,
-    ForeignEvent,
-    ForeignMessage,
-    ForeignOutcome,
-    ObservedState,
-    understood,
-)
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutcome, ObservedState
 from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.foreign.step import can_occur, kind_of_failure, outcome_of
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.table import LocalEvent
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import change_requests, environment_events
 from raft_ref import (

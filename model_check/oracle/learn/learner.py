@@ -19,11 +19,12 @@ from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, StepFailed
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply, InitOk
+from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.table import LocalEvent, Table
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref import NodeId
 
 _Past: TypeAlias = list[tuple[ForeignEvent, ForeignStep]]

@@ -22,7 +22,6 @@ from model_check.kernel.node import Node
 from model_check.kernel.relaxation import EnabledStep, relaxation
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
-    ForeignMessage,
     ForeignOutput,
     ObservedState,
     as_core_output,
@@ -31,6 +30,7 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.table import Table
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
 from raft_ref import NodeId, NodeState, Output
 from spec.monitor.checker import RuleChecker

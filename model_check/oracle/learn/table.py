@@ -13,23 +13,15 @@ from typing import TypeAlias
 import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.observed import (
-    ForeignEvent,
-    ForeignMessage,
-    ObservedState,
-)
-from model_check.oracle.adapter.protocol import (
-    AdapterProtocolError,
-    AnyEventReply,
-    EventReply,
-    InitOk,
-    decode_strictly,
-)
+from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
+from model_check.oracle.adapter.replies import AnyEventReply, EventReply, InitOk
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.table_file import StepRow, TableFile, UntrustedTable
 from model_check.oracle.learn.table_file import TableError as TableError
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
+from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     NodeId,
 )

@@ -10,7 +10,6 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Exploration
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
-    ForeignMessage,
     ForeignReplay,
     ObservedState,
     observed_event,
@@ -19,6 +18,7 @@ from model_check.oracle.foreign.finding import cut_after, first_rule_violation
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.potential_violations import PotentialViolation, monitored_node
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup, replayed
 from model_check.raft.monitored import RuleProperty, StepChecker
 from raft_ref import Event, NodeState, Output

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.adapter.observed import ForeignMessage, understood
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import most_similar
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from raft_ref import HeartbeatTimeout, InstallSnapshot, Leader, Log, Term
 from spec.extensions.disk.evidence import holds_base
 

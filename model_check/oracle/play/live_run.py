@@ -9,7 +9,6 @@ from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
-    ForeignMessage,
     ForeignMoment,
     ForeignOutcome,
     ForeignOutput,
@@ -17,12 +16,12 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
     leaving,
 )
-from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.foreign.step import in_core_terms
+from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.monitored import step_of
 from raft_ref import (
     ContactLost,

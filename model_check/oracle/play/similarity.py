@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TypeAlias
 
-from model_check.oracle.adapter.observed import ForeignMessage, understood
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

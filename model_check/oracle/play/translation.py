@@ -35,12 +35,12 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage, understood
-from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
+from model_check.oracle.adapter.observed import EnvironmentEvent
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.play.catch_up import catch_up
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import Similarity, most_similar, shifted
+from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage, understood
 from model_check.raft.system import RaftAction
 from raft_ref import (
     AppendEntries,

@@ -12,9 +12,7 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
@@ -39,6 +37,7 @@ from model_check.oracle.schedules.steps import (
     TextSchedule,
 )
 from model_check.oracle.setup import ForeignSetup, judgeable, unjudged
+from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from raft_ref import (
     ChangeRequest,
     ElectionTimeout,

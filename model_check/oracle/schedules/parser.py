@@ -7,7 +7,6 @@ import re
 from functools import partial
 
 from model_check.oracle.adapter.configurations import is_requestable
-from model_check.oracle.adapter.protocol import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     EVENT_WORDS,
@@ -24,7 +23,8 @@ from model_check.oracle.schedules.steps import (
     SettleStep,
     TextSchedule,
 )
-from model_check.raft.json_parts import MOST
+from model_check.oracle.wire.messages import FIGURE_2_KINDS, MESSAGE_FIELDS
+from model_check.oracle.wire.parts import MOST
 from raft_ref import ChangeRequest, ClientRequest, Members, TransferRequest
 from spec.observation.observed_step import BARE_ROLES
 

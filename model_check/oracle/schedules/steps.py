@@ -9,8 +9,9 @@ from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.oracle.adapter.configurations import change_towards
-from model_check.oracle.adapter.observed import EnvironmentEvent, ForeignMessage, ObservedState
+from model_check.oracle.adapter.observed import EnvironmentEvent, ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
+from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     ChangeRequest,
     ClientRequest,

@@ -14,8 +14,7 @@ from itertools import groupby
 from typing import cast
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import ForeignMessage, ForeignReplay
-from model_check.oracle.adapter.protocol import FIGURE_2_KINDS
+from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
@@ -29,6 +28,7 @@ from model_check.oracle.schedules.steps import (
     fields_of,
 )
 from model_check.oracle.setup import ForeignSetup, voters_at_start
+from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref import ChangeRequest, ClientRequest, Members, Message, TransferRequest

@@ -16,20 +16,15 @@ from typing import Literal, TypeAlias
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
 from model_check.oracle.adapter.configurations import last_members
-from model_check.oracle.adapter.observed import (
-    EVENT_TYPES,
-    Arrival,
-    ForeignEvent,
-    ObservedState,
-    understood,
-)
+from model_check.oracle.adapter.observed import EVENT_TYPES, Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.protocol import AdapterReply, InitOk
+from model_check.oracle.adapter.replies import AdapterReply, InitOk
 from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
+from model_check.oracle.wire.messages import understood
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

@@ -15,14 +15,15 @@ from model_check.oracle.adapter.observed import (
     Arrival,
     EnvironmentEvent,
     ForeignEvent,
-    ForeignMessage,
     ObservedState,
     foreign_message,
     observed_state,
     reported_outputs,
 )
-from model_check.oracle.adapter.protocol import AdapterProtocolError, EventReply
+from model_check.oracle.adapter.replies import EventReply
 from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
+from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     ClientRequest,
     Compact,

@@ -14,8 +14,8 @@ from typing import get_args
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
+from model_check.oracle.adapter.declarations import BASIC_NAMES, OptionalName
 from model_check.oracle.adapter.observed import EVENT_TYPES
-from model_check.oracle.adapter.protocol import BASIC_NAMES, OptionalName
 from model_check.oracle.self_test.recording import EVENTS
 from model_check.oracle.setup import JUDGED_AS_RULES, judgeable
 from model_check.raft.check import RaftReplay, Setup

@@ -15,7 +15,6 @@ from typing import Annotated, Literal, TypeAlias, TypeVar, cast
 import msgspec
 from msgspec import UNSET, Meta, Struct
 
-from model_check.oracle.adapter.protocol import AdapterProtocolError, decode_strictly
 from model_check.oracle.vectors.values import (
     ConfigPart,
     EventPart,
@@ -25,6 +24,7 @@ from model_check.oracle.vectors.values import (
     Server,
     VectorPart,
 )
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.raft.bounds import Bounds, Effective, MembershipKind, ReadKind
 from raft_ref import Transition
 from raft_ref.codec import JSON, decode_transition

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TypeVar
 
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.adapter.protocol import AdapterProtocolError
 from model_check.oracle.vectors.format import (
     README,
     SCHEMA,
@@ -21,6 +20,7 @@ from model_check.oracle.vectors.format import (
     data_of,
     parse_file,
 )
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction
 from raft_ref import Event, NodeId, Receive

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 from msgspec import Meta, Struct
 
-from model_check.raft.json_parts import MOST, Format
+from model_check.oracle.wire.parts import MOST, Format
 from raft_ref import Config, Event, NodeState, Output
 from raft_ref.schema import members_of
 

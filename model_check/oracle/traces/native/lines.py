@@ -11,9 +11,9 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from model_check.oracle.adapter.protocol import Natural, ProtocolPart
 from model_check.oracle.traces.claims import ClaimedEvent
-from model_check.raft.json_parts import Format
+from model_check.oracle.wire.parts import Format
+from model_check.oracle.wire.values import Natural, ProtocolPart
 from raft_ref import AppendEntries, Entry, RoleName
 
 Name: TypeAlias = int | str

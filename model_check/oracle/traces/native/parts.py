@@ -9,8 +9,6 @@ from typing import Any
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from model_check.oracle.adapter.observed import ForeignMessage, understood
-from model_check.oracle.adapter.protocol import AdapterProtocolError, decode_strictly
 from model_check.oracle.traces.native.lines import (
     NAMED_REQUEST_FIELDS,
     AnyStepLine,
@@ -54,7 +52,9 @@ from model_check.oracle.traces.steps import (
     UnmodelledEvent,
     elided,
 )
-from model_check.raft.json_parts import value_of
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
+from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.oracle.wire.parts import value_of
 from raft_ref import (
     AppendEntries,
     ChangeRequest,

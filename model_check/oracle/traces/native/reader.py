@@ -9,7 +9,6 @@ from typing import TypeVar
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from model_check.oracle.adapter.protocol import AdapterProtocolError, decode_strictly
 from model_check.oracle.traces.claims import Claims
 from model_check.oracle.traces.native.lines import (
     AnyStepLine,
@@ -45,6 +44,7 @@ from model_check.oracle.traces.steps import (
     TraceSteps,
     UnmodelledEvent,
 )
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from raft_ref import HeartbeatTimeout, Index, NodeId, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import FEATURES, MEMBERSHIP

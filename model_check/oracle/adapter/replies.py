@@ -1,4 +1,4 @@
-"""The lines of the adapter protocol as types; ``spec/formats/adapter_protocol.md`` explains them.
+"""The replies of the adapter protocol as types; see ``spec/formats/adapter_protocol.md``.
 
 Every line is checked against these types and those of `requests`, and the published schema
 ``spec/formats/schemas/adapter.schema.json`` is generated from them.
@@ -6,80 +6,25 @@ Every line is checked against these types and those of `requests`, and the publi
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from itertools import count
-from typing import Annotated, ClassVar, Literal, TypeAlias, TypeVar, get_args
+from typing import Annotated, ClassVar, Literal, TypeAlias, get_args
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from model_check.oracle.adapter.declarations import check_features
-from model_check.raft.json_parts import Format
-from raft_ref import Entry, Members, Message, RoleName
+from model_check.oracle.adapter.declarations import (
+    BASIC_NAMES,
+    EventName,
+    FeatureName,
+    FeatureReport,
+    OptionalName,
+    StateField,
+    check_features,
+)
+from model_check.oracle.adapter.states import StatePart
+from model_check.oracle.wire.messages import MessagePart
+from model_check.oracle.wire.values import EntryPart, Natural, NodeNumber, ProtocolPart
 from raft_ref.features import MEMBERSHIP
-from raft_ref.messages import BasicMessage
-from raft_ref.schema import members_of
-from raft_ref.tracing import kind_name
 
-PROTOCOL_VERSION: Literal[1] = 1
-
-Natural = Annotated[int, Meta(ge=0, le=2**53 - 1)]
-"""A term, an index or a count, within what every language's JSON can represent."""
-NodeNumber = Annotated[int, Meta(ge=1, le=2**53 - 1)]
-
-
-class AdapterProtocolError(Exception):
-    """An adapter violated the protocol; the message says how."""
-
-
-# --- what an adapter provides ----------------------------------------------------------------
-
-StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "commit_index"]
-"""The fields of a state that every adapter gives, except those it lists as unobservable."""
-EventName: TypeAlias = Literal["election_timeout", "heartbeat_timeout", "propose", "restart"]
-"""The events that every adapter can cause, except those it lists as unsupported."""
-OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
-"""Fields and events that an adapter provides only if it lists them in `InitOk.reports`.
-
-``disk`` stands for that field of a state, and for the event ``persist``.
-
-An extension of the protocol adds its names here, never to the two lists above: adapters that were
-written before it do not list them, and keep working.
-"""
-FeatureName: TypeAlias = Literal[
-    "noop",
-    "pre_vote",
-    "sticky",
-    "check_quorum",
-    "transfer",
-    "snapshots",
-    "read_index",
-    "lease_reads",
-    "single_server_changes",
-    "joint_consensus",
-    "auto_leave",
-    "members_on_apply",
-]
-"""The features (`raft_ref.features`) that an adapter may declare, so that their rules bind it."""
-FeatureReport: TypeAlias = Literal[
-    "contact_lost",
-    "quorum_check",
-    "transfer",
-    "transfer_timeout",
-    "in_contact",
-    "transferee",
-    "compact",
-    "read",
-    "lease_expired",
-    "change",
-    "members",
-]
-"""As `OptionalName`: the events and fields of features. Nothing is missing without the feature.
-
-``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply.
-"""
-
-BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *get_args(EventName)})
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": get_args(EventName),
@@ -90,29 +35,6 @@ _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(Stat
 _UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": get_args(EventName)})]
 _ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
 _DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": get_args(FeatureName)})]
-
-
-# --- parts of replies ------------------------------------------------------------------------
-
-
-class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A part of a reply, or of a message."""
-
-
-class ConfigurationPart(ProtocolPart, frozen=True, kw_only=True):
-    """The members of a cluster. Only a joint configuration has ``outgoing`` voters."""
-
-    voters: tuple[NodeNumber, ...]
-    outgoing: tuple[NodeNumber, ...] = ()
-    learners: tuple[NodeNumber, ...] = ()
-
-
-class EntryPart(ProtocolPart, frozen=True, kw_only=True):
-    """An entry of a log. The command of a no-op or a configuration may be null."""
-
-    term: Natural
-    command: str | None
-    members: ConfigurationPart | None = None
 
 
 class AppliedPart(EntryPart, frozen=True, kw_only=True):
@@ -133,95 +55,6 @@ class AnsweredRead(ProtocolPart, frozen=True, kw_only=True):
 
     read: Natural
     index: Natural
-
-
-class ReadProgress(ProtocolPart, frozen=True, kw_only=True):
-    """The reads and rounds of a server. They determine which events can happen next."""
-
-    pending: frozenset[Natural]
-    """The reads that it may still answer. One that disappears without an answer is lost."""
-    round: Natural
-    """The last round that it has begun in its term."""
-    expired: Natural = 0
-    """The last round of its term whose lease has expired."""
-
-    def free_id(self) -> int:
-        """The lowest number that no pending read has."""
-        return next(each for each in count(1) if each not in self.pending)
-
-
-class MessagePart(
-    ProtocolPart, frozen=True, kw_only=True, rename={"source": "from", "destination": "to"}
-):
-    """A message that a server sent."""
-
-    source: NodeNumber
-    destination: NodeNumber
-    kind: str
-    fields: dict[str, msgspec.Raw]
-    payload: str
-
-
-class StoredPart(ProtocolPart, frozen=True, kw_only=True):
-    """The observable part of a persistent state."""
-
-    current_term: Natural | UnsetType = UNSET
-    voted_for: NodeNumber | UnsetType | None = UNSET
-    log: list[EntryPart] | UnsetType = UNSET
-    snapshot_index: Natural = 0
-    snapshot_term: Natural = 0
-    snapshot_members: ConfigurationPart | UnsetType = UNSET
-
-
-class WritePart(ProtocolPart, frozen=True, kw_only=True):
-    """An outstanding write."""
-
-    durable: StoredPart
-    """The whole state on the disk once this write is completed."""
-    messages: list[MessagePart]
-    """The messages that the server has made, and holds back until then."""
-
-
-class DiskPart(ProtocolPart, frozen=True, kw_only=True):
-    """The disk of a server that goes on while it writes."""
-
-    durable: StoredPart
-    """The state that a crash keeps."""
-    writes: list[WritePart]
-    """The outstanding writes, the oldest first."""
-
-
-class StatePart(StoredPart, frozen=True, kw_only=True):
-    """The observable state of a server."""
-
-    role: RoleName | UnsetType = UNSET
-    commit_index: Natural | UnsetType = UNSET
-    disk: DiskPart | UnsetType = UNSET
-    in_contact: bool | UnsetType = UNSET
-    transferee: NodeNumber | UnsetType | None = UNSET
-    reads: ReadProgress | UnsetType = UNSET
-    members: ConfigurationPart | UnsetType = UNSET
-
-
-FORMAT = Format(
-    record=ProtocolPart,
-    member=ProtocolPart,
-    known={Entry: EntryPart, Members: ConfigurationPart},
-    null_may_be_missing=True,
-)
-
-
-FIGURE_2_KINDS = frozenset(map(kind_name, members_of(BasicMessage)))
-MESSAGE_TYPES: Mapping[str, type[Message]] = {kind_name(each): each for each in members_of(Message)}
-"""The messages that the rules can read, by kind."""
-MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
-    kind: FORMAT.message_fields(message_type) for kind, message_type in MESSAGE_TYPES.items()
-}
-"""The fields of these messages, by kind. Only a rejection may have a hint, and only if the
-implementation sends hints."""
-
-
-# --- replies ---------------------------------------------------------------------------------
 
 
 class AdapterReply(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="type"):
@@ -379,8 +212,6 @@ AnyEventReply: TypeAlias = (
 )
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 
-_T = TypeVar("_T")
-
 
 def looks_like_reply(line: bytes) -> bool:
     """Whether ``line`` is a JSON object with a ``type``: a reply, if perhaps an invalid one."""
@@ -388,15 +219,3 @@ def looks_like_reply(line: bytes) -> bool:
         return "type" in msgspec.json.decode(line, type=dict[str, msgspec.Raw])
     except (msgspec.DecodeError, UnicodeError, RecursionError):
         return False
-
-
-def decode_strictly(text: bytes, decoder: msgspec.json.Decoder[_T]) -> _T:
-    """Decode ``text`` with ``decoder``.
-
-    Raises:
-        AdapterProtocolError: if it is not valid JSON of the decoder's type.
-    """
-    try:
-        return decoder.decode(text)
-    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-        raise AdapterProtocolError(str(error)) from None

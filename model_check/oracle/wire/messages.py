@@ -1,0 +1,81 @@
+"""Messages as JSON. The rules can read those whose kind is one of the core."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+
+import msgspec
+from msgspec import Struct
+
+from model_check.oracle.wire.decoding import decode_strictly
+from model_check.oracle.wire.parts import Format, value_of
+from model_check.oracle.wire.values import ConfigurationPart, EntryPart, NodeNumber, ProtocolPart
+from raft_ref import Entry, Members, Message, NodeId
+from raft_ref.messages import BasicMessage
+from raft_ref.schema import members_of
+from raft_ref.tracing import kind_name
+
+
+class MessagePart(
+    ProtocolPart, frozen=True, kw_only=True, rename={"source": "from", "destination": "to"}
+):
+    """A message that a server sent."""
+
+    source: NodeNumber
+    destination: NodeNumber
+    kind: str
+    fields: dict[str, msgspec.Raw]
+    payload: str
+
+
+FORMAT = Format(
+    record=ProtocolPart,
+    member=ProtocolPart,
+    known={Entry: EntryPart, Members: ConfigurationPart},
+    null_may_be_missing=True,
+)
+
+
+FIGURE_2_KINDS = frozenset(map(kind_name, members_of(BasicMessage)))
+MESSAGE_TYPES: Mapping[str, type[Message]] = {kind_name(each): each for each in members_of(Message)}
+"""The messages that the rules can read, by kind."""
+MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
+    kind: FORMAT.message_fields(message_type) for kind, message_type in MESSAGE_TYPES.items()
+}
+"""The fields of these messages, by kind. Only a rejection may have a hint, and only if the
+implementation sends hints."""
+
+
+@dataclass(frozen=True, slots=True)
+class ForeignMessage:
+    """A message between foreign servers."""
+
+    source: NodeId
+    destination: NodeId
+    kind: str
+    fields: str
+    """Its fields as a JSON object, for readers and for the rules."""
+    payload: str
+    """The message as the adapter encodes it."""
+
+
+@lru_cache(maxsize=1 << 16)
+def understood(message: ForeignMessage) -> Message | None:
+    """``message`` as a message of the core; None if its kind is unknown.
+
+    Raises:
+        AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
+    """
+    message_type = MESSAGE_TYPES.get(message.kind)
+    if message_type is None:
+        return None
+    fields = decode_strictly(message.fields.encode(), _FIELD_DECODERS[message.kind])
+    found: Message = value_of(
+        message_type, fields, source=message.source, destination=message.destination
+    )
+    return found
+
+
+_FIELD_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in MESSAGE_FIELDS.items()}

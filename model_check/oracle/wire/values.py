@@ -1,0 +1,49 @@
+"""Numbers, entries and configurations as JSON."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Meta, Struct, UnsetType
+
+from raft_ref import Members
+
+Natural = Annotated[int, Meta(ge=0, le=2**53 - 1)]
+"""A term, an index or a count, within what every language's JSON can represent."""
+NodeNumber = Annotated[int, Meta(ge=1, le=2**53 - 1)]
+
+
+class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A part of a reply, or of a message."""
+
+
+class ConfigurationPart(ProtocolPart, frozen=True, kw_only=True):
+    """The members of a cluster. Only a joint configuration has ``outgoing`` voters."""
+
+    voters: tuple[NodeNumber, ...]
+    outgoing: tuple[NodeNumber, ...] = ()
+    learners: tuple[NodeNumber, ...] = ()
+
+
+class EntryPart(ProtocolPart, frozen=True, kw_only=True):
+    """An entry of a log. The command of a no-op or a configuration may be null."""
+
+    term: Natural
+    command: str | None
+    members: ConfigurationPart | None = None
+
+
+def configuration_part(members: Members) -> ConfigurationPart:
+    """``members`` as JSON data."""
+    voters, outgoing, learners = ((*sorted(each),) for each in (*members.halves, members.learners))
+    return ConfigurationPart(voters=voters, outgoing=outgoing, learners=learners)
+
+
+def members_in(part: ConfigurationPart) -> Members:
+    """The members that ``part`` names."""
+    return Members(*map(frozenset, (part.voters, part.outgoing, part.learners)))
+
+
+def optional_members(part: ConfigurationPart | UnsetType | None) -> Members | None:
+    """The members of a field that may be missing."""
+    return members_in(part) if isinstance(part, ConfigurationPart) else None
