@@ -17,6 +17,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from model_check.raft.check import Setup
+from model_check.raft.feature_bounds import SWITCHES
 from raft_ref.entry.installation import how_to_add
 
 _FOUND = re.compile(r"(\d+) states generated, (\d+) distinct states found, 0 states left on queue")
@@ -96,20 +97,13 @@ def configuration(setup: Setup) -> str:
         "MaxLog": str(bounds.max_log),
         "Values": str(bounds.values),
         "MaxEntries": str(bounds.max_entries),
-        "ConflictHints": str(bounds.conflict_hints).upper(),
         "Window": str(bounds.window or 0),
-        "Noop": str(bounds.noop).upper(),
-        "PreVote": str(bounds.pre_vote).upper(),
-        "Sticky": str(bounds.sticky).upper(),
-        "CheckQuorum": str(bounds.check_quorum).upper(),
-        "Transfer": str(bounds.transfer).upper(),
-        "Snapshots": str(bounds.snapshots).upper(),
+        **{name.title().replace("_", ""): str(getattr(bounds, name)).upper() for name in SWITCHES},
         "Reads": f'"{bounds.reads}"',
         "MaxRounds": str(bounds.max_rounds),
         "Clocks": str(bool(bounds.assumptions)).upper(),
         "SingleServerChanges": str(core.single_server_changes).upper(),
         "JointConsensus": str(core.joint_consensus).upper(),
-        "AutoLeave": str(core.auto_leave).upper(),
         "OnApply": str(core.members_on_apply).upper(),
         "Voters": _set(bounds.initial_voters),
         "VoterSets": _set(map(_set, voter_sets)),

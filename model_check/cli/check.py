@@ -68,6 +68,7 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.option import options_of
 from model_check.raft.own_core import CALLED, never_called
 from model_check.raft.system import AnyDiskAction
+from raft_ref.features import NEEDS
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
 
@@ -280,7 +281,7 @@ def _check_ladder(context: click.Context, setup: Setup, profile: Profile) -> int
     profile.require(declared)
     if unusable := declared - subject.features:
         name = min(unusable)
-        needed = "joint_consensus" if name == "auto_leave" else "a kind of membership change"
+        needed = " or ".join(NEEDS.get(name, ("a kind of membership change",)))
         raise click.UsageError(
             f"--feature {name} needs {needed}: add that, and check --no-feature and --profile"
         )

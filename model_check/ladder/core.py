@@ -17,14 +17,14 @@ from model_check.ladder.subject import RungFault, RungResult, Subject
 from model_check.oracle.guided.core import CoreServers, Swarm, events_with
 from model_check.oracle.guided.run import Run
 from model_check.oracle.setup import foreign_milestones
-from model_check.raft.bounds import ASYNC_DISK, WAYS_TO_SEND
+from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.check import CheckResult, Means, Setup, check
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import CALLED, mutant_named, never_called
 from model_check.raft.system import AnyDiskAction
 from raft_ref import Message, disk
-from raft_ref.features import MEMBERSHIP
+from raft_ref.features import WAYS_TO_SEND, supported
 from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone
 from spec.monitor.profiles import ON_APPLY, PAPER, VARIANT_FEATURES, Profile
@@ -78,9 +78,7 @@ class CoreSubject(Subject[CheckResult]):
             on |= set() if self.mutant in ALL_MUTANTS else ALL_FEATURES - {ASYNC_DISK}
         if self.profile.membership is not None and self.profile.covers(self._own):
             on -= VARIANT_FEATURES - self.profile.membership
-        on -= self.excluded
-        on -= set() if "joint_consensus" in on else {"auto_leave"}
-        return on if on & MEMBERSHIP else on - {ON_APPLY}
+        return supported(on - self.excluded)
 
     @property
     def _swarm(self) -> Swarm:

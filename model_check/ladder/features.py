@@ -7,12 +7,10 @@ from itertools import combinations
 
 from model_check.oracle.guided.core import bounds_with
 from model_check.raft.bounds import ASYNC_DISK, Bounds, following
-from raft_ref.features import FEATURES, MEMBERSHIP
+from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of
 
 ALL_FEATURES = frozenset({*FEATURES, ASYNC_DISK})
 """The features of the reference core."""
-
-_NEEDED = {"auto_leave": "joint_consensus", "members_on_apply": "single_server_changes"}
 
 
 def features_in(bounds: Bounds) -> frozenset[str]:
@@ -23,20 +21,21 @@ def features_in(bounds: Bounds) -> frozenset[str]:
 def pairs() -> list[frozenset[str]]:
     """All pairs of features that can be on together."""
     every = map(frozenset, combinations(sorted(ALL_FEATURES), 2))
-    return [each for each in every if each != {"read_index", "lease_reads"}]
+    return [each for each in every if each not in map(frozenset, EXCLUSIVE)]
 
 
 def bounds_for(features: frozenset[str]) -> Bounds:
     """Two leaders in turn, the first of which uses these features, and those that they need."""
-    on = features.union(_NEEDED[name] for name in features & _NEEDED.keys())
-    changes, is_async = bool(on & MEMBERSHIP), ASYNC_DISK in on
+    on = features.union(NEEDS[name][0] for name in features & NEEDS.keys())
+    events = all_events_of(on)
+    changes, is_async = "change" in events, ASYNC_DISK in on
     lines = {
         "timeout 1": True,
         "request 1": True,
         "change 1": changes,
-        "compact 1": "snapshots" in on,
+        "compact 1": "compact" in events,
         "heartbeat 1": bool(on & {"snapshots", "lease_reads", "pipelining"}),
-        "read 1": bool(on & {"read_index", "lease_reads"}),
+        "read 1": "read" in events,
         "restart 2": is_async,
         "timeout 2": not (changes and is_async),
         "writes": is_async,

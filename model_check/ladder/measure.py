@@ -21,10 +21,12 @@ from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.guided.situations import Situation, situation_of, stance_of
 from model_check.oracle.setup import ForeignSetup
-from model_check.raft.bounds import WAYS_TO_SEND, Bounds
+from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
+from model_check.raft.feature_bounds import DECLARED_BOUNDS
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
+from raft_ref.features import WAYS_TO_SEND
 
 CellKey: TypeAlias = tuple[Rung, str | None]
 MeasureCell: TypeAlias = Callable[[Rung, str | None], MatrixCell]
@@ -75,8 +77,7 @@ def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subj
     if kind == "core":
         yield CoreSubject(mutant=mutant)
         return
-    names = "snapshots", "reads", "transfer", "membership", "effective", "auto_leave"
-    features = ((name, str(getattr(rung.bounds, name))) for name in names)
+    features = ((name, str(getattr(rung.bounds, name))) for name in DECLARED_BOUNDS)
     options = tuple(features) if mutant is None else (("mutant", mutant),)
     adapter = Adapter(command=COMMAND, servers=3, options=options, step_timeout=STEP_TIMEOUT)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))

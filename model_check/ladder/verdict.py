@@ -18,21 +18,11 @@ from model_check.oracle.guided.situations import Situation
 from model_check.raft.bounds import ASYNC_DISK
 from raft_ref import Compact
 from raft_ref.disk import WriteCompleted
+from raft_ref.features import FEATURES
 from spec.milestones import DESCRIPTIONS
 
 EFFECTS: Mapping[str, str] = {
-    "noop": "noop_committed",
-    "pre_vote": "pre_vote_won",
-    "sticky": "vote_ignored",
-    "check_quorum": "quorum_lost",
-    "transfer": "transfer",
-    "snapshots": "compaction",
-    "read_index": "read",
-    "lease_reads": "lease_read",
-    "single_server_changes": "configuration_committed",
-    "joint_consensus": "joint_entered",
-    "auto_leave": "joint_left",
-    "members_on_apply": "configuration_committed",
+    **{name: each.milestone for name, each in FEATURES.items() if each.milestone},
     ASYNC_DISK: "outstanding_write",
 }
 """For each feature that has rules, the milestone which shows that it has had an effect."""

@@ -11,7 +11,7 @@ from collections.abc import Hashable, Iterable
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.node import Outcome
 from model_check.liveness.assumptions import Assumptions
-from model_check.liveness.servers import ExtensionTimer, OutsideModel, TimedServers
+from model_check.liveness.servers import TIMERS, ExtensionTimer, OutsideModel, TimedServers
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
     ForeignMoment,
@@ -25,32 +25,21 @@ from model_check.oracle.foreign.step import outcome_of
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from raft_ref import (
-    ContactLost,
     ElectionTimeout,
     Leader,
     NodeId,
     QuorumCheck,
     RequestVoteReply,
     Term,
-    TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.features import events_of
 from raft_ref.messages import LeaderRequest
 
 _NEEDED = (
     *("current_term", "role", "log", "commit_index"),
     *("election_timeout", "heartbeat_timeout", "propose"),
 )
-_TIMER_OF_FEATURE = {
-    "sticky": "contact_lost",
-    "lease_reads": "contact_lost",
-    "check_quorum": "quorum_check",
-}
-_TIMERS: dict[str, ExtensionTimer] = {
-    "contact_lost": ContactLost(),
-    "quorum_check": QuorumCheck(),
-    "transfer_timeout": TransferTimeout(),
-}
 
 
 class _LearntServers(ForeignServers):
@@ -75,17 +64,19 @@ class TimedAdapter(TimedServers):
 
     def __init__(self, learner: Learner) -> None:
         self._learner, self._table = learner, learner.table
-        self.offered = [name for name in _TIMERS if name in self._table.init.provided]
+        self.offered = [name for name in TIMERS if name in self._table.init.provided]
         """The names of the further timer events."""
-        timers = (_TIMERS[name] for name in self.offered)
+        timers = (TIMERS[name] for name in self.offered)
         super().__init__(_LearntServers(learner), timers, has_term_quotient=False)
         self._sent_by_leader: set[tuple[ForeignMessage, Term]] = set()
 
     def require(self, assumptions: Assumptions) -> None:
         """A timer that the adapter cannot fire would make a correct implementation look stuck."""
         init = self._table.init
-        needed = [*_NEEDED, *filter(None, map(_TIMER_OF_FEATURE.get, init.features))]
-        needed += ["transfer", "transfer_timeout"] if assumptions.has_transfers else []
+        of_transfer = events_of({"transfer"})  # its timer runs only if a transfer is asked for
+        timers = (name for name in events_of(init.features) if name in TIMERS)
+        needed = [*_NEEDED, *(name for name in timers if name not in of_transfer)]
+        needed += of_transfer if assumptions.has_transfers else []
         if missing := [name for name in needed if name not in init.provided]:
             raise OutsideModel(f"an adapter that does not provide {', '.join(missing)}")
 

@@ -13,6 +13,7 @@ from model_check.kernel.interning import Memo, Numbering
 from model_check.kernel.node import Node
 from model_check.liveness.assumptions import Assumptions
 from model_check.raft.bounds import Bounds
+from model_check.raft.feature_bounds import settings_for
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.system import RaftNode
@@ -25,6 +26,7 @@ from raft_ref import (
     ResetElectionTimer,
     TransferTimeout,
 )
+from raft_ref.features import all_events_of, features_on
 from raft_ref.members import members
 
 # The core and other implementations have different events and messages; none is inspected here.
@@ -32,7 +34,14 @@ TimedMoment: TypeAlias = Moment[Any, Any, Any, Any]
 TimedReplay: TypeAlias = Replay[Any, Any, Any, Any]
 ExtensionTimer: TypeAlias = ContactLost | QuorumCheck | TransferTimeout
 
-ELECTION_FEATURES = ("pre_vote", "sticky", "check_quorum", "transfer", "noop")
+TIMERS: dict[str, ExtensionTimer] = {
+    "contact_lost": ContactLost(),
+    "quorum_check": QuorumCheck(),
+    "transfer_timeout": TransferTimeout(),
+}
+"""The timers of extensions that the timing network fires, by the names of their events."""
+
+ELECTION_FEATURES = (*features_on("elections"), *features_on("log"))
 """The fields of `Bounds` that may be turned on."""
 
 
@@ -132,15 +141,7 @@ class TimedServers(ABC):
 
 def bounds_with(servers: int, features: Iterable[str]) -> Bounds:
     """Bounds that configure the core with these features."""
-    switches: dict[str, Any] = dict.fromkeys(features, True)
-    single, joint = (
-        switches.pop(each, False) for each in ("single_server_changes", "joint_consensus")
-    )
-    if single or joint:
-        switches["membership"] = "both" if single and joint else "single" if single else "joint"
-    if switches.pop("members_on_apply", False):
-        switches["effective"] = "apply"
-    return Bounds(servers=servers, **switches)
+    return Bounds(servers=servers, **settings_for({*features}))
 
 
 class TimedCore(TimedServers):
@@ -148,17 +149,11 @@ class TimedCore(TimedServers):
 
     def __init__(self, servers: int, features: Iterable[str], mutant: Mutant | None = None) -> None:
         bounds = bounds_with(servers, features)
-        timers: dict[ExtensionTimer, bool] = {
-            ContactLost(): bounds.pre_vote or bounds.sticky,
-            QuorumCheck(): bounds.check_quorum,
-            TransferTimeout(): bounds.transfer,
-        }
+        timers = [TIMERS[name] for name in all_events_of(bounds.features) if name in TIMERS]
         node = RaftNode(bounds) if mutant is None else MutantNode(bounds, mutant)
         # A mutant with a state of its own may keep terms where the quotient does not look.
         is_plain = type(node.initial(1)) is NodeState
-        super().__init__(
-            node, filter(timers.get, timers), has_term_quotient=is_plain and not bounds.noop
-        )
+        super().__init__(node, timers, has_term_quotient=is_plain and not bounds.noop)
         self.features = bounds.features
         self._configs = Memo(bounds.config)
 

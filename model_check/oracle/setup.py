@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Literal, TypeAlias
 
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.configurations import last_members
-from model_check.oracle.adapter.declarations import FeatureName
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, unexercised
+from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
 from raft_ref import NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED
@@ -92,16 +92,8 @@ def reported_rules(features: frozenset[str]) -> list[Rule]:
 
 def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
     """``bounds`` with exactly these of the features that an adapter can declare."""
-    switches: dict[str, Any] = {name: name in features for name in get_args(FeatureName)}
-    by_index, by_lease = switches.pop("read_index"), switches.pop("lease_reads")
-    single, joint = switches.pop("single_server_changes"), switches.pop("joint_consensus")
-    switches["membership"] = (
-        ("both" if joint else "single") if single else "joint" if joint else "none"
-    )
-    switches["effective"] = "apply" if switches.pop("members_on_apply") else "append"
-    return replace(
-        bounds, reads="index" if by_index else "lease" if by_lease else "none", **switches
-    )
+    settings = settings_for(features)
+    return replace(bounds, **{name: settings[name] for name in DECLARED_BOUNDS})
 
 
 def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:

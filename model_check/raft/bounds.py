@@ -8,6 +8,7 @@ from functools import partial
 from itertools import combinations
 from typing import Any, Literal, TypeAlias, get_args
 
+from model_check.raft.feature_bounds import switched_on
 from model_check.raft.option import check_least, option, options_of
 from model_check.raft.scripts import check_line, script_limit
 from raft_ref import (
@@ -26,7 +27,7 @@ from raft_ref import (
     Window,
 )
 from raft_ref.disk import WriteCompleted
-from raft_ref.features import features_of
+from raft_ref.features import WAYS_TO_SEND, features_of
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import (
@@ -44,8 +45,6 @@ MembershipKind: TypeAlias = Literal["none", "single", "joint", "both"]
 Effective: TypeAlias = Literal["append", "apply"]
 ClockKind: TypeAlias = Literal["assumed", "arbitrary"]
 
-WAYS_TO_SEND = frozenset({"conflict_hints", "pipelining", "max_size_per_append"})
-"""The features that only decide which entries a leader sends when. No rule mentions them."""
 ASYNC_DISK = "async_disk"
 """Names asynchronous disks where features are chosen. It is no field of `Config`."""
 
@@ -313,20 +312,8 @@ class Bounds:
             servers=frozenset(range(1, self.servers + 1)),
             max_entries_per_append=self.max_entries,
             max_size_per_append=self.max_size,
-            conflict_hints=self.conflict_hints,
             pipelining=None if self.window is None else Window(self.window, self.max_size),
-            noop=self.noop,
-            pre_vote=self.pre_vote,
-            sticky=self.sticky,
-            check_quorum=self.check_quorum,
-            transfer=self.transfer,
-            snapshots=self.snapshots,
-            read_index=self.reads == "index",
-            lease_reads=self.reads == "lease",
-            single_server_changes=self.membership in ("single", "both"),
-            joint_consensus=self.membership in ("joint", "both"),
-            auto_leave=self.auto_leave,
-            members_on_apply=self.effective == "apply",
+            **switched_on(self),
         )
 
     @property

@@ -12,12 +12,11 @@ import json
 import sys
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import Any, cast, get_args, get_type_hints
+from typing import Any, cast, get_type_hints
 
 import msgspec
 
 from model_check.kernel.network import Replayable
-from model_check.oracle.adapter.declarations import FeatureName
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant
@@ -55,7 +54,7 @@ from raft_ref import (
 )
 from raft_ref.codec import decode_message, dumps, encode, parse
 from raft_ref.disk import ServerEvent, WriteCompleted
-from raft_ref.features import events_of
+from raft_ref.features import all_events_of
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads
 from spec.extensions.disk.evidence import DiskState, disk_of
@@ -98,11 +97,10 @@ class _Servers:
         core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
         self._states = {node: self._node.initial(node) for node in range(1, count + 1)}
-        reports = {"applied", "redirect", "in_contact", "transferee", *events_of(bounds.features)}
-        reports |= {"contact_lost"} if bounds.pre_vote else set()
+        reports = {"applied", "redirect", "in_contact", "transferee"}
+        reports |= {*all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
-        reports |= {"compact"} if bounds.snapshots else set()
-        reports |= {"change", "members"} if bounds.membership != "none" else set()
+        reports |= {"members"} if bounds.membership != "none" else set()
         self._has_reads = "read" in reports
         self._pending = dict.fromkeys(self._states, frozenset[int]())
         """The reads that clients wait for; a mutant may keep them anywhere, or forget them."""
@@ -111,7 +109,7 @@ class _Servers:
             "unobservable": [],
             "unsupported": [],
             "reports": sorted(reports),
-            "features": sorted(bounds.features.intersection(get_args(FeatureName))),
+            "features": sorted(bounds.needed_features),
             "states": [{"node": node, **self._shown(node)} for node in self._states],
         }
 

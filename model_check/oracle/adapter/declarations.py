@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal, TypeAlias, get_args
 
-from raft_ref.features import MEMBERSHIP
+from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, features_on, features_with
 
 StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "commit_index"]
 """The fields of a state that every adapter gives, except those it lists as unobservable."""
@@ -18,21 +18,6 @@ OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
 An extension of the protocol adds its names here, never to the two lists above: adapters that were
 written before it do not list them, and keep working.
 """
-FeatureName: TypeAlias = Literal[
-    "noop",
-    "pre_vote",
-    "sticky",
-    "check_quorum",
-    "transfer",
-    "snapshots",
-    "read_index",
-    "lease_reads",
-    "single_server_changes",
-    "joint_consensus",
-    "auto_leave",
-    "members_on_apply",
-]
-"""The features (`raft_ref.features`) that an adapter may declare, so that their rules bind it."""
 FeatureReport: TypeAlias = Literal[
     "contact_lost",
     "quorum_check",
@@ -53,27 +38,14 @@ FeatureReport: TypeAlias = Literal[
 
 BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *get_args(EventName)})
 
-
+# The events of elections may be offered without a feature.
+_OF_ELECTIONS = all_events_of(features_on("elections"))
 _FEATURES_OF = {
-    "compact": ("snapshots",),
-    "read": ("read_index", "lease_reads"),
-    "lease_expired": ("lease_reads",),
-    "auto_leave": ("joint_consensus",),
-    **dict.fromkeys(("change", "members", "members_on_apply"), tuple(sorted(MEMBERSHIP))),
+    **{name: features_with(name) for name in all_events_of(FEATURES) if name not in _OF_ELECTIONS},
+    "members": features_with("change"),
+    **NEEDS,
 }
 """Without one of these features, no rule would check the event, field or variant."""
-_NEEDS = {
-    "lease_reads": (
-        {"current_term", "role", "read", "lease_expired"},
-        "leases are safe only if their timers can be fired in time",
-    ),
-    **dict.fromkeys(sorted(MEMBERSHIP), ({"log"}, "quorums are counted by the log's members")),
-    "members_on_apply": (
-        {"commit_index", "applied"},
-        "quorums are counted by the last configuration that is committed and applied",
-    ),
-}
-"""By feature: the fields and events without which a correct server would be accused, and why."""
 
 
 def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
@@ -82,11 +54,15 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
     Raises:
         ValueError: if they do not fit together.
     """
-    if {"read_index", "lease_reads"} <= features:
-        raise ValueError("init_ok lists both read_index and lease_reads: choose one")
+    for one, other in EXCLUSIVE:
+        if {one, other} <= features:
+            raise ValueError(f"init_ok lists both {one} and {other}: choose one")
     for name, needed in _FEATURES_OF.items():
         if name in provided | features and features.isdisjoint(needed):
             raise ValueError(f"init_ok lists {name!r}: add {' or '.join(needed)} to features")
-    for name, (needs, reason) in _NEEDS.items():
-        if name in features and (missing := ", ".join(sorted(needs - provided))):
-            raise ValueError(f"init_ok lists {name!r}, but does not provide {missing}: {reason}")
+    for name, feature in FEATURES.items():
+        if name in features and (missing := ", ".join(sorted({*feature.observes} - provided))):
+            raise ValueError(
+                f"init_ok lists {name!r}, but does not provide {missing}: "
+                f"{feature.observes_because}"
+            )

@@ -14,7 +14,6 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from model_check.oracle.adapter.declarations import (
     BASIC_NAMES,
     EventName,
-    FeatureName,
     FeatureReport,
     OptionalName,
     StateField,
@@ -23,18 +22,18 @@ from model_check.oracle.adapter.declarations import (
 from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.wire.messages import MessagePart
 from model_check.oracle.wire.values import EntryPart, Natural, NodeNumber, ProtocolPart
-from raft_ref.features import MEMBERSHIP
+from raft_ref.features import MEMBERSHIP, WITH_RULES
 
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": get_args(EventName),
     "reports": (*get_args(OptionalName), *get_args(FeatureReport)),
-    "features": get_args(FeatureName),
+    "features": WITH_RULES,
 }
 _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(StateField)})]
 _UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": get_args(EventName)})]
 _ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
-_DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": get_args(FeatureName)})]
+_DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": WITH_RULES})]
 
 
 class AppliedPart(EntryPart, frozen=True, kw_only=True):

@@ -15,13 +15,13 @@ from model_check.oracle.adapter.observed import EVENT_TYPES, NO_READS, Environme
 from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.guided.requests import VALUES
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
-from model_check.oracle.setup import with_features
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.disk import with_disks
+from model_check.raft.feature_bounds import settings_for
 from raft_ref import Leader, Message, NodeId, NodeState, Receive
 from raft_ref.disk import ServerEvent, WriteCompleted
-from raft_ref.features import MEMBERSHIP, events_of
+from raft_ref.features import EXCLUSIVE, MEMBERSHIP, all_events_of, supported
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
@@ -29,8 +29,6 @@ from spec.property_forms import Step
 
 SHARE, STRESSED_SHARE = 0.45, 0.85
 """The share of the runs in which a feature is on."""
-
-_NEEDS = {"auto_leave": {"joint_consensus"}, "members_on_apply": MEMBERSHIP}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,29 +49,28 @@ class Swarm:
             for name in sorted(self.features)
             if chance.random() < (STRESSED_SHARE if name in self.stressed else share)
         }
-        if {"read_index", "lease_reads"} <= on:
-            on.remove(chance.choice(("read_index", "lease_reads")))
+        for pair in EXCLUSIVE:
+            if on.issuperset(pair):
+                on.remove(chance.choice(pair))
         return self.required.union(on)
 
 
 def bounds_with(shape: Bounds, features: frozenset[str]) -> Bounds:
     """``shape`` with those of ``features`` that go together. Its voters, batch size and window
     count only with a feature that uses them."""
-    on = {name for name in features if name not in _NEEDS or features & _NEEDS[name]}
+    on = supported(features)
     changes = not MEMBERSHIP.isdisjoint(on)
     voters = shape.voters if changes else None
     is_async = ASYNC_DISK in on and (voters or shape.servers) > 1
     sizes: dict[str, Any] = {"voters": voters, "disk": "async" if is_async else "sync"}
     sizes["window"] = (shape.window or 2) if "pipelining" in on else None
     sizes["max_size"] = (shape.max_size or 4) if "max_size_per_append" in on else None
-    sizes |= {"conflict_hints": "conflict_hints" in on, "learners": changes}
-    return with_features(replace(shape, **sizes), on)
+    return replace(shape, **sizes, **settings_for(on), learners=changes)
 
 
 def events_with(features: frozenset[str]) -> frozenset[type]:
     """The classes of the events that can have an effect on a core with these features."""
-    others = {"contact_lost": {"pre_vote"}, "compact": {"snapshots"}, "change": MEMBERSHIP}
-    names = {*BASIC_NAMES, *events_of(features), *(it for it in others if others[it] & features)}
+    names = {*BASIC_NAMES, *all_events_of(features)}
     kinds = frozenset[type](kind for name, kind in EVENT_TYPES.items() if name in names)
     return kinds | {WriteCompleted} if ASYNC_DISK in features else kinds
 

@@ -23,15 +23,14 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.option import option
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
-from raft_ref.features import MEMBERSHIP
+from raft_ref.features import FEATURES
 
 ScheduleKind: TypeAlias = Literal["mutants", "cover", RandomKind]
 SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
-_FOR_FEATURES: dict[ScheduleKind, set[str]] = {
-    "elections": {"pre_vote", "sticky", "check_quorum", "transfer"},
-    "snapshots": {"snapshots"},
-    "reads": {"read_index", "lease_reads"},
-    "membership": {*MEMBERSHIP},
+_FOR_FEATURES = {
+    kind: names
+    for kind in SCHEDULE_KINDS
+    if (names := {name for name, each in FEATURES.items() if each.topic == kind})
 }
 DEFAULT_KINDS = tuple(each for each in SCHEDULE_KINDS if each not in _FOR_FEATURES)
 

@@ -30,6 +30,7 @@ from raft_ref import (
     ReadRequest,
 )
 from raft_ref.events import ExtensionEvent
+from raft_ref.features import events_of
 from raft_ref.messages import BasicMessage
 from spec.monitor.profiles import Profile, ProfileError
 from spec.monitor.run import RuleViolation
@@ -121,7 +122,7 @@ class Player:
         """
         is_literal = any(map(_is_of_election_feature, actions))
         variants = [] if "disk" in self.reader.hidden else [(True, is_literal, False)]
-        if self._space.bounds.features & {"sticky", "lease_reads"} and not is_literal:
+        if "contact_lost" in events_of(self._space.bounds.features) and not is_literal:
             variants.append((False, True, False))
         if is_known:
             variants.append((False, is_literal, True))

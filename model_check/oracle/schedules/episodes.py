@@ -27,6 +27,7 @@ from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.schedules.writer import cluster_settings, members_words
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.check import Setup
+from raft_ref.features import events_of
 
 EPISODES = 12
 
@@ -94,7 +95,7 @@ def _ends_of_contact(
     for voter in voters:
         if space.bounds.check_quorum and "quorum_check" not in unsupported:
             yield f"quorum-check {voter} x2"
-        if space.bounds.features & {"sticky", "lease_reads"} and "contact_lost" not in unsupported:
+        if "contact_lost" in {*events_of(space.bounds.features)}.difference(unsupported):
             yield f"contact-lost {voter}"
 
 

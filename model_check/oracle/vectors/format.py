@@ -10,7 +10,7 @@ import hashlib
 import json
 from collections.abc import Iterable
 from dataclasses import asdict
-from typing import Annotated, Literal, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias, TypeVar, cast, get_type_hints
 
 import msgspec
 from msgspec import UNSET, Meta, Struct
@@ -25,7 +25,9 @@ from model_check.oracle.vectors.values import (
     VectorPart,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
-from model_check.raft.bounds import Bounds, Effective, MembershipKind, ReadKind
+from model_check.raft.bounds import Bounds
+from model_check.raft.feature_bounds import DECLARED_BOUNDS
+from model_check.raft.option import options_of
 from raft_ref import Transition
 from raft_ref.codec import JSON, decode_transition
 from raft_ref.features import FEATURES
@@ -50,7 +52,7 @@ class GeneratorPart(VectorPart, frozen=True, kw_only=True):
     version: str
 
 
-class BoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True):
+class _BasicBoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True):
     """The bounds within which all local steps are covered; see ``raft-ref check --help``."""
 
     servers: Annotated[int, Meta(ge=1, le=MOST_SERVERS)]
@@ -59,23 +61,32 @@ class BoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True):
     values: Positive
     max_entries: Positive
     restarts: bool
-    noop: bool = False
-    pre_vote: bool = False
-    sticky: bool = False
-    check_quorum: bool = False
-    transfer: bool = False
-    snapshots: bool = False
-    reads: ReadKind = "none"
-    max_rounds: Positive = 1
-    membership: MembershipKind = "none"
-    effective: Effective = "append"
-    auto_leave: bool = False
-    voters: Positive | None = None
-    learners: bool = False
 
     def as_bounds(self) -> Bounds:
         """The bounds for an explorer."""
         return Bounds(**{name: getattr(self, name) for name in self.__struct_fields__})
+
+
+def _with_features(basic: type[Struct]) -> type[Struct]:
+    """``basic`` with the bounds of features, which a file omits if they have their defaults."""
+    types = {name: kind for name, kind in get_type_hints(Bounds).items() if name in DECLARED_BOUNDS}
+    types |= {"max_rounds": Positive, "voters": Positive | None, "learners": bool}
+    defaults = Bounds()
+    return msgspec.defstruct(
+        "BoundsPart",
+        [(it, types[it], getattr(defaults, it)) for it in options_of(Bounds) if it in types],
+        bases=(basic,),
+        namespace={"__doc__": basic.__doc__},
+        module=__name__,
+        frozen=True,
+        kw_only=True,
+    )
+
+
+if TYPE_CHECKING:
+    BoundsPart: TypeAlias = _BasicBoundsPart
+else:
+    BoundsPart = _with_features(_BasicBoundsPart)
 
 
 class VectorRulePart(VectorPart, frozen=True, kw_only=True):

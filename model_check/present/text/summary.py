@@ -12,7 +12,9 @@ from model_check.oracle.describe import describe_action, server_name
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup
+from model_check.raft.feature_bounds import SWITCHES
 from model_check.raft.own_core import mutant_named
+from raft_ref.features import FEATURES, WAYS_TO_SEND
 from spec.milestones import DESCRIPTIONS, MILESTONES, RaftMilestone
 from spec.monitor.profiles import profile_named
 from spec.proof.guards import WITHOUT_GUARD
@@ -77,12 +79,12 @@ def reached_rows(
 
 
 _SWITCHES = {
-    "noop": "no-op entries",
-    "pre_vote": "pre-vote",
-    "sticky": "leader stickiness",
-    "check_quorum": "check-quorum",
-    "transfer": "leadership transfer",
-    "snapshots": "snapshots",
+    # The ways to send, and the variants of membership, are described with their numbers.
+    **{
+        name: FEATURES[name].title
+        for name in SWITCHES
+        if FEATURES[name].topic not in ("sending", "membership")
+    },
     "leader_timeouts": "timeouts of leaders",
 }
 
@@ -105,7 +107,8 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
     if of_our_core:
         parts.append(f"{count(bounds.max_entries, 'entry', 'entries')} a message")
         parts += [f"{bounds.max_size} characters a message"] if bounds.max_size else []
-        parts += ["conflict hints"] if bounds.conflict_hints else []
+        sending = (name for name in SWITCHES if name in WAYS_TO_SEND and getattr(bounds, name))
+        parts += [FEATURES[name].title for name in sending]
         parts += [f"a window of {bounds.window}"] if bounds.window is not None else []
     parts += [text for name, text in _SWITCHES.items() if getattr(bounds, name)]
     parts += _describe_reads(bounds)

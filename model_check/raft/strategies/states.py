@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import lru_cache
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from hypothesis import strategies as st
 
+from model_check.raft.feature_bounds import SWITCHES
 from model_check.raft.strategies.members import with_changing_members
 from raft_ref import (
     NOOP,
@@ -44,6 +45,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.features import NEEDS, WITH_RULES
 from raft_ref.types import Reads, WaitingRead
 
 MAX_TERM: Term = 5
@@ -56,6 +58,9 @@ MAX_ROUND = 3
 
 RoleType: TypeAlias = type[Follower] | type[Candidate] | type[Leader] | type[PreCandidate]
 ROLE_TYPES: tuple[RoleType, ...] = (Follower, Candidate, Leader, PreCandidate)
+
+_INDEPENDENT = tuple(name for name in SWITCHES if name in WITH_RULES and name not in NEEDS)
+"""The features with rules that can be on whatever else is."""
 
 
 @st.composite
@@ -76,16 +81,12 @@ def configs(
     has_reads, has_leases = draw(is_on), draw(is_on)
     changes = draw(is_on) if membership is None else membership
     is_joint = changes and draw(st.booleans())
+    independent: dict[str, Any] = {name: draw(is_on) for name in _INDEPENDENT}
     return Config(
         id=draw(st.sampled_from(sorted(servers))),
         servers=servers,
         max_entries_per_append=draw(st.integers(1, 3)),
-        noop=draw(is_on),
-        pre_vote=draw(is_on),
-        sticky=draw(is_on),
-        check_quorum=draw(is_on),
-        transfer=draw(is_on),
-        snapshots=draw(is_on),
+        **independent,
         read_index=has_reads and not has_leases,
         lease_reads=has_reads and has_leases,
         single_server_changes=changes and (not is_joint or draw(st.booleans())),
