@@ -4,7 +4,7 @@ from raft_ref.compat.moves import Homes
 
 MOVED: dict[str, Homes] = {
     # --- after d06e224: the kernel ---
-    "model_check.counterexample": "model_check.kernel.counterexample",
+    "model_check.counterexample": "model_check.kernel.counterexample: * shorten=minimal_replay",
     "model_check.explore": (
         "model_check.kernel.explore: * Verdict AsymmetryError MistakenClaim=UnsoundReductionError "
         "Budget UNLIMITED Beam Figures Exploration Parents Recorder TICK=PROGRESS_INTERVAL ignore "

@@ -92,7 +92,7 @@ def _with_sets_of_milestones(unexercised: Callable[..., Any]) -> Callable[..., A
 
 CHANGED: dict[str, Adaptation] = {
     # --- after d06e224 ---
-    "model_check.kernel.counterexample:shorten": renamed_keywords({"broken": "violated"}),
+    "model_check.kernel.counterexample:minimal_replay": renamed_keywords({"broken": "violated"}),
     "model_check.kernel.explore:Budget": _BUDGET,
     "model_check.kernel.explore:explore": also_a_module("model_check.explore"),
     "model_check.kernel.monitor:Monitor": renamed_methods(

@@ -55,7 +55,7 @@ The modules, in the order in which to read them:
 - `contracts`: what an explorer relies on, and how that is checked;
 - `explore`: the reference explorer, which defines what the figures mean;
 - `interning`: the same system over numbers, which makes the reference explorer faster;
-- `counterexample`: replays and shortens runs;
+- `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
 - `engine`: the compiled explorer, and `checkpoints`: the files from which it resumes;
 - `symbolic`: the explorer that keeps what is in flight in decision diagrams, for FIFO links;
 - `graphs`: fair cycles and backward search, for liveness;

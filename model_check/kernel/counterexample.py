@@ -6,7 +6,7 @@ node's own step function and the properties, without numbers, tables or caches.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Generic
 
@@ -16,6 +16,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Q
 from model_check.kernel.node import M, Outcome
+from model_check.kernel.shortening import omitting, one_by_one, shorten
 from model_check.kernel.system import State, System
 from spec.property_forms import E, H, NodeNumber, O, S
 
@@ -71,7 +72,7 @@ def replay(system: System[S, E, O, M, Q, H], actions: Iterable[Action[E, M]]) ->
     return Replay(initial, tuple(moments), violation, None)
 
 
-def shorten(
+def minimal_replay(
     system: System[S, E, O, M, Q, H],
     actions: Iterable[Action[E, M]],
     violated: str,
@@ -79,27 +80,18 @@ def shorten(
 ) -> Replay[S, E, O, M]:
     """A run to a violation of the property ``violated``, without any single superfluous action.
 
-    ``actions`` must lead to such a violation. Actions are removed one by one, the last first, while
-    the remaining ones still lead to a violation of that property. The result is *1-minimal*, but
-    not necessarily a shortest run (A. Zeller and R. Hildebrandt, "Simplifying and Isolating
-    Failure-Inducing Input", 2002). At the deadline, or an interrupt, it is returned as it is then.
+    ``actions`` must lead to such a violation. At the deadline, or on an interrupt, the run is
+    returned as it is then.
     """
-    shortest, deadline = replay(system, actions), deadline or Deadline()
-    shortened = True
-    try:
-        with deadline.phase("shortening the run"):
-            while shortened:
-                shortened = False
-                for position in reversed(range(len(shortest.moments))):
-                    deadline.check()
-                    kept = [moment.action for moment in shortest.moments]
-                    run = replay(system, kept[:position] + kept[position + 1 :])
-                    if run.violation is not None and run.violation.property == violated:
-                        shortest, shortened = run, True
-                        break
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
-    return shortest
+
+    def without(run: Replay[S, E, O, M], places: Collection[int]) -> Replay[S, E, O, M] | None:
+        rest = replay(system, omitting((moment.action for moment in run.moments), places))
+        return rest if rest.violation is not None and rest.violation.property == violated else None
+
+    whole = replay(system, actions)
+    return shorten(
+        whole, without, one_by_one, length=lambda run: len(run.moments), deadline=deadline
+    )
 
 
 def _moment(

@@ -15,7 +15,7 @@ from model_check.ladder.rungs import Rung, SubjectKind
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import GuidedSearch, Reach
 from model_check.oracle.guided.servers import M, Servers
-from model_check.oracle.guided.shortening import Shortening
+from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.play.campaign import Campaign
 from model_check.raft.check import CheckResult, NetworkName
 from model_check.raft.mutants import MUTANTS
@@ -210,13 +210,9 @@ class Subject(ABC, Generic[F]):
         if run is not None and run.violated in servers.setup.ignored:  # a failure, shown before
             incomplete = "a server failed on a step"
         elif run is not None:
-            shortening = Shortening(run, deadline.check)
-            try:
-                shortening.complete()
-            except KeyboardInterrupt as interrupt:
-                deadline.interrupted(interrupt)
+            shortest = shortened(run, deadline)
             with deadline.finishing():
-                fault = confirmed(shortening.shortest)
+                fault = confirmed(shortest)
             faults = (replace(fault, is_shortened=deadline.ended is None),)
         return RungResult(
             rung=rung,

@@ -10,7 +10,7 @@ from typing import Literal, TypeAlias, cast, get_args
 
 from model_check.kernel.actions import Action
 from model_check.kernel.checkpoints import CheckpointError, Checkpoints
-from model_check.kernel.counterexample import Replay, replay, shorten
+from model_check.kernel.counterexample import Replay, minimal_replay, replay
 from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.explore import (
     UNLIMITED,
@@ -418,7 +418,7 @@ def replayed(
         f"the explorer found {found.violation}, but its run leads to {run.violation}"
     )
     if not found.is_shortest:
-        run = shorten(system, found.actions, found.violation.property, deadline)
+        run = minimal_replay(system, found.actions, found.violation.property, deadline)
         found.actions = [moment.action for moment in run.moments]
         found.violation, found.depth = run.violation, len(found.actions)
         found.notes.append(

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from model_check.kernel.actions import Action, Occur
-from model_check.kernel.counterexample import replay, shorten
+from model_check.kernel.counterexample import minimal_replay, replay
 from model_check.kernel.engine.explorer import explore
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, Exploration, UnsoundReductionError
@@ -168,7 +168,7 @@ def test_a_run_is_shortened_until_no_action_is_superfluous() -> None:
     detour: list[Action[str | Ping, Ping]]
     detour = [Occur(1, "tick"), Occur(2, "reset"), Occur(1, "reset")]
     actions = [*detour, *detour, *detour[:1]]
-    run = shorten(system, actions, "FewTicks")
+    run = minimal_replay(system, actions, "FewTicks")
     assert [moment.action for moment in run.moments] == [
         Occur(1, "tick"),
         Occur(1, "tick"),
@@ -183,8 +183,10 @@ def test_a_shortest_run_is_not_shortened() -> None:
         broken_cores.forget_vote_in_restart(monkeypatch)
         setup = Setup(bounds=Bounds(restarts=True))
         shortest = check(setup, UNLIMITED, PLAIN).exploration.actions
-        run = shorten(setup.system(), shortest, "VoteOncePerTerm")
+        run = minimal_replay(setup.system(), shortest, "VoteOncePerTerm")
         assert [moment.action for moment in run.moments] == shortest
         longer: list[AnyDiskAction] = [Occur(2, ElectionTimeout()), *shortest]
         assert replay(setup.system(), longer).violation is not None
-        assert len(shorten(setup.system(), longer, "VoteOncePerTerm").moments) == len(shortest)
+        assert len(minimal_replay(setup.system(), longer, "VoteOncePerTerm").moments) == len(
+            shortest
+        )

@@ -16,7 +16,7 @@ from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign, shortened
+from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign
 from model_check.oracle.play.generators.batches import BATCH, random_runs
 from model_check.oracle.play.generators.walks import LENGTH
 from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
@@ -38,7 +38,6 @@ from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
 from raft_ref import (
     AppendEntries,
-    ClientRequest,
     ElectionTimeout,
     Entry,
     RequestVoteReply,
@@ -274,15 +273,6 @@ def test_the_findings_do_not_depend_on_the_workers(tmp_path: Path) -> None:
     one, other = results
     assert one.findings == other.findings != ()
     assert one.progress.runs == other.progress.runs
-
-
-def test_actions_that_are_not_needed_are_left_out() -> None:
-    requests: tuple[RaftAction, ...] = tuple(
-        Occur(1, ClientRequest(str(number))) for number in range(20)
-    )
-    needed = {requests[3], requests[17]}
-    assert set(shortened(requests, lambda rest: needed <= set(rest))) == needed
-    assert shortened(requests[:3], lambda _: True) == ()
 
 
 def test_a_worker_reports_a_protocol_violation() -> None:

@@ -10,7 +10,6 @@ from random import Random
 import pytest
 
 from model_check.kernel.counterexample import replay
-from model_check.kernel.deadline import OutOfTime
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.oracle.adapter.cluster import Adapter
@@ -24,7 +23,7 @@ from model_check.oracle.guided.requests import random_event
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.search import MOST_IDLE, GuidedSearch
 from model_check.oracle.guided.servers import Servers
-from model_check.oracle.guided.shortening import Shortening
+from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.guided.situations import Situation, situation_of, stance_of
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
@@ -46,6 +45,7 @@ from raft_ref import (
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support import in_process
+from tests.support.deadlines import out_of_time_when
 from tests.support.observed_steps import (
     LEADER,
     append,
@@ -77,12 +77,6 @@ def random_run(servers, seed, moves=120):
             if (taken := run.take(move)) is not None:
                 environment.notice(taken, chance.randrange(2 * RARE))
     return run
-
-
-def shortened(run):
-    shortening = Shortening(run)
-    shortening.complete()
-    return shortening.shortest
 
 
 # --- situations ----------------------------------------------------------------------------------
@@ -310,14 +304,10 @@ def test_shortening_goes_on_after_a_feature_that_the_bug_needs():
 
 
 def test_an_interrupted_shortening_keeps_a_violating_run():
-    def out_of_time():
-        raise OutOfTime
-
     run = GuidedSearch(core((), mutant="vote-not-persisted"), "0").violating_run(2000)
-    shortening = Shortening(run, out_of_time)
-    with pytest.raises(OutOfTime):
-        shortening.complete()
-    assert shortening.shortest is run
+    deadline = out_of_time_when("shortening the run")
+    assert shortened(run, deadline) is run
+    assert deadline.ended is not None
 
 
 def raising(config, state, event):

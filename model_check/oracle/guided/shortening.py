@@ -1,4 +1,4 @@
-"""Shortening a run with a violation, by delta debugging (A. Zeller and R. Hildebrandt, 2002).
+"""Shortening a guided run: the order in which moves are left out, and how the rest is taken.
 
 Without one move, the messages of the later ones have other terms and indexes. So a delivery names
 its message not by its contents, but by the move that sent it. If that move is gone, the newest
@@ -7,83 +7,100 @@ message of the same kind on the link takes its place.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator
 from itertools import takewhile
 from typing import Generic
 
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.shortening import Shortening, shorten
 from model_check.oracle.guided.run import Run, RunMove, Sending
 from model_check.oracle.guided.servers import M, Servers
 from raft_ref import ElectionTimeout, Receive
 
 
-class Shortening(Generic[M]):
-    """Shortens ``run``. `shortest` is a violating run at any time, so it may be interrupted.
+def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
+    """``run`` without moves and features, until no single one can be left out.
 
-    ``before_each`` is called before each move, and may raise an exception.
+    At the deadline, or on an interrupt, it is returned as it is then.
     """
+    deadline = deadline or Deadline()
+    retaking = _Retaking[M](deadline.check)
 
-    def __init__(self, run: Run[M], before_each: Callable[[], None] = lambda: None) -> None:
-        self.shortest: Run[M] = run
-        self._before_each = before_each
-        self._prefixes: list[Run[M]] = []
-        """`shortest` before each of its moves, once it has been taken again."""
-
-    def complete(self) -> None:
-        """Leave out moves and features until no single one can be left out."""
-        self._try(self.shortest.servers, ())
-        self._leave_out_elections()
-        size = len(self.shortest.moves) // 4
+    def order(shortening: Shortening[Run[M]]) -> None:
+        shortening.leave_out(())
+        _leave_out_elections(shortening)
+        size = shortening.length // 4
         while size > 1:
-            self._leave_out(size)
-            size = min(size, len(self.shortest.moves)) // 2
+            _leave_out(shortening, size)
+            size = min(size, shortening.length) // 2
         while (
-            self._leave_out_servers() | self._leave_out_elections() | self._leave_out(1)
-            or self._simplify()
-            or self._leave_out(2)
+            _leave_out_servers(shortening)
+            | _leave_out_elections(shortening)
+            | _leave_out(shortening, 1)
+            or shortening.accept(retaking.with_a_feature_less(shortening.shortest))
+            or _leave_out(shortening, 2)
         ):
             pass
 
-    def _leave_out_elections(self) -> bool:
-        """Try to leave out all from one election timeout to a later one, the longest piece first.
-        A piece that begins or ends within an election rarely leaves a run that makes sense."""
-        moves = self.shortest.moves
-        cuts = [0, *(at for at, it in enumerate(moves) if at and it.event == ElectionTimeout())]
-        for distance in range(len(cuts) - 1, 0, -1):
-            for start, end in zip(cuts, cuts[distance:], strict=False):
-                # The timers that prepare the later election stay, if they are needed.
-                timers = takewhile(
-                    lambda at: moves[at].event is not None, range(end - 1, start, -1)
-                )
-                if self._try(self.shortest.servers, range(start, min([end, *timers]))):
-                    self._leave_out_elections()
-                    return True
-        return False
+    return shorten(
+        run, retaking.without, order, length=lambda each: len(each.moves), deadline=deadline
+    )
 
-    def _leave_out(self, size: int) -> bool:
-        """Try to leave out each piece of this size, the last one first."""
-        before = len(self.shortest.moves)
-        start = before - 1 - size
-        while start > -size:
-            self._try(self.shortest.servers, range(max(start, 0), start + size))
-            start = min(start, len(self.shortest.moves) - 1) - (size if size > 2 else 1)
-        return len(self.shortest.moves) < before
 
-    def _leave_out_servers(self) -> bool:
-        """Try to leave out all moves of each server."""
-        before = len(self.shortest.moves)
-        for node in self.shortest.nodes:
-            own = [place for place, move in enumerate(self.shortest.moves) if move.node == node]
-            if own:
-                self._try(self.shortest.servers, own)
-        return len(self.shortest.moves) < before
+def _leave_out_elections(shortening: Shortening[Run[M]]) -> bool:
+    """Try to leave out all from one election timeout to a later one, the longest piece first.
+    A piece that begins or ends within an election rarely leaves a run that makes sense."""
+    moves = shortening.shortest.moves
+    cuts = [0, *(at for at, it in enumerate(moves) if at and it.event == ElectionTimeout())]
+    for distance in range(len(cuts) - 1, 0, -1):
+        for start, end in zip(cuts, cuts[distance:], strict=False):
+            # The timers that prepare the later election stay, if they are needed.
+            timers = takewhile(lambda at: moves[at].event is not None, range(end - 1, start, -1))
+            if shortening.leave_out(range(start, min([end, *timers]))):
+                _leave_out_elections(shortening)
+                return True
+    return False
 
-    def _simplify(self) -> bool:
-        return any(self._try(each, ()) for each in self.shortest.servers.simpler())
 
-    def _try(self, servers: Servers[M], without: Sequence[int]) -> bool:
-        """Take the other moves on ``servers``. Keep the run if it has the same violation, and is
-        shorter if any move was left out."""
-        old = self.shortest
+def _leave_out(shortening: Shortening[Run[M]], size: int) -> bool:
+    """Try to leave out each piece of this size, the last one first."""
+    before = shortening.length
+    start = before - 1 - size
+    while start > -size:
+        shortening.leave_out(range(max(start, 0), start + size))
+        start = min(start, shortening.length - 1) - (size if size > 2 else 1)
+    return shortening.length < before
+
+
+def _leave_out_servers(shortening: Shortening[Run[M]]) -> bool:
+    """Try to leave out all moves of each server."""
+    before = shortening.length
+    for node in shortening.shortest.nodes:
+        own = [place for place, move in enumerate(shortening.shortest.moves) if move.node == node]
+        if own:
+            shortening.leave_out(own)
+    return shortening.length < before
+
+
+class _Retaking(Generic[M]):
+    """Takes the shortest run so far again. ``before_each`` is called before each move."""
+
+    def __init__(self, before_each: Callable[[], None]) -> None:
+        self._before_each = before_each
+        self._prefixes: list[Run[M]] = []
+        """The run that was returned last, before each of its moves."""
+
+    def without(self, run: Run[M], places: Collection[int]) -> Run[M] | None:
+        return self._take(run, run.servers, places)
+
+    def with_a_feature_less(self, run: Run[M]) -> Run[M] | None:
+        return next(
+            filter(None, (self._take(run, each, ()) for each in run.servers.simpler())), None
+        )
+
+    def _take(self, old: Run[M], servers: Servers[M], without: Collection[int]) -> Run[M] | None:
+        """The other moves on ``servers``, if they lead to the same violation, and are fewer if any
+        was left out."""
         shared = min([*without, len(self._prefixes) - 1]) if without and self._prefixes else 0
         prefixes = self._prefixes[:shared]
         run = (self._prefixes[shared] if shared else Run(servers, only=old.violated)).resume()
@@ -97,10 +114,10 @@ class Shortening(Generic[M]):
                 if run.violated is None:
                     continue
                 if run.violated != old.violated or len(run.moves) > len(old.moves) - bool(without):
-                    return False
-                self.shortest, self._prefixes = run, prefixes
-                return True
-        return False
+                    return None
+                self._prefixes = prefixes
+                return run
+        return None
 
 
 def _similar(run: Run[M], move: RunMove[M], places: dict[int, int]) -> Iterator[RunMove[M]]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import time
 from collections import Counter, deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import Executor, Future, wait
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
@@ -16,7 +16,7 @@ from functools import partial
 
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.explore import Budget
-from model_check.kernel.node import T
+from model_check.kernel.shortening import by_halves, omitting, shorten
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
@@ -285,29 +285,24 @@ def confirmed_finding(
     deadline = deadline or Deadline()
     began = deadline.left
     with deadline.finishing(REPLAY_GRACE):
-        shortest = player.play(run, deadline.check, is_known=is_known)
+        first = player.play(run, deadline.check, is_known=is_known).finding
     cost = 0.0 if began is None or deadline.left is None else began - deadline.left
-    first = shortest.finding
     if first is None:
         raise AdapterFailed(
             "the servers are not deterministic: a run violated something, but not when it was "
             "played again"
         )
 
-    def is_same(rest: tuple[RaftAction, ...]) -> bool:
-        nonlocal shortest
-        played = player.play(rest, partial(deadline.check, cost), is_known=is_known)
-        if not _is_same(played.finding, first):
-            return False
-        shortest = played
-        return True
+    def without(longer: _ViolatingRun, places: Collection[int]) -> _ViolatingRun | None:
+        rest = omitting(longer.run, places)
+        found = player.play(rest, partial(deadline.check, cost), is_known=is_known).finding
+        return _ViolatingRun(rest, found, is_known) if found and _is_same(found, first) else None
 
-    try:
-        with deadline.phase("shortening the run"):
-            shortened(tuple(run), is_same)
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
-    before = shortest.run.moments
+    whole = _ViolatingRun(tuple(run), first, is_known)
+    shortest = shorten(
+        whole, without, by_halves, length=lambda each: len(each.run), deadline=deadline
+    )
+    before = shortest.finding.run.moments
     with deadline.finishing(REPLAY_GRACE):
         again = player.again([moment.action for moment in before], deadline.check)
     if again.finding is None or not _is_same(again.finding, first):
@@ -368,23 +363,3 @@ def _escalations(
             with deadline.finishing(REPLAY_GRACE):
                 learner.confirm(run, deadline.check)
             yield Finding(run, first_rule_violation(run, checker))
-
-
-def shortened(run: tuple[T, ...], is_same: Callable[[tuple[T, ...]], bool]) -> tuple[T, ...]:
-    """``run`` without the actions that are not needed for ``is_same`` to hold.
-
-    Long pieces are left out first, then shorter ones, down to single actions.
-    """
-    size = len(run) // 2
-    while size:
-        start, before = 0, len(run)
-        while start < len(run):
-            rest = run[:start] + run[start + size :]
-            if is_same(rest):
-                run = rest
-            else:
-                start += size
-        if size == 1 and len(run) < before:
-            continue
-        size //= 2
-    return run

@@ -14,11 +14,11 @@ from itertools import permutations, product
 from random import Random
 
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.shortening import by_halves, omitting, shorten
 from model_check.oracle.adapter.observed import EVENT_TYPES
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.play.campaign import shortened
 from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.play.player import Player
 from model_check.oracle.schedules.interpreter import play_on, play_once
@@ -126,21 +126,20 @@ def _confirmed(
 ) -> Finding:
     name, is_damaged = found.violation.property, found.is_failure
 
-    def is_same(rest: TextSchedule) -> bool:
-        nonlocal schedule, is_damaged
+    def without(longer: TextSchedule, places: Collection[int]) -> TextSchedule | None:
+        nonlocal is_damaged
         if is_damaged:  # after a failed step, the process must not be used again
-            return False
+            return None
+        rest = replace(longer, lines=[*omitting(longer.lines, places)])
         for each in play_on(player, setup, rest, deadline.check).replay.findings:
             is_damaged = each.is_failure
             if each.violation.property == name:
-                schedule = rest
-                return True
-        return False
+                return rest
+        return None
 
-    try:
-        shortened((*schedule.lines,), lambda lines: is_same(replace(schedule, lines=[*lines])))
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
+    schedule = shorten(
+        schedule, without, by_halves, length=lambda each: len(each.lines), deadline=deadline
+    )
     with deadline.finishing():
         again = next(iter(play_once(setup, schedule).replay.findings), None)
     if again is None or again.violation.property != name:

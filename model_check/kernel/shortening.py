@@ -1,0 +1,107 @@
+"""Shortening a run with a violation: actions are left out as long as the violation remains.
+
+This is delta debugging (A. Zeller and R. Hildebrandt, "Simplifying and Isolating Failure-Inducing
+Input", 2002). The caller says how a run is taken without some of its actions, and in which order
+actions are left out. For example, if the violation needs a 3 and a 7:
+
+>>> def without(run, places):
+...     rest = omitting(run, places)
+...     return rest if {3, 7} <= set(rest) else None
+>>> shorten(tuple(range(10)), without, by_halves, length=len)
+(3, 7)
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+from typing import Generic, TypeVar
+
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.node import T
+
+R = TypeVar("R")
+"""A run, in whatever form its owner keeps it."""
+
+
+class Shortening(Generic[R]):
+    """A run that is being shortened, as an order of removal sees it; see `shorten`."""
+
+    def __init__(
+        self,
+        run: R,
+        without: Callable[[R, Collection[int]], R | None],
+        length: Callable[[R], int],
+        deadline: Deadline,
+    ) -> None:
+        self.shortest = run
+        """It has the violation at all times, so shortening may be interrupted."""
+        self._without, self._length, self._deadline = without, length, deadline
+
+    @property
+    def length(self) -> int:
+        """The number of actions of `shortest`."""
+        return self._length(self.shortest)
+
+    def leave_out(self, places: Collection[int]) -> bool:
+        """Leave out the actions at ``places`` if the violation remains. Returns whether it does."""
+        self._deadline.check()
+        return self.accept(self._without(self.shortest, places))
+
+    def accept(self, run: R | None) -> bool:
+        """Go on with ``run``, which has the violation, unless it is None. Returns which."""
+        if run is not None:
+            self.shortest = run
+        return run is not None
+
+
+def shorten(
+    run: R,
+    without: Callable[[R, Collection[int]], R | None],
+    order: Callable[[Shortening[R]], None],
+    *,
+    length: Callable[[R], int],
+    deadline: Deadline | None = None,
+) -> R:
+    """``run`` without the actions that ``order`` finds it does not need.
+
+    ``without(run, places)`` takes a run without the actions at these places, counted from 0. It
+    returns the new run if that has the same violation, which may come sooner, and otherwise None.
+    At the deadline, or on an interrupt, the run is returned as it is then.
+    """
+    deadline = deadline or Deadline()
+    shortening = Shortening(run, without, length, deadline)
+    try:
+        with deadline.phase("shortening the run"):
+            order(shortening)
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)
+    return shortening.shortest
+
+
+def omitting(actions: Iterable[T], places: Collection[int]) -> tuple[T, ...]:
+    """``actions`` without those at ``places``."""
+    return tuple(action for place, action in enumerate(actions) if place not in places)
+
+
+def one_by_one(shortening: Shortening[R]) -> None:
+    """Single actions, the last first, until each is needed: for runs that are short already.
+
+    The result is *1-minimal*, but not necessarily a shortest run.
+    """
+    while any(shortening.leave_out((place,)) for place in reversed(range(shortening.length))):
+        pass
+
+
+def by_halves(shortening: Shortening[R]) -> None:
+    """Halves, then quarters, and so on, the first first: for long runs that are costly to take.
+
+    Single actions are left out until each is needed. A run of one action stays as it is.
+    """
+    size = shortening.length // 2
+    while size:
+        start, before = 0, shortening.length
+        while start < shortening.length:
+            if not shortening.leave_out(range(start, start + size)):
+                start += size
+        if size > 1 or shortening.length == before:
+            size //= 2

@@ -1,0 +1,70 @@
+"""Shortening keeps the violation, in every order of removal and whenever it is stopped."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from model_check.kernel.deadline import INTERRUPT, Deadline
+from model_check.kernel.shortening import by_halves, omitting, one_by_one, shorten
+from tests.support.deadlines import out_of_time_when
+
+ORDERS = pytest.mark.parametrize("order", [one_by_one, by_halves])
+
+
+def keeping(is_violating):
+    def without(run, places):
+        rest = omitting(run, places)
+        return rest if is_violating(rest) else None
+
+    return without
+
+
+@ORDERS
+@given(run=st.lists(st.integers(0, 9), min_size=2, max_size=14).map(tuple))
+def test_each_remaining_action_is_needed(order, run):
+    """Leaving out one action can make another one superfluous that was needed before."""
+
+    def is_violating(rest):
+        return sum(rest) % 5 == sum(run) % 5
+
+    shortest = shorten(run, keeping(is_violating), order, length=len)
+    remaining = iter(run)
+    assert all(action in remaining for action in shortest), "the order of actions is kept"
+    assert is_violating(shortest)
+    assert not any(is_violating(omitting(shortest, [place])) for place in range(len(shortest)))
+
+
+@pytest.mark.parametrize(
+    ("order", "tried"),
+    [
+        (one_by_one, ["abc", "abd", "acd", "bcd"]),
+        (by_halves, ["cd", "ab", "bcd", "acd", "abd", "abc"]),
+    ],
+)
+def test_the_order_of_removal(order, tried):
+    seen = []
+    shorten("abcd", keeping(lambda rest: seen.append("".join(rest))), order, length=len)
+    assert seen == tried
+
+
+@ORDERS
+def test_an_interrupt_keeps_what_was_achieved(order):
+    accepted, deadline = [], Deadline()
+
+    def without(run, places):
+        if accepted:
+            raise KeyboardInterrupt
+        accepted.append(omitting(run, places))
+        return accepted[0]
+
+    assert shorten(tuple("abcd"), without, order, length=len, deadline=deadline) == accepted[0]
+    assert deadline.ended == INTERRUPT
+
+
+@ORDERS
+def test_nothing_is_tried_after_the_deadline(order):
+    deadline = out_of_time_when("shortening")
+    assert shorten("abcd", omitting, order, length=len, deadline=deadline) == "abcd"
+    assert deadline.ended == "the budget of 1 seconds, while shortening the run"
