@@ -60,7 +60,6 @@ def setup(app: Sphinx) -> dict[str, bool]:
     app.add_post_transform(transforms.FindingDiagrams)
     app.add_directive("scenarios", transforms.ScenarioList)
     app.add_directive("run", transforms.RunFigure)
-    app.add_directive("schemas", transforms.SchemaList)
     app.add_lexer("mermaid", TextLexer)
     app.connect("build-finished", _finish)
     return {"parallel_read_safe": True}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -125,15 +124,3 @@ class ScenarioList(SphinxDirective):
         """The list."""
         link = "- [{0.title}](site:explorer/index.html?open={0.id})"
         return self.parse_text_to_nodes("\n".join(map(link.format, SCENARIOS.values())))
-
-
-class SchemaList(SphinxDirective):
-    """``{schemas}``: a link to each JSON schema, with its title."""
-
-    def run(self) -> list[nodes.Node]:
-        """The table."""
-        root, rows = Path(self.env.srcdir), ["| schema | of |", "|---|---|"]
-        for path in sorted(root.glob("spec/formats/schemas/*.json")):
-            title = json.loads(path.read_text("utf-8"))["title"]
-            rows.append(f"| [`{path.name}`](site:source/{path.relative_to(root)}.html) | {title} |")
-        return self.parse_text_to_nodes("\n".join(rows))

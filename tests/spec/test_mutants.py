@@ -25,7 +25,6 @@ from spec import formats
 from spec.properties import FIGURE_3, PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.interrupts import interrupting
-from tests.support.paths import ROOT
 
 BY_GROUP = {
     "acknowledgement": "entries-not-stored",
@@ -134,14 +133,6 @@ def test_each_rule_of_snapshots_reads_and_membership_is_the_first_that_some_bug_
     groups = "snapshot", "read", "membership"
     rules = (each for each in RULES_BY_ID.values() if each.group in groups)
     assert [each.id for each in rules if not catalogue.breaking(each)] == []
-
-
-OF_FEATURES = [name for name, each in MUTANTS.items() if each.bounds.needed_features]
-
-
-def test_the_docs_name_every_mutant_of_a_feature() -> None:
-    page = "".join(each.read_text("utf-8") for each in ROOT.glob("docs/reference/bugs.md"))
-    assert [name for name in OF_FEATURES if f"`{name}`" not in page] == []
 
 
 def test_the_core_is_restored_after_a_step() -> None:

@@ -1,50 +1,22 @@
-"""The bugs of membership changes: their page, their tests for pytest, and the fix of 2015."""
+"""The bugs of membership changes: their tests for pytest, and the fix of 2015."""
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 import pytest
 
-from model_check.pages.pages import kept_page
 from model_check.present.pytest_file import as_pytest
 from model_check.raft.check import Setup
 from model_check.raft.monitored import core_steps
-from model_check.raft.mutants import MUTANTS, Mutant
-from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.fixed import FIXED_RUNS
 from model_check.raft.runs.kept import run_of_mutant
 from raft_ref import ChangeRefused, election, role_name
 from raft_ref.members import members
 from spec.monitor.run import rule_violations
-from tests.support.paths import ROOT
 
-PAGE = ROOT / "docs/reference/bugs.md"
 OF_2015 = "change-before-own-term-commit"
-BUGS = [each for each in MUTANTS.values() if each.expected and each.bounds.membership != "none"]
-
-
-def row(bug: Mutant) -> str:
-    """The line of a bug in the tables of the page."""
-    kept, bounds = kept_page(bug), bug.bounds
-    assert kept.run is not None
-    assert kept.run.violation is not None
-    cells = (
-        f"`{bug.id}`",
-        f"{bounds.membership}, on {bounds.effective}",
-        str(bug.breaks),
-        kept.run.violation.property,
-        f"{'' if kept.is_shortest else '≤ '}{len(kept.run.moments)}",
-        "; ".join(each for each in bug.seen_in if not each.startswith("no report")),
-    )
-    return f"| {' | '.join(cells)} |"
-
-
-def test_the_page_agrees_with_the_kept_runs() -> None:
-    page = PAGE.read_text("utf-8")
-    assert [line for line in map(row, BUGS) if line not in page] == []
-    assert {*re.findall(r"`(\w+(?:-\w+){2,})`", page)} <= ALL_MUTANTS.keys()
 
 
 def test_with_the_fix_both_changes_are_made_and_the_old_leader_is_not_elected() -> None:

@@ -1,9 +1,10 @@
-"""The reference pages list what there is: every command, option, rule, property and milestone."""
+"""The reference pages list what there is: every command, option and extra."""
 
 from __future__ import annotations
 
 import re
 import shlex
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,13 +12,8 @@ import click
 import pytest
 
 from model_check.cli.main import cli
-from model_check.raft.mutants import MUTANTS
-from model_check.rules.necessity import NECESSITY
 from raft_ref.cluster.io.settings import read_settings
-from spec.milestones import DESCRIPTIONS
-from spec.properties import PROPERTY_NAMES
-from spec.rule_forms import Rule
-from spec.rules import FEATURE_RULES, RULES, SAFETY_RULES
+from spec.rules import FEATURE_RULES, RULES
 from tests.support.markdown import CURRENT, FENCED, README, name_of
 from tests.support.paths import ROOT
 
@@ -89,36 +85,6 @@ def test_every_option_of_check_is_listed() -> None:
     assert [each for each in names if not any(f"`{name}" in text for name in each)] == []
 
 
-def row_of(rule: Rule) -> str:
-    known = NECESSITY[rule.id]
-    if known.breaks is None:
-        return f"| {rule.id} | {rule.statement} | nothing breaks |"
-    at_most = "≤ " if known.searches[0].reduced else ""
-    steps = f"{known.steps} step{'s' * (known.steps != 1)}"
-    return f"| {rule.id} | {rule.statement} | {known.breaks} breaks in {at_most}{steps} |"
-
-
-def test_every_rule_is_listed_with_what_it_is_needed_for() -> None:
-    listed = re.findall(r"^\| [A-Z]+-[A-Z-]+ \| .* breaks.* \|$", text_of("rules"), re.MULTILINE)
-    assert listed == [row_of(rule) for rule in SAFETY_RULES]
-
-
-def test_every_rule_of_a_feature_is_listed() -> None:
-    for rule in (each for each in FEATURE_RULES if each.serves_liveness):
-        features = "` and `".join("` or `".join(sorted(each)) for each in rule.features)
-        assert f"| {rule.id} | {rule.statement} | `{features}` |" in text_of("rules")
-
-
-def test_every_property_is_listed() -> None:
-    listed = re.findall(r"^\| ([A-Z]\w+) \| .* \(§.*\)\. \|$", text_of("rules"), re.MULTILINE)
-    assert listed == list(PROPERTY_NAMES)
-
-
-def test_every_milestone_is_listed() -> None:
-    _, _, table = text_of("reports").partition("\n## Milestones\n")
-    assert dict(re.findall(r"^\| `(\w+)` \| (.*) \|$", table, re.MULTILINE)) == DESCRIPTIONS
-
-
 def test_the_example_of_a_cluster_configuration_is_valid(tmp_path: Path) -> None:
     ((_, _, example),) = FENCED.findall(text_of("cluster-configuration"))
     path = tmp_path / "settings.toml"
@@ -126,10 +92,16 @@ def test_the_example_of_a_cluster_configuration_is_valid(tmp_path: Path) -> None
     assert read_settings(path).cluster == "5f3c8a0e"
 
 
-def test_the_rules_and_bugs_are_counted_right() -> None:
-    bugs = sum(each.kind == "bug" for each in MUTANTS.values())
-    assert f"{len(RULES)} rules" in README.read_text("utf-8")
-    catalogue = " ".join(
-        (ROOT / "docs/explanation/checking-the-checker.md").read_text("utf-8").split()
-    )
-    assert f"of {len(MUTANTS)} mutants, {bugs} are killed" in catalogue
+def test_every_extra_is_listed() -> None:
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+    _, _, table = text_of("commands").partition("\n## Optional packages\n")
+    listed = set(re.findall(r"^\| `(\w+)` \|", table, re.MULTILINE))
+    deprecated = set(re.findall(r"the extra `(\w+)` \| ", text_of("compatibility")))
+    assert listed == project["optional-dependencies"].keys() - deprecated
+
+
+def test_the_readme_counts_the_rules_and_findings() -> None:
+    readme = " ".join(README.read_text("utf-8").split())
+    assert f"{len(RULES)} rules" in readme
+    assert f"Another {len(FEATURE_RULES)} " in readme
+    assert f"{len([*ROOT.glob('tests/peers/findings/*.md')])} bugs" in readme

@@ -12,14 +12,16 @@ from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutants import MUTANTS
-from tests.spec.test_mutants_pairs import BUGS, ROWS, extensions_of
+from tests.spec.test_mutants_pairs import BUGS, extensions_of
+from tests.support.recorded_searches import PAIRS
 
 CHECK = shlex.split("check --rules --eager --values 1 --workers 1 --json -")
 
 
-@pytest.mark.parametrize("name", ROWS)
+@pytest.mark.parametrize("name", PAIRS)
 def test_the_core_holds_where_the_bugs_show(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    pair, options, states, milestones, bugs = ROWS[name]
+    pair, line, states, milestones, bugs = PAIRS[name]
+    options = shlex.split(line)
     assert run([*CHECK, "--forget", *options]) == 0
     report = json.loads(capsys.readouterr().out)
     assert extensions_of(report["bounds"]) == (("leases",) if pair == ("reads", "leases") else pair)

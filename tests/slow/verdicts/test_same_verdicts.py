@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -17,7 +16,7 @@ from model_check.raft.runs.kept import kept_actions
 from model_check.raft.system import RaftSystem
 from tests.kernel.test_same_verdicts import EXPLICIT, compare_worlds
 from tests.support.caught_within import caught_within, script_of
-from tests.support.paths import ROOT
+from tests.support.recorded_searches import SEARCHES
 from tests.support.same_verdicts import SendingOnly, assert_same_verdict
 
 FULL = Means(workers=1)
@@ -66,8 +65,5 @@ def test_mutants(name: str, network: NetworkName, loss: bool) -> None:
 
 
 def test_the_widest_explorations_catch_the_bugs_that_the_docs_say() -> None:
-    page = (ROOT / "docs/reference/measurements.md").read_text("utf-8")
-    rows = re.findall(r"^\| `raft-ref check (.+)` .* (\d+) bugs \|$", page, re.MULTILINE)
-    assert rows
-    for options, bugs in rows:
-        assert len(caught_within(options.split())) >= int(bugs), options
+    for search in SEARCHES["widest"]:
+        assert len(caught_within(search.options.split())) >= search.bugs, search.options

@@ -1,0 +1,36 @@
+"""The generated tables of the documentation are current."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.support.markdown import DOCS, name_of
+from tests.support.write_tables import GENERATED, TABLES, markdown, regenerated
+
+
+def tables_in(page: Path) -> list[str]:
+    return [each[2] for each in GENERATED.finditer(page.read_text("utf-8"))]
+
+
+@pytest.mark.parametrize("page", list(filter(tables_in, DOCS)), ids=name_of)
+def test_the_tables_of_a_page_are_current(page: Path) -> None:
+    text = page.read_text("utf-8")
+    assert text == regenerated(text), "run python -m tests.support.write_tables"
+
+
+def test_each_table_is_on_one_page() -> None:
+    assert sorted(name for page in DOCS for name in tables_in(page)) == sorted(TABLES)
+
+
+def test_a_stale_table_is_replaced_and_the_text_around_it_stays() -> None:
+    page = "before\n<!-- generated: milestones -->\n{}<!-- end -->\nafter\n"
+    current = page.format(f"\n{markdown(TABLES['milestones']())}\n")
+    assert "| `election` | a candidate became leader |" in current
+    assert regenerated(page.format("| stale |\n")) == regenerated(page.format("")) == current
+
+
+def test_a_cell_cannot_break_its_table() -> None:
+    table = markdown(iter([("a", "b"), ("x | y\nz", 1000)]))
+    assert table == "| a | b |\n|---|---|\n| x \\| y z | 1,000 |\n"

@@ -1,0 +1,237 @@
+"""Generates the tables of the documentation that repeat what code or a data file declares.
+
+A page asks for one with the lines ``<!-- generated: NAME -->`` and ``<!-- end -->``.
+``python -m tests.support.write_tables`` writes the table between them.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from itertools import chain
+from typing import TypeAlias
+
+from model_check.raft.runs.known import recorded_runs
+
+from model_check.ladder.rungs import RUNGS
+from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
+from model_check.liveness.step_bugs import STEP_BUGS
+from model_check.oracle.vectors.bugs import bugs_within
+from model_check.pages.pages import kept_page
+from model_check.raft.bounds import Bounds
+from model_check.raft.mutants import MUTANTS, Mutant
+from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.mutants.mutant import NO_REPORT
+from model_check.rules.necessity import NECESSITY
+from spec.milestones import DESCRIPTIONS
+from spec.properties import ALL_PROPERTIES
+from spec.rule_forms import Rule
+from spec.rules import FEATURE_RULES, SAFETY_RULES
+from tests.support.markdown import DOCS
+from tests.support.paths import ROOT
+from tests.support.recorded_searches import PAIRS, SEARCHES
+
+Rows: TypeAlias = Iterator[Sequence[object]]
+"""The headings of a table, and then its rows."""
+
+GENERATED = re.compile(r"^(<!-- generated: (.+?) -->\n).*?^(<!-- end -->)$", re.M | re.DOTALL)
+BUGS = [each for each in MUTANTS.values() if each.kind == "bug"]
+
+
+def _code(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def properties() -> Rows:
+    yield "property", "statement"
+    for each in ALL_PROPERTIES:
+        yield each.name, each.statement.partition("\n\n")[0]
+
+
+def _kind_of_rule(rule: Rule) -> str:
+    if not rule.features:
+        return "every server"
+    return "reads" if rule.group == "read" else rule.group
+
+
+def safety_rules(kind: str) -> Rows:
+    yield "rule", "statement", "without it"
+    for rule in (each for each in SAFETY_RULES if _kind_of_rule(each) == kind):
+        known = NECESSITY[rule.id]
+        if known.breaks is None:
+            yield rule.id, rule.statement, "nothing breaks"
+        else:
+            steps = (
+                f"{'≤ ' * known.searches[0].reduced}{known.steps} step{'s' * (known.steps != 1)}"
+            )
+            yield rule.id, rule.statement, f"{known.breaks} breaks in {steps}"
+
+
+def liveness_rules() -> Rows:
+    yield "rule", "statement", "features"
+    for rule in (each for each in FEATURE_RULES if each.serves_liveness):
+        features = "` and `".join("` or `".join(sorted(each)) for each in rule.features)
+        yield rule.id, rule.statement, f"`{features}`"
+
+
+def milestones() -> Rows:
+    yield "name", "reached when"
+    yield from ((f"`{name}`", text) for name, text in DESCRIPTIONS.items())
+
+
+def schemas() -> Rows:
+    yield "schema", "of"
+    for path in sorted(ROOT.glob("spec/formats/schemas/*.json")):
+        name, link = path.name.partition(".")[0], path.relative_to(ROOT).as_posix()
+        yield f"[`{name}`](../../{link})", json.loads(path.read_text("utf-8"))["title"]
+
+
+def rungs() -> Rows:
+    """Without the guided runs and the rungs of single features and pairs, which are all alike."""
+    yield "rung", "looks for", "`check`", "`conform`"
+    depths = [{each.name: each.depth for each in RUNGS[kind]} for kind in ("core", "adapter")]
+    for name, rung in {each.name: each for each in chain(*RUNGS.values())}.items():
+        if not name.startswith(("random-", "with-")):
+            yield f"`{name}`", rung.looks_for, *(each.get(name, "") for each in depths)
+
+
+def bug_counts() -> Rows:
+    yield "count", "of", "used by"
+    yield len(MUTANTS), "mutants: bugs, controls, and equivalents of the core", "`raft-ref mutants`"
+    yield len(BUGS), "bugs", "the line `detection` of a [ladder](ladder.md#of-known-bugs)"
+    yield (
+        len(recorded_runs()),
+        "bugs that need no asynchronous disk",
+        "the known runs of `conform`; [what to log](what-to-log.md)",
+    )
+    yield (
+        sum(each.bounds.membership == "none" for each in BUGS),
+        "bugs that need no membership changes",
+        "`detection` at most, if the members are fixed",
+    )
+    yield (
+        len(known_bugs(())),
+        "bugs that need no snapshots, reads or membership changes",
+        "[the widest searches](measurements.md#the-widest-searches)",
+    )
+    yield (
+        len(bugs_within(Bounds())),
+        "bugs that need none of these, and no asynchronous disk",
+        "the default [test vectors](../how-to/use-test-vectors.md)",
+    )
+
+
+def _topic(bug: Mutant) -> str:
+    if bug.bounds.membership != "none":
+        return "membership"
+    if bug.bounds.reads != "none":
+        return "reads"
+    if bug.bounds.snapshots:
+        return "snapshots"
+    return "disks" if bug.is_of_disk else "Figure 2"
+
+
+def _seen_in(mutant: Mutant) -> str:
+    return "; ".join(each for each in mutant.seen_in if each != NO_REPORT)
+
+
+def bugs(topic: str) -> Rows:
+    has_variants = topic == "membership"
+    yield "mutant", *["protocol"] * has_variants, "breaks", "violates", "actions", "seen in"
+    for bug in (each for each in BUGS if _topic(each) == topic):
+        kept = kept_page(bug)
+        assert kept.run is not None
+        assert kept.run.violation is not None
+        yield (
+            f"`{bug.id}`",
+            *[f"{bug.bounds.membership}, on {bug.bounds.effective}"] * has_variants,
+            bug.breaks,
+            kept.run.violation.property,
+            f"{'' if kept.is_shortest else '≤ '}{len(kept.run.moments)}",
+            _seen_in(bug),
+        )
+
+
+def controls() -> Rows:
+    yield "mutant", "change", "violates"
+    for each in MUTANTS.values():
+        if each.kind != "bug":
+            name = f"`{each.id}`{' (equivalent)' * (each.kind == 'equivalent')}"
+            yield name, each.title, ", ".join(each.expected)
+
+
+def liveness_bugs() -> Rows:
+    yield "mutant", "failure", "shows the need for"
+    rules = {bug.id: rule for rule, bug in NEEDED_FOR_LIVENESS.items()}
+    yield from (
+        (f"`{name}`", it.expected, rules.get(name, "")) for name, it in LIVENESS_BUGS.items()
+    )
+
+
+def step_bugs() -> Rows:
+    yield "mutant", "breaks"
+    yield from ((f"`{name}`", each.breaks) for name, each in STEP_BUGS.items())
+
+
+def pairs() -> Rows:
+    yield "pair", "options", "states", "milestones reached", "bugs that need both"
+    for name, row in PAIRS.items():
+        yield name, f"`{row.options}`", row.states, _code(row.milestones), _code(row.bugs)
+
+
+def searches(table: str) -> Rows:
+    """With those columns for which some search has a figure."""
+    headings = {name: name for name in ("states", "transitions", "depth", "stored")}
+    headings |= {"unreduced": "stored without `--reduce`", "gib": "GiB", "bugs": "bugs caught"}
+    rows = SEARCHES[table]
+    fields = [name for name in headings if any(getattr(row, name) for row in rows)]
+    yield "options of `raft-ref check`", *(headings[name] for name in fields)
+    for row in rows:
+        yield f"`{row.options}`", *(getattr(row, name) or "" for name in fields)
+
+
+TABLES: Mapping[str, Callable[[], Rows]] = {
+    "properties": properties,
+    **{f"rules of {it}": partial(safety_rules, it) for it in map(_kind_of_rule, SAFETY_RULES)},
+    "rules of liveness": liveness_rules,
+    "milestones": milestones,
+    "schemas": schemas,
+    "rungs": rungs,
+    "counts of bugs": bug_counts,
+    **{f"bugs of {topic}": partial(bugs, topic) for topic in map(_topic, BUGS)},
+    "controls": controls,
+    "bugs of liveness": liveness_bugs,
+    "bugs of liveness in one step": step_bugs,
+    "pairs": pairs,
+    **{f"searches, {table}": partial(searches, table) for table in SEARCHES},
+}
+
+
+def _cell(value: object) -> str:
+    text = f"{value:,}" if isinstance(value, int) else str(value)
+    return " ".join(text.split()).replace("|", r"\|")
+
+
+def markdown(rows: Rows) -> str:
+    """A table."""
+    headings, *body = (f"| {' | '.join(map(_cell, row))} |\n" for row in rows)
+    return "".join((headings, "|---" * (headings.count("|") - 1), "|\n", *body))
+
+
+def regenerated(text: str) -> str:
+    """The text of a page with its tables as they are now."""
+    return GENERATED.sub(lambda it: f"{it[1]}\n{markdown(TABLES[it[2]]())}\n{it[3]}", text)
+
+
+def main() -> None:
+    """Write the pages whose tables have changed."""
+    for page in DOCS:
+        old = page.read_text("utf-8")
+        if (new := regenerated(old)) != old:
+            page.write_text(new, "utf-8")
+
+
+if __name__ == "__main__":
+    main()
