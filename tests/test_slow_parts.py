@@ -39,7 +39,7 @@ def test_every_module_is_a_source_of_some_part():
 
 def test_every_package_with_a_mutation_score_is_in_one_part():
     commands = (command for part in PARTS.values() for command in part.commands)
-    named = [each.split()[3:] for each in commands if each.startswith("python -m tests.mutation ")]
+    named = [each.split()[3:] for each in commands if "tests.mutation.recorded " in each]
     assert sorted(name for names in named for name in names) == sorted(PACKAGES)
 
 

@@ -21,10 +21,6 @@ from tests.mutation.operators import altered, weakened, with_quantifiers
 from tests.mutation.packages import files_of
 from tests.support.paths import ROOT
 
-SEED = 30
-SAMPLE_SIZE = 22
-"""Faults for each package. Half of them weaken a check."""
-
 
 class Change(msgspec.Struct, frozen=True, omit_defaults=True):
     """Names a fault by its content, so that the name survives edits elsewhere in the file."""
@@ -60,19 +56,16 @@ class Fault:
         return with_quantifiers("".join(lines))
 
 
-def sample(package: str, seed: int = SEED) -> list[Fault]:
-    """`SAMPLE_SIZE` faults of a package, those that weaken a check first.
-
-    They are the faults with the smallest hashes. So an edit replaces few faults of the sample.
-    """
+def sample(package: str, seed: int, size: int) -> list[Fault]:
+    """The ``size`` faults of a package with the smallest hashes; the first half weaken a check."""
 
     def rank(fault: Fault) -> bytes:
         return hashlib.sha256(msgspec.json.encode((seed, fault.change))).digest()
 
     sources = {file: (ROOT / file).read_text("utf-8") for file in files_of(package)}
     ranked = sorted((each for item in sources.items() for each in faults_in(*item)), key=rank)
-    weakening = [fault for fault in ranked if fault.weakens][: SAMPLE_SIZE // 2]
-    return [*weakening, *(fault for fault in ranked if not fault.weakens)][:SAMPLE_SIZE]
+    weakening = [fault for fault in ranked if fault.weakens][: size // 2]
+    return [*weakening, *(fault for fault in ranked if not fault.weakens)][:size]
 
 
 def faults_in(

@@ -10,7 +10,7 @@ _FINDINGS = ("confirm", "finding", "result")
 _CONFIRMING = ("escalation", "potential_violations", "replay", "witness")
 _LIVENESS_RESULTS = ("known", "mutants", "step_bugs", "table", "report", "text")
 
-_OWNERS: dict[str, str | None] = {
+OWNERS: dict[str, str | None] = {
     "model_check/kernel": "kernel",
     "model_check/kernel/engine": "engine",
     "model_check/raft": "system",
@@ -54,7 +54,11 @@ _OWNERS: dict[str, str | None] = {
 }
 """A file belongs to the package of the longest of these paths that contains it."""
 
-PACKAGES = tuple(dict.fromkeys(name for name in _OWNERS.values() if name is not None))
+PACKAGES = tuple(dict.fromkeys(name for name in OWNERS.values() if name is not None))
+
+SOURCE_FOLDERS = ("model_check", "raft_ref", "spec")
+OTHER_TIERS = ("tests/integration/", "tests/slow/")
+"""The tests that the README's command does not run. They kill no fault."""
 
 COMPILED = ("model_check/kernel/engine/", "model_check/kernel/graphs/")
 """The directories with functions that numba compiles."""
@@ -62,11 +66,11 @@ COMPILED = ("model_check/kernel/engine/", "model_check/kernel/graphs/")
 
 def files_of(package: str) -> list[str]:
     """The source files of a package, relative to the root of the project."""
-    tops = {path.split("/")[0] for path in _OWNERS}
-    files = (path.relative_to(ROOT) for top in tops for path in (ROOT / top).rglob("*.py"))
+    paths = (path for folder in SOURCE_FOLDERS for path in (ROOT / folder).rglob("*.py"))
+    files = (path.relative_to(ROOT) for path in paths)
     return sorted(path.as_posix() for path in files if _package_of(path) == package)
 
 
 def _package_of(file: Path) -> str | None:
     enclosing = (path.as_posix() for path in (file, *file.parents))
-    return next((_OWNERS[path] for path in enclosing if path in _OWNERS), None)
+    return next((OWNERS[path] for path in enclosing if path in OWNERS), None)

@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
-import time
 from collections.abc import Generator, Iterator
 from pathlib import Path
 
@@ -16,6 +16,8 @@ import pytest
 
 CHOSEN = "chosen.json"
 """The ids of the tests to run, or the beginnings of ids, in order."""
+IGNORED = "ignored.json"
+"""The ids of tests that are not run, even if they are chosen."""
 STARTED = "started.txt"
 """The ids of the tests that have started, one on each line."""
 COVERAGE = "coverage"
@@ -42,6 +44,10 @@ def is_named_by(test: str, name: str) -> bool:
     return test == name or test.startswith((f"{name}::", f"{name}["))
 
 
+def _processor_seconds() -> float:
+    return sum(os.times()[:4])
+
+
 class _Selection:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
@@ -54,7 +60,9 @@ class _Selection:
             return iter([name]) if name in by_id else (i for i in by_id if is_named_by(i, name))
 
         chosen = json.loads((self._directory / CHOSEN).read_text("utf-8"))
-        items[:] = {test: by_id[test] for name in chosen for test in named(name)}.values()
+        ignored = json.loads((self._directory / IGNORED).read_text("utf-8"))
+        tests = (test for name in chosen for test in named(name) if test not in ignored)
+        items[:] = {test: by_id[test] for test in tests}.values()
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if report.failed:  # the fault breaks an import
@@ -83,14 +91,14 @@ class _Measurement:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
         self._coverage.switch_context(item.nodeid)
-        started = time.monotonic()
+        started = _processor_seconds()
         signal.setitimer(signal.ITIMER_VIRTUAL, MEASURED_SECONDS)
         try:
             return (yield)
         finally:
             signal.setitimer(signal.ITIMER_VIRTUAL, 0)
             with self._durations.open("a", encoding="utf-8") as file:
-                print(json.dumps([item.nodeid, time.monotonic() - started]), file=file)
+                print(json.dumps([item.nodeid, _processor_seconds() - started]), file=file)
 
     def pytest_unconfigure(self) -> None:
         self._coverage.stop()

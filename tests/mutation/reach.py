@@ -1,111 +1,158 @@
-"""Which tests execute a line, and in which order they are best tried."""
+"""Which tests execute a line, and in which order they are best tried.
+
+To measure that takes longer than to run all tests. So a measurement keeps the source that it was
+made on, and still serves after code and tests have moved. Only new files of tests are added.
+"""
 
 from __future__ import annotations
 
 import json
+import shutil
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 from math import sqrt
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from tempfile import TemporaryDirectory
 
 import coverage
+from msgspec.structs import replace
 
 from tests.mutation import plugin
-from tests.mutation.faults import Fault
+from tests.mutation.faults import Change, one_line
+from tests.mutation.packages import SOURCE_FOLDERS
+from tests.mutation.places import Project
 from tests.mutation.workspace import CannotMeasure, Workspace
 
-MEASURED = (
-    "kernel",
-    "spec",
-    "oracle",
-    "ladder",
-    "liveness",
-    "rules",
-    "core",
-    "cli",
-    "compatibility",
-)
-"""The directories of ``tests/`` that test something that judges."""
+NOT_MEASURED = ("tests/cluster/", "tests/explorer/", "tests/mutation/", "tests/detection/")
+"""Tests of other things than the code that judges. The last two read the source as text."""
 FILE_SECONDS = 0.4
 """An estimate of the time to collect the tests of a file."""
+_FILES = "files.json"
 
 
-class Reach:
-    """The lines that each test executes, and the seconds that it takes under measurement."""
+class _Measurement:
+    """What `measure` has written into one directory, with the present ids of the tests."""
 
-    def __init__(self, directory: Path) -> None:
-        """Read what `measure` has written into ``directory``."""
+    def __init__(self, directory: Path, now: Project) -> None:
+        self._then, self._now = Project(directory), cache(now.test)
         self._data = coverage.CoverageData(directory / plugin.COVERAGE)
         self._data.read()
         lines = (directory / plugin.DURATIONS).read_text("utf-8").splitlines()
-        self._seconds: dict[str, float] = dict(map(json.loads, lines))
+        timed = ((self._now(test), seconds) for test, seconds in map(json.loads, lines))
+        self.seconds: dict[str, float] = {test: seconds for test, seconds in timed if test}
+        self.files = {*json.loads((directory / _FILES).read_bytes()), *map(_file, self.seconds)}
 
-    def batches(self, fault: Fault, seconds: float) -> Iterator[list[str]]:
-        """Tests that may kill ``fault``, for ``seconds`` in all. The batches grow longer."""
+    def around(self, change: Change) -> tuple[set[str], list[set[str]]]:
+        """The tests that execute the changed code, and those of each line of its file.
+
+        If the code is newer than this measurement, its function takes its place.
+        """
+        place = self._then.place_of(change) or self._then.place_of(replace(change, before=""))
+        if place is None:
+            return set(), []
+        paths = (each for each in self._data.measured_files() if each.endswith(f"/{place.file}"))
+        by_line = {
+            line: {now for test in tests if test and (now := self._now(test)) in self.seconds}
+            for path in paths
+            for line, tests in self._data.contexts_by_lineno(path).items()
+        }
+        text = self._then.sources[place.file].splitlines()
+        changed = [n for n in place.lines if (t := one_line(text[n - 1])) and t in change.before]
+        reaching = (set().union(*(by_line.get(n, ()) for n in ns)) for ns in (changed, place.lines))
+        return next(filter(None, reaching), set()), list(by_line.values())
+
+
+class Reach:
+    """The lines that each test executes, and the processor seconds that it takes meanwhile."""
+
+    def __init__(self, workspace: Workspace, directory: Path, workers: int) -> None:
+        """Read the measurements in ``directory``, and add one for the tests that they lack."""
+        self._project = Project(workspace.root)
+        self._parts = [
+            _Measurement(each, self._project) for each in sorted(directory.glob("[0-9]*"))
+        ]
+        known = {file for part in self._parts for file in part.files}
+        wanted = (file for file in self._project.tests if not file.startswith(NOT_MEASURED))
+        if new := [file for file in wanted if file not in known]:
+            added = directory / f"{len(self._parts):03}"
+            with workspace.copy() as measured:
+                measure(measured, new, added, workers)
+            self._parts.append(_Measurement(added, self._project))
+        self._seconds = {test: s for part in self._parts for test, s in part.seconds.items()}
+
+    def batches(self, change: Change) -> Iterator[tuple[list[str], float]]:
+        """All tests that may kill a fault, in batches that grow longer, each with its seconds."""
         batch: list[str] = []
         files: set[str] = set()
-        spent, limit = 0.0, 4.0
-        for test in self._by_promise(fault):
+        spent, limit = 0.0, 5.0
+        for test in self._by_promise(change):
             spent += self._seconds[test] + FILE_SECONDS * (_file(test) not in files)
             batch.append(test)
             files.add(_file(test))
-            if spent >= min(limit, seconds):
-                yield batch
-                batch, files, limit = [], set(), 3 * limit
-            if spent >= seconds:
-                return
+            if spent >= limit:
+                yield batch, spent
+                batch, files, spent, limit = [], set(), 0.0, min(3 * limit, 30)
         if batch:
-            yield batch
+            yield batch, spent
 
-    def _by_promise(self, fault: Fault) -> list[str]:
+    def _by_promise(self, change: Change) -> list[str]:
         """The tests that may execute the fault. Fast ones come first, and those of its subject."""
-        (path,) = (
-            each for each in self._data.measured_files() if each.endswith(f"/{fault.change.file}")
-        )
-        by_line = self._data.contexts_by_lineno(path)
-        reaching = self._reaching(fault, by_line)
-        # Tests share fixtures and cached results, whose lines count only for the first of them.
-        files = set(map(_file, reaching))
-        neighbours = [test for test in self._seconds if _file(test) in files]
-        lines_of_test = Counter(test for tests in by_line.values() for test in tests)
-        lines_of_file = Counter(file for tests in by_line.values() for file in {*map(_file, tests)})
+        reaching, lines = self._around([change])
+        if not lines:  # a new function
+            others = self._project.functions(change.file)
+            _, lines = self._around(replace(change, function=each.function) for each in others)
+        # Compiled code, and code that runs on import or in another process, is attributed to no
+        # test. Then these are the tests that execute the file, or else its folder.
+        if not any(lines):
+            _, lines = self._around(self._neighbours(change))
+        reaching = reaching or set().union(*lines)
+        lines_of_test = Counter(test for tests in lines for test in tests)
+        lines_of_file = Counter(file for tests in lines for file in {*map(_file, tests)})
 
         def cost(test: str) -> float:
             """Tests that execute much of the source file are probably about it."""
             relevance = max(lines_of_file[_file(test)], 1) ** 4 * sqrt(max(lines_of_test[test], 1))
             return (self._seconds[test] + 0.05) * (1 if test in reaching else 10) / relevance
 
-        return sorted(neighbours, key=lambda test: (cost(test), test))
+        # Tests share fixtures and cached results, whose lines count only for the first of them.
+        files = set(map(_file, reaching))
+        tests = (test for test in self._seconds if _file(test) in files)
+        return sorted(tests, key=lambda test: (cost(test), test))
 
-    def _reaching(self, fault: Fault, by_line: Mapping[int, list[str]]) -> set[str]:
-        """The tests that execute the changed lines.
+    def _around(self, changes: Iterable[Change]) -> tuple[set[str], list[set[str]]]:
+        found = [part.around(change) for change in changes for part in self._parts]
+        reaching = {test for tests, _ in found for test in tests}
+        return reaching, [tests for _, lines in found for tests in lines]
 
-        Compiled code, and code that runs on import or in another process, is not attributed to any
-        test. Then these are the tests that execute the file, or else those of the kernel.
-        """
-        for lines in (fault.lines, by_line):
-            if tests := {test for line in lines for test in by_line.get(line, ()) if test}:
-                return tests
-        return {test for test in self._seconds if test.startswith("tests/kernel/")}
+    def _neighbours(self, change: Change) -> Iterator[Change]:
+        """One function of each file in the folder of ``change``."""
+        for file in self._project.sources:
+            if PurePosixPath(file).parent == PurePosixPath(change.file).parent:
+                for place in self._project.functions(file)[:1]:
+                    yield Change(file, place.function, "", "")
 
 
-def measure(workspace: Workspace, directory: Path, workers: int) -> None:
-    """Run the tests in `MEASURED` under coverage.py; write the result into a new ``directory``.
+def measure(workspace: Workspace, files: Sequence[str], directory: Path, workers: int) -> None:
+    """Run these files of tests under coverage.py; write the result into a new ``directory``.
 
     Raises:
         CannotMeasure: if no test was run.
     """
     directory.parent.mkdir(parents=True, exist_ok=True)
-    with TemporaryDirectory(dir=directory.parent) as partial:
-        tests = [f"tests/{name}" for name in MEASURED]
-        with workspace.pytest(f"-n={workers}", f"--measure-into={partial}", *tests) as process:
+    with TemporaryDirectory(dir=directory.parent, prefix="partial") as partial:
+        processes = [f"-n={workers}"] if workers > 1 else []
+        with workspace.pytest(*processes, f"--measure-into={partial}", *files) as process:
             process.wait()  # a test that fails here is slowed down too much, which does no harm
         if not Path(partial, plugin.DURATIONS).exists():
-            raise CannotMeasure("pytest ran no test under coverage.py")
+            raise CannotMeasure("pytest ran no test under coverage.py; see that it collects them")
         combined = coverage.Coverage(data_file=Path(partial, plugin.COVERAGE), config_file=False)
         combined.combine()
         combined.save()
+        Path(partial, _FILES).write_text(json.dumps(list(files)), "utf-8")
+        for folder in SOURCE_FOLDERS:
+            compiled = shutil.ignore_patterns("__pycache__")
+            shutil.copytree(workspace.root / folder, Path(partial, folder), ignore=compiled)
         Path(partial).rename(directory)
 
 

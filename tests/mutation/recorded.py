@@ -1,75 +1,134 @@
-"""The command ``python -m tests.mutation.recorded``: each recorded fault is still killed.
-
-Unlike ``python -m tests.mutation``, it draws no sample and searches for no other test.
-"""
+"""The command ``python -m tests.mutation.recorded``: each recorded fault is still killed."""
 
 from __future__ import annotations
 
 import signal
 import sys
-from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from functools import cache
+from collections.abc import Iterator, Sequence
+from pathlib import Path
 
 import click
 
-from model_check.kernel.machine import cores
 from tests.mutation import records
-from tests.mutation.faults import Change, Fault, faults_in
+from tests.mutation.faults import Change, Fault
 from tests.mutation.packages import PACKAGES
-from tests.mutation.workspace import Workspace, interrupted
+from tests.mutation.places import Project
+from tests.mutation.search import KillerSearch, search_options
+from tests.mutation.workspace import CannotMeasure, Workspace, threads
 from tests.support.paths import ROOT
 
-
-@cache
-def _faults(file: str) -> dict[Change, Fault]:
-    source = (ROOT / file).read_text("utf-8") if (ROOT / file).exists() else ""
-    return {fault.change: fault for fault in faults_in(file, source)}
-
-
-def _recorded(beginnings: tuple[str, ...]) -> Iterator[tuple[Change, str]]:
-    for package in PACKAGES:
-        for change, test in records.recorded_killers(package).items():
-            if test.startswith(beginnings or ""):
-                yield change, test
-
-
-def _problem(clean: Workspace, change: Change, test: str) -> str | None:
-    fault = _faults(change.file).get(change)
-    if fault is None:
-        return "is no longer a fault of the source"
-    with clean.copy(fault) as faulty:
-        return None if faulty.first_failure([test]) else f"SURVIVED {test}"
+GONE = (
+    "its code is gone: give its entry the lines that have replaced it, "
+    f"or move the entry to {records.RETIRED.name} and say why"
+)
 
 
 @click.command(context_settings={"show_default": True})
-@click.argument("tests", nargs=-1, metavar="[TEST]...")
-@click.option("--workers", type=click.IntRange(1), default=cores(), help="Faults at once.")
-def main(tests: tuple[str, ...], workers: int) -> None:
-    """Plant each recorded fault, and run the test that killed it.
+@click.argument("packages", nargs=-1, type=click.Choice(PACKAGES), metavar="[PACKAGE]...")
+@click.option("--only", default="", help="Only faults whose file, function or test contains this.")
+@click.option("--plant/--no-plant", default=True, help="Or only see that faults and tests exist.")
+@click.option(
+    "--update",
+    is_flag=True,
+    help="Record where code and tests have moved, and search another killer for a survivor.",
+)
+@search_options
+def main(
+    *,
+    packages: tuple[str, ...],
+    only: str,
+    plant: bool,
+    update: bool,
+    named: tuple[str, ...],
+    seconds: float,
+    coverage: Path,
+    workers: int,
+) -> None:
+    """Plant the recorded faults of these packages, or of all, and run the test that kills each.
 
-    With TEST, only the faults whose test has an id that begins so. Exit codes: 0 all are killed;
-    1 one is not; 2 there are none, or a test fails without a fault.
+    No fault leaves the record, even with --update. Exit codes: 0 all are killed; 1 one is not, or
+    its code is gone; 2 usage, or a test fails without a fault.
     """
-    recorded = dict(_recorded(tests))
-    if not recorded:
-        raise click.UsageError("no recorded fault is killed by such a test")
-    killed = 0
-    with Workspace(ROOT).copy() as clean, ThreadPoolExecutor(workers) as pool:
-        if failing := clean.first_failure(sorted(set(recorded.values()))):
-            raise click.UsageError(f"{failing} fails without a fault; mend it first")
-        try:
-            problems = pool.map(lambda each: _problem(clean, *each), recorded.items())
-            for change, problem in zip(recorded, problems, strict=True):
-                killed += problem is None
-                if problem is not None:
-                    click.echo(f"{change}\n  {problem}")
-        except BaseException:
-            interrupted.set()
-            pool.shutdown(cancel_futures=True)
-            raise
-    click.echo(f"{killed} of {len(recorded)} recorded faults are killed")
-    sys.exit(0 if killed == len(recorded) else 1)
+    record = _Record(Project(ROOT), packages or PACKAGES, only)
+    if not record.chosen:
+        raise click.UsageError("no recorded fault is chosen; see tests/mutation/killed/")
+    try:
+        if plant:
+            with Workspace(ROOT).copy() as clean:
+                clean.prepare()
+                search = KillerSearch(clean, named, seconds, coverage, workers) if update else None
+                record.plant(clean, search, workers)
+    except CannotMeasure as error:
+        raise click.UsageError(str(error)) from error
+    if update:
+        record.save()
+    problems = list(record.problems())
+    for change, problem in problems:
+        click.echo(f"{change}\n  {problem}")
+    good = sum(test is not None for test in record.tests.values())
+    click.echo(
+        f"{good} of {len(record.chosen)} recorded faults {'are killed' if plant else 'exist'}"
+    )
+    sys.exit(1 if problems else 0)
+
+
+class _Record:
+    """A part of the record, and the present places of its faults and tests."""
+
+    def __init__(self, project: Project, packages: Sequence[str], only: str) -> None:
+        self._project = project
+        self._killers = {package: records.recorded_killers(package) for package in packages}
+        self.chosen = {
+            change: test
+            for killers in self._killers.values()
+            for change, test in killers.items()
+            if any(only in each for each in (change.file, change.function, test))
+        }
+        self._faults = {each: fault for each in self.chosen if (fault := project.fault(each))}
+        self.tests = {change: project.test(self.chosen[change]) for change in self._faults}
+        """For each fault that exists: its killer, or None if that is gone or kills it no more."""
+
+    def plant(self, clean: Workspace, search: KillerSearch | None, workers: int) -> None:
+        """Run each killer with its fault. If it passes, ``search`` looks for another.
+
+        Raises:
+            CannotMeasure: if a killer fails without a fault.
+        """
+
+        def killer(fault: Fault, test: str | None) -> str | None:
+            with clean.copy(fault) as faulty:
+                if test is not None and faulty.first_failure([test]):
+                    return test
+            return search.fate(fault)[1] if search else None
+
+        if failure := clean.first_failure(sorted(set(filter(None, self.tests.values())))):
+            raise CannotMeasure(f"{failure.test} fails without a fault; mend it first")
+        with threads(workers) as pool:
+            killers = pool.map(killer, self._faults.values(), self.tests.values())
+            self.tests = dict(zip(self._faults, killers, strict=True))
+
+    def save(self) -> None:
+        """Write the present places and killers. What has none stays as it was."""
+        now = {change: fault.change for change, fault in self._faults.items()}
+        for package, killers in self._killers.items():
+            entries = {now.get(c, c): self.tests.get(c) or test for c, test in killers.items()}
+            if len(entries) < len(killers):
+                raise click.UsageError(f"two faults of {package} have become one; retire one")
+            if entries != killers:
+                records.record_killers(package, entries)
+
+    def problems(self) -> Iterator[tuple[Change, str]]:
+        """The faults that are gone or not killed, each with what to do."""
+        for change, test in self.chosen.items():
+            if change not in self._faults:
+                yield change, GONE
+            elif self.tests[change] is None:
+                what = "SURVIVED" if self._project.test(test) else "its test is gone:"
+                yield change, f"{what} {test}; --update searches another, or write one"
+        for package in self._killers:
+            for change in records.equivalent(package):
+                if self._project.fault(change) is None:
+                    yield change, GONE
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The files that say which test killed a fault, and why a fault changes no behaviour."""
+"""The recorded faults: a fixed set, in which each is killed, equivalent or retired."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from tests.mutation.faults import Change
 
 KILLED = Path(__file__).parent / "killed"
 EQUIVALENT = Path(__file__).parent / "equivalent.toml"
+RETIRED = Path(__file__).parent / "retired.toml"
 
 
 class _Kill(msgspec.Struct, forbid_unknown_fields=True):
@@ -24,7 +25,7 @@ class _Explanation(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def recorded_killers(package: str) -> dict[Change, str]:
-    """By fault: the id of the test that killed it. This is only a hint; the test is run again."""
+    """By fault: the id of the test that kills it."""
     path = KILLED / f"{package}.json"
     kills = msgspec.json.decode(path.read_bytes(), type=list[_Kill]) if path.exists() else []
     return {kill.fault: kill.test for kill in kills}
@@ -36,7 +37,16 @@ def record_killers(package: str, killers: Mapping[Change, str]) -> None:
     (KILLED / f"{package}.json").write_bytes(msgspec.json.format(text, indent=1) + b"\n")
 
 
-def explanations(package: str) -> dict[Change, str]:
+def equivalent(package: str) -> dict[Change, str]:
     """By fault: why no test can kill it."""
-    found = msgspec.toml.decode(EQUIVALENT.read_bytes(), type=dict[str, list[_Explanation]])
+    return _explained(EQUIVALENT, package)
+
+
+def retired(package: str) -> dict[Change, str]:
+    """By fault: what has become of its code."""
+    return _explained(RETIRED, package)
+
+
+def _explained(path: Path, package: str) -> dict[Change, str]:
+    found = msgspec.toml.decode(path.read_bytes(), type=dict[str, list[_Explanation]])
     return {each.fault: each.why for each in found.get(package, [])}

@@ -7,37 +7,70 @@ import os
 import shutil
 import subprocess
 import sys
-import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Collection, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Event
+from typing import NamedTuple
 
 import psutil
 import pytest
 
 from tests.mutation import plugin
 from tests.mutation.faults import Fault
-from tests.mutation.packages import COMPILED
+from tests.mutation.packages import COMPILED, SOURCE_FOLDERS
 from tests.support.processor_time import LIMIT
 
-PATIENCE = 180
-"""Seconds after which a test counts as one that never ends. The tests take a minute at most."""
+PATIENCE = 30
+"""Seconds after which a test counts as one that never ends. A test takes 2 at most. The time in
+which it waits for a processor is not counted, so the load of the machine kills no fault."""
+COMPILING = 150
+"""Further seconds for a test that may have to compile the engine."""
 MOST_MEMORY = 4 << 30
 """Bytes above which a test counts as one that never ends."""
 
 _NOT_COPIED = shutil.ignore_patterns(".*", "node_modules")
 _COMPILED_FILES = ("*.nbi", "*.nbc", "raft-ref-*")
-_POLL_INTERVAL = 0.2
+_POLL_INTERVAL = 0.5
+_PREPARE = f"""
+import compileall
+for folder in {(*SOURCE_FOLDERS, "tests/support")}:
+    compileall.compile_dir(folder, quiet=2)
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.engine.prepared import prepare
+prepare(Deadline())
+"""
 
 interrupted = Event()
 """Set to end the tests of all threads."""
 
 
+@contextmanager
+def threads(workers: int) -> Iterator[ThreadPoolExecutor]:
+    """Threads that run tests. An exception ends the tests of all."""
+    with ThreadPoolExecutor(workers) as pool:
+        try:
+            yield pool
+        except BaseException:
+            interrupted.set()
+            pool.shutdown(cancel_futures=True)
+            interrupted.clear()
+            raise
+
+
 class CannotMeasure(Exception):
-    """The tests fail without a fault, or cannot be run."""
+    """The tests cannot be run."""
+
+
+class Failure(NamedTuple):
+    """A test that did not pass."""
+
+    test: str
+    ended: bool = True
+    """False if it took too much time or memory."""
 
 
 @dataclass(frozen=True)
@@ -45,12 +78,15 @@ class Workspace:
     """A copy of the project."""
 
     root: Path
+    compiles: bool = False
+    """Whether a fault has made what was compiled useless."""
 
     @contextmanager
     def copy(self, fault: Fault | None = None) -> Iterator[Workspace]:
         """A temporary copy of this one. It keeps what was compiled, unless ``fault`` changes it."""
         with TemporaryDirectory(prefix="raft-ref-mutation-") as directory:
-            copy = Workspace(Path(directory, "project"))
+            compiles = fault is not None and fault.change.file.startswith(COMPILED)
+            copy = Workspace(Path(directory, "project"), compiles)
             shutil.copytree(self.root, copy.root, ignore=_NOT_COPIED)
             if fault is not None:
                 copy._plant(fault)
@@ -62,12 +98,17 @@ class Workspace:
         # Python does not notice an edit within a second that keeps the size. Numba does not notice
         # an edit in the file of a function that it has inlined.
         stale = list(path.parent.glob(f"__pycache__/{path.stem}.*.pyc"))
-        if fault.change.file.startswith(COMPILED):
+        if self.compiles:
             stale += [each for pattern in _COMPILED_FILES for each in self.root.rglob(pattern)]
         for each in stale:
             each.unlink()
 
-    def first_failure(self, tests: Sequence[str]) -> str | None:
+    def prepare(self) -> None:
+        """Compile the source and the engine, so that no copy of this one has to."""
+        with self._python("-c", _PREPARE) as process:
+            process.wait()
+
+    def first_failure(self, tests: Sequence[str], ignored: Collection[str] = ()) -> Failure | None:
         """The first of ``tests`` that fails, crashes or never ends; None if they all pass."""
         named = dict.fromkeys(test.split("::")[0] for test in tests)
         files = [file for file in named if (self.root / file).exists()]
@@ -76,33 +117,38 @@ class Workspace:
         with TemporaryDirectory() as name:
             directory = Path(name)
             (directory / plugin.CHOSEN).write_text(json.dumps(list(tests)), "utf-8")
+            (directory / plugin.IGNORED).write_text(json.dumps(list(ignored)), "utf-8")
             started = directory / plugin.STARTED
             started.touch()
             arguments = ["-x", f"--chosen-in={directory}", *files]
             with self.pytest(*arguments, f"--basetemp={directory / 'tmp'}") as process:
-                code = _wait(process, started)
+                code = _wait(process, started, PATIENCE + COMPILING * self.compiles)
             if code in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
                 return None
             last = started.read_text("utf-8").splitlines()[-1:]
         if not last:  # the fault breaks an import of pytest's configuration
-            return tests[0]
-        return next((test for test in tests if test.startswith(f"{last[0]}::")), last[0])
+            return Failure(tests[0], code is not None)
+        test = next((test for test in tests if test.startswith(f"{last[0]}::")), last[0])
+        return Failure(test, code is not None)
+
+    def pytest(self, *arguments: str) -> AbstractContextManager[psutil.Popen]:
+        """Start pytest. It and its descendants end with the context."""
+        return self._python("-m", "pytest", "-q", "--tb=no", "-p", plugin.__name__, *arguments)
 
     @contextmanager
-    def pytest(self, *arguments: str) -> Iterator[psutil.Popen]:
-        """Start pytest. It and its descendants end with the context."""
+    def _python(self, *arguments: str) -> Iterator[psutil.Popen]:
         environment = os.environ | {"PYTHONPATH": str(self.root)}
         for name in ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE", LIMIT):
             environment.pop(name, None)
-        command = [sys.executable, "-m", "pytest", "-q", "--tb=no", "-p", plugin.__name__]
         process = psutil.Popen(
-            [*command, *arguments],
+            [sys.executable, *arguments],
             cwd=self.root,
             env=environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
-            start_new_session=True,  # Ctrl-C must not look like a test that fails
+            # Ctrl-C must not look like a test that fails. A new session would also escape `nice`.
+            process_group=0,
         )
         try:
             yield process
@@ -113,23 +159,30 @@ class Workspace:
             process.wait()
 
 
-def _wait(process: psutil.Popen, progress: Path) -> int | None:
+def _wait(process: psutil.Popen, progress: Path, patience: float) -> int | None:
     """The exit code, or None if one test takes too much time or memory."""
-    while time.time() - progress.stat().st_mtime < PATIENCE and _memory(process) < MOST_MEMORY:
+    size, began, slept = 0, 0.0, 0.0
+    while True:
         if interrupted.is_set():
             raise KeyboardInterrupt
         with suppress(psutil.TimeoutExpired):
             return process.wait(_POLL_INTERVAL)
-    return None
+        with suppress(psutil.NoSuchProcess):
+            family = _family(process)
+            if all(each.status() == psutil.STATUS_SLEEPING for each in family if _lives(each)):
+                slept += _POLL_INTERVAL
+            seconds = slept + sum(sum(each.cpu_times()[:4]) for each in family)
+            if size != (size := progress.stat().st_size):
+                began = seconds
+            if seconds - began > patience or process.memory_info().rss > MOST_MEMORY:
+                return None
+
+
+def _lives(process: psutil.Process) -> bool:
+    return process.status() != psutil.STATUS_ZOMBIE
 
 
 def _family(process: psutil.Process) -> list[psutil.Process]:
     with suppress(psutil.NoSuchProcess):
         return [process, *process.children(recursive=True)]
     return []
-
-
-def _memory(process: psutil.Process) -> int:
-    with suppress(psutil.NoSuchProcess):
-        return int(process.memory_info().rss)
-    return 0
