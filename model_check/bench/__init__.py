@@ -4,6 +4,7 @@
 - `profile`: where the compiled engine spends its time;
 - `on_ray`: one search on threads and on Ray's actors;
 - `conform`: how fast ``raft-ref conform`` finds bugs;
-- `cluster` and `catch_up`: a live cluster; they and `cluster_report` need the extra ``cluster``;
+- `cluster` and `catch_up`: a live cluster; they need the extra ``cluster``, and so have their own
+  `cluster_report` and `cluster_text`;
 - `report` and `text`: the results as JSON, and for a terminal.
 """

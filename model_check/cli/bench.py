@@ -3,25 +3,28 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Sequence
 from contextlib import nullcontext
 from pathlib import Path
 
 import click
-from rich.table import Table
 
-from model_check.bench.conform import SLIPS, THIS, BenchFailed, OracleSpeed, measure_oracles
+from model_check.bench.conform import SLIPS, THIS, BenchFailed, measure_oracles
 from model_check.bench.engines import (
     SIZES,
-    Comparison,
-    Measurement,
     Size,
     compare_with_tlc,
     measure,
 )
-from model_check.bench.on_ray import TimedSearch, compare_with_threads
-from model_check.bench.profile import ProfiledSearch, profile_engine
+from model_check.bench.on_ray import compare_with_threads
+from model_check.bench.profile import profile_engine
 from model_check.bench.report import BenchReport, ConformBenchReport, RayBenchReport
+from model_check.bench.text import (
+    conform_table,
+    engines_table,
+    profiles_table,
+    ray_table,
+    tlc_table,
+)
 from model_check.bench.tlc import TlcMissing, require_tlc
 from model_check.cli.cluster.commands import complaining
 from model_check.cli.options import POSITIVE, json_option
@@ -36,9 +39,6 @@ from model_check.cli.output import (
 from model_check.cli.subcommands import subcommand_follows
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
-
-LEAST_STORED = 10_000
-"""With fewer states than this, bytes per state are not shown."""
 
 
 @click.group("bench", invoke_without_command=True, subcommand_metavar="[COMMAND]")
@@ -91,10 +91,10 @@ def bench_command(
         size=size, measurements=measurements, profiles=profiles, against_tlc=comparisons
     )
     if write_json(report, json_path):
-        show_table(_table(measurements))
-        show_table(_table_of_profiles(profiles))
+        show_table(engines_table(measurements))
+        show_table(profiles_table(profiles))
         if comparisons:
-            show_table(_table_of_tlc(comparisons))
+            show_table(tlc_table(comparisons))
     return 0
 
 
@@ -168,24 +168,8 @@ def conform_command(
     names = [each.function for each in SLIPS[:bugs]]
     report = ConformBenchReport(budget=seconds, bugs=names, installations=speeds)
     if write_json(report, json_path):
-        show_table(_table_of_oracles(speeds))
+        show_table(conform_table(speeds))
     return 0
-
-
-def _table_of_oracles(speeds: Sequence[OracleSpeed]) -> Table:
-    rows: dict[str, list[float | None]] = {
-        "judged steps a second": [each.steps_per_second for each in speeds],
-        f"bugs found, of {len(speeds[0].found)}": [sum(each.found) for each in speeds],
-        "median seconds to the first finding": [each.median_seconds for each in speeds],
-        "bugs found a processor minute": [
-            60 * sum(each.found) / sum(each.processor_seconds) for each in speeds
-        ],
-    }
-    table = Table("conform", "this", *(["the other", "ratio"] if speeds[1:] else []))
-    for name, (own, *others) in rows.items():
-        ratios = (own / other if own is not None and other else None for other in others)
-        table.add_row(name, *(_times(each).removesuffix(".0") for each in (own, *others, *ratios)))
-    return table
 
 
 @bench_command.command("ray")
@@ -210,35 +194,8 @@ def ray_command(*, size: Size, json_path: Path | None) -> int:
     with live_progress(STARTING) as on_progress:
         searches = list(compare_with_threads(size, on_progress))
     if write_json(RayBenchReport(searches=searches), json_path):
-        show_table(_table_of_ray(searches))
+        show_table(ray_table(searches))
     return 0
-
-
-def _table_of_ray(searches: Sequence[TimedSearch]) -> Table:
-    threads = searches[0]
-    whole = threads.starting + threads.seconds
-    columns = [
-        {
-            "workers": str(each.workers),
-            "nodes": str(each.nodes),
-            "start, s": f"{each.starting:.1f}",
-            "search, s": f"{each.seconds:.1f}",
-            "search, processor s": f"{each.processor_seconds:.1f}",
-            "  in kernels": f"{each.kernels.expanding + each.kernels.storing:.1f}",
-            "  in the command's process": f"{each.driver_seconds:.1f}",
-            "speed, wall clock": f"{threads.seconds / each.seconds:.2f}",
-            "  with the start": f"{whole / (each.starting + each.seconds):.2f}",
-            "speed, processor time": f"{threads.processor_seconds / each.processor_seconds:.2f}",
-            "supersteps on Ray": f"{each.kernels.supersteps:,}",
-            "rows sent, bytes a state": f"{each.kernels.row_bytes / each.states:.0f}",
-            "tables sent, MB an actor": f"{each.kernels.table_bytes / 1e6:.0f}",
-        }
-        for each in searches
-    ]
-    table = Table(f"{threads.states:,} states", *(each.engine for each in searches))
-    for name in columns[0]:
-        table.add_row(name, *(column[name] for column in columns))
-    return table
 
 
 def _require_tlc() -> None:
@@ -246,72 +203,3 @@ def _require_tlc() -> None:
         require_tlc()
     except TlcMissing as missing:
         raise click.ClickException(f"--against-tlc: {missing}") from None
-
-
-def _table(measurements: Sequence[Measurement]) -> Table:
-    figures = ("states", "stored", "transitions", "seconds", "states/s", "trans./s", "bytes")
-    table = Table("three servers", *figures, "faster", "fewer")
-    configuration = ""
-    for each in measurements:
-        if configuration != each.configuration:
-            configuration = each.configuration
-            table.add_section()
-            table.add_row(configuration)
-        table.add_row(
-            f"  {_way(each)}",
-            *(f"{figure:,}" for figure in (each.states, each.orbits, each.transitions)),
-            f"{each.seconds:.1f}",
-            f"{each.states_per_second:,.0f}",
-            f"{each.transitions_per_second:,.0f}",
-            _bytes(each),
-            _times(each.speedup),
-            _times(each.reduction),
-        )
-    return table
-
-
-def _table_of_profiles(profiles: Sequence[ProfiledSearch]) -> Table:
-    figures = ("states", "transitions", "probes", "seconds", "expanding", "storing", "bytes")
-    table = Table("2 terms, in processor time", *figures, "times as long")
-    for each in profiles:
-        table.add_row(
-            each.way,
-            *(f"{figure:,}" for figure in (each.states, each.transitions, each.probes)),
-            *(f"{seconds:.1f}" for seconds in (each.seconds, each.expanding, each.storing)),
-            f"{each.bytes_per_state:.0f}",
-            f"{each.seconds / profiles[0].seconds:.2f}",
-        )
-    return table
-
-
-def _table_of_tlc(comparisons: Sequence[Comparison]) -> Table:
-    figures = ("states", "transitions", "TLC, s", "compiled, s", "times faster")
-    table = Table("three servers, no properties", *figures)
-    for each in comparisons:
-        table.add_row(
-            each.configuration,
-            f"{each.states:,}",
-            f"{each.transitions:,}",
-            f"{each.tlc_seconds:.1f}",
-            f"{each.seconds:.1f}",
-            _times(each.ratio),
-        )
-    return table
-
-
-def _way(each: Measurement) -> str:
-    if each.engine == "reference":
-        return "reference" if each.complete else "reference, in part"
-    ways = [name for name in ("symmetry", "eager", "forget") if getattr(each, name)]
-    return ", ".join([each.engine, *ways, *(["2 workers"] if each.workers > 1 else [])])
-
-
-def _bytes(each: Measurement) -> str:
-    # In a small space it is the size of the smallest tables.
-    if each.bytes_per_state is None or each.orbits < LEAST_STORED:
-        return ""
-    return f"{each.bytes_per_state:.0f}"
-
-
-def _times(ratio: float | None) -> str:
-    return "" if ratio is None else f"{ratio:,.1f}"

@@ -11,7 +11,6 @@ from typing import Any, TypeVar, get_args
 
 import click
 import msgspec
-from rich.table import Table
 
 from model_check.cli.options import deadline_of, given, refuse, with_options
 from model_check.cli.output import prepare_explorer, require_writable, usable
@@ -21,17 +20,15 @@ from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
 from model_check.kernel.worker_processes import workers
 from model_check.ladder.climb import Workers, climb
-from model_check.ladder.detection import KNOWN_BUGS, MatrixCell, detection
+from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, Subject
-from model_check.ladder.text import describe_last_rung
+from model_check.ladder.text import describe_last_rung, rungs_table
 from model_check.ladder.verdict import Climb
-from model_check.present.text.summary import count, describe_bounds
 from model_check.present.text.tables import show_table
-from model_check.raft.check import Setup
 from raft_ref.entry.systems import require
 
 _C = TypeVar("_C", bound=Callable[..., Any])
@@ -147,25 +144,8 @@ _kind_option = click.option(
 )
 def rungs_command(*, kind: SubjectKind, depth: Depth) -> int:
     """List the rungs of the ladder, with their bounds and the known bugs found up to each."""
-    table = Table("rung", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
-    so_far: dict[str, tuple[str, ...]] = {}
-    for rung in ladder(kind, depth, ALL_FEATURES):
-        so_far[rung.name] = ()
-        found = detection(kind, so_far, features=ALL_FEATURES).found
-        table.add_row(rung.name, rung.depth, rung.looks_for, _within(kind, rung), str(len(found)))
-    show_table(table)
+    show_table(rungs_table(kind, depth))
     return 0
-
-
-def _within(kind: SubjectKind, rung: Rung) -> str:
-    servers = count(rung.bounds.servers, "server")
-    if rung.steps:
-        voters = f", {count(rung.bounds.voters, 'voter')} at first" if rung.bounds.voters else ""
-        return f"{servers}{voters}, {rung.steps:,} steps"
-    if rung.plan is not None:
-        return f"{servers}, playing {' and '.join(rung.plan.kinds) or 'random schedules'}"
-    bounds = describe_bounds(Setup(bounds=rung.bounds), of_our_core=kind == "core")
-    return f"{bounds}, {rung.max_states:,} states at most" if rung.max_states else bounds
 
 
 @click.command("mutants detection")

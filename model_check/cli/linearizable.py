@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import click
@@ -18,18 +17,15 @@ from model_check.linearizability.check import (
     UndecidedHistory,
     check,
 )
-from model_check.linearizability.explanation import explain, headline
 from model_check.linearizability.files import read_history
 from model_check.linearizability.format import HistoryError
 from model_check.linearizability.history import Pending
 from model_check.linearizability.models import KeyValueStore
-from model_check.present.json.linearizable import HistoryVerdict, history_report, malformed_report
-from model_check.present.text.summary import as_rows
+from model_check.present.json.linearizable import history_report, malformed_report
+from model_check.present.text.linearizable import history_lines
 
 EXIT_CODES: dict[type, int] = {Linearizable: 0, NotLinearizable: 1, UndecidedHistory: 4}
 EXIT_MALFORMED = 2
-
-KEYS_SHOWN = 8
 
 
 @click.command("linearizable")
@@ -78,41 +74,5 @@ def linearizable_command(
         write_json(history_report(found, history, paths), json_path)
     if str(json_path) != "-":
         pending = sum(isinstance(each, Pending) for each in history)
-        click.echo("\n".join(_lines(found, len(history), pending)))
+        click.echo("\n".join(history_lines(found, len(history), pending)))
     return EXIT_CODES[type(found)]
-
-
-def _lines(found: HistoryVerdict, operations: int, pending: int) -> Iterator[str]:
-    yield _headline(found)
-    work = found.work
-    rows = [
-        ("history", f"{operations:,} operations, {pending:,} of them of unknown outcome"),
-        (
-            "searched",
-            f"{work.keys:,} keys, {work.operations:,} operations, {work.configurations:,} "
-            f"configurations, in {work.seconds:.1f} s",
-        ),
-    ]
-    yield from as_rows(rows)
-    if isinstance(found, NotLinearizable):
-        yield ""
-        yield from explain(found)
-
-
-def _headline(found: HistoryVerdict) -> str:
-    match found:
-        case Linearizable():
-            return (
-                "linearizable: each key has an order of its operations that explains every answer"
-            )
-        case NotLinearizable():
-            return f"not linearizable: {headline(found)}"
-        case UndecidedHistory(keys):
-            names = _listed([repr(key) for key in keys])
-            return f"undecided: {names}: give it more --budget or --max-states"
-
-
-def _listed(names: Sequence[str]) -> str:
-    more = len(names) - KEYS_SHOWN
-    shown = ", ".join(names[:KEYS_SHOWN])
-    return f"keys {shown} and {more:,} more" if more > 0 else f"keys {shown}"

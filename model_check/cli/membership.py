@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 import click
-from rich.table import Table
 
 from model_check.cli.options import (
     deadline_of,
@@ -20,12 +18,10 @@ from model_check.present.text.tables import show_table
 from model_check.rules.membership import (
     CASES,
     MEMBERSHIP_RULES,
-    VARIANTS,
-    VariantCase,
     explore_case,
 )
-from model_check.rules.necessity import RuleRun
 from model_check.rules.report import membership_report
+from model_check.rules.text import variants_table
 
 
 @click.command("rules membership")
@@ -46,10 +42,7 @@ def membership_command(
     cases, deadline = [each for each in CASES if each.rule in chosen], deadline_of(max_seconds)
     runs = dict(zip(cases, in_turn(cases, "{}", explore_case, deadline), strict=False))
     if write_json(membership_report(runs, deadline.ended), json_path):
-        table = Table("rule", *map(str, VARIANTS), show_lines=True)
-        for row in variant_rows(runs):
-            table.add_row(*row)
-        show_table(table)
+        show_table(variants_table(runs))
         for case, run in runs.items():
             if run.need == "redundant":
                 click.echo(f"{case}: nothing breaks within {run.explored[-1].search}")
@@ -59,19 +52,3 @@ def membership_command(
     if any((need == "needed") != case.is_needed for case, need in decided.items()):
         return 1
     return 0 if len(decided) == len(cases) else 4
-
-
-def variant_rows(runs: Mapping[VariantCase, RuleRun]) -> Iterator[list[str]]:
-    """The rows of the table: the implementations of each variant, then one for each rule."""
-    yield ["used by", *(variant.used_by for variant in VARIANTS)]
-    for rule in dict.fromkeys(case.rule for case in runs):
-        yield [rule.id, *(_cell(VariantCase(variant, rule), runs) for variant in VARIANTS)]
-
-
-def _cell(case: VariantCase, runs: Mapping[VariantCase, RuleRun]) -> str:
-    if case not in runs:
-        return "not searched" if case in CASES else "does not apply"
-    run = runs[case]
-    if run.need == "needed":
-        return f"needed: {run.breaks} breaks in ≤ {run.explored[-1].exploration.depth} steps"
-    return "redundant within bounds" if run.need == "redundant" else run.need

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
 import click
-from rich.table import Table
 
 from model_check.cli.options import (
     deadline_of,
@@ -20,9 +19,10 @@ from model_check.cli.output import require_writable, usable, write_json
 from model_check.cli.spreading import search_each, spreading_options
 from model_check.cli.subcommands import subcommand_follows
 from model_check.present.json.mutants import mutant_list_report, mutants_report
+from model_check.present.text.mutants import catalogue_table, describe_mutants, mutants_table
 from model_check.present.text.tables import show_table
 from model_check.raft.mutant_run import MutantRun, run_mutant
-from model_check.raft.mutants import MUTANTS, Mutant
+from model_check.raft.mutants import MUTANTS
 from spec.properties import PROPERTY_NAMES
 
 
@@ -75,8 +75,8 @@ def mutants_command(
     stopped_by = deadline.ended
     if write_json(mutants_report(runs, without, stopped_by), json_path):
         if runs:
-            show_table(_table(runs))
-            click.echo(_summary(runs))
+            show_table(mutants_table(runs))
+            click.echo(describe_mutants(runs))
         if stopped_by is not None:
             click.echo(f"stopped by {stopped_by}: {len(runs)} of {len(chosen)} mutants begun")
     if html_path is not None:
@@ -96,7 +96,7 @@ def list_command(*, ids: tuple[str, ...], json_path: Path | None) -> int:
     chosen = with_ids(ids, MUTANTS, "mutant", "mutants list")
     require_writable(json_path)
     if write_json(mutant_list_report(chosen), json_path):
-        show_table(_list(chosen))
+        show_table(catalogue_table(chosen))
     return 0
 
 
@@ -109,54 +109,3 @@ def _exit_code(runs: Sequence[MutantRun], stopped_by: str | None) -> int:
 
 def _is_as_expected(run: MutantRun) -> bool:
     return run.verdict == ("killed" if run.mutant.kind == "bug" else run.mutant.kind)
-
-
-def _list(chosen: Iterable[Mutant]) -> Table:
-    table = Table("id", "kind", "rule", "what it does")
-    for mutant in chosen:
-        table.add_row(mutant.id, mutant.kind, mutant.rule, mutant.title)
-    return table
-
-
-def _table(runs: Iterable[MutantRun]) -> Table:
-    words = ("id", "verdict", "by", "rule broken first")
-    table = Table(*words, "actions", "states", "seconds")
-    for run in runs:
-        found = run.result.exploration
-        table.add_row(
-            run.mutant.id,
-            run.verdict,
-            _by(run),
-            "" if run.first_breach is None else run.first_breach.rule.id,
-            _length(run),
-            f"{found.states:,}",
-            f"{run.seconds:.1f}",
-        )
-    return table
-
-
-def _by(run: MutantRun) -> str:
-    if run.tripped:
-        return f"{', '.join(run.tripped)} (auxiliary alone)"
-    return run.killed_by or ""
-
-
-def _length(run: MutantRun) -> str:
-    found = run.result.exploration
-    if found.violation is None:
-        return ""
-    return f"{'' if found.is_shortest else '≤ '}{found.depth}"
-
-
-def _summary(runs: Sequence[MutantRun]) -> str:
-    counts = {
-        verdict: sum(run.verdict == verdict for run in runs)
-        for verdict in dict.fromkeys(run.verdict for run in runs)
-    }
-    total = ", ".join(f"{count} {verdict}" for verdict, count in counts.items())
-    seconds = sum(run.seconds for run in runs)
-    return (
-        f"{len(runs)} mutants: {total}; in {seconds:.0f} s\n"
-        "A length with ≤ is that of a run that needs each of its actions, but may not be the "
-        "shortest."
-    )

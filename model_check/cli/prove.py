@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from typing import Literal
 
@@ -18,20 +18,20 @@ from model_check.cli.options import (
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.present.text.summary import without_guard
-from model_check.proof.execution import EXECUTION, SERVERS
+from model_check.proof.execution import EXECUTION
 from model_check.proof.finite_models import find_counterexample, is_possible
 from model_check.proof.prove import ProofResult, ProofVerdict, prove
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
+from model_check.proof.text import describe_end, describe_step, proof_lines
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
 from raft_ref.entry.installation import how_to_add
 from spec.proof.actions import ACTIONS
-from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS, WITHOUT_GUARD
+from spec.proof.guards import DERIVED, GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.obligations import PROPERTY_LAYERS, Theory
-from spec.rules import RULES_BY_ID, SAFETY_RULES
+from spec.rules import RULES_BY_ID
 
 LONGEST_SEARCH = 60.0
 """Seconds after which the search for a counterexample to induction ends."""
@@ -135,7 +135,7 @@ def prove_command(
             on_progress=lambda done, of: update(f"{done} of {of} obligations settled"),
         )
     if write_json(prove_report(proof, chosen, theory, solvers, seed), json_path):
-        for line in _summary(proof, chosen, solvers, theory):
+        for line in proof_lines(proof, chosen, solvers, theory):
             click.echo(line)
         if rules or invariants:
             _show_counterexample(proof, theory, deadline)
@@ -208,46 +208,6 @@ def _show_counterexample(proof: ProofResult, theory: Theory, deadline: Deadline)
         click.echo(line)
 
 
-def _summary(
-    proof: ProofResult,
-    properties: tuple[str, ...],
-    solvers: tuple[SolverName, ...],
-    theory: Theory,
-) -> Iterator[str]:
-    if proof.verdict == "proved":
-        yield "proved: for any number of servers, terms and log length, with a fixed membership"
-    else:
-        count = len({each.name for each in proof.unknown})
-        yield f"unknown: {count} of {proof.obligations} obligations not proved (nor refuted)"
-        unasked = len({each.name for each in proof.unknown if each.attempts == 0})
-        if unasked:
-            yield f"  no time for  {unasked} of them"
-    yield f"  properties   {', '.join(properties)}"
-    unused = theory.without.union(() if "LinearizableReads" in properties else READ_GUARDS)
-    yield f"  rules        {len(GUARDS.keys() - unused)} of {len(SAFETY_RULES)} are assumed"
-    kinds: dict[str, int] = {}
-    for each in proof.findings:
-        if each.solver == solvers[0]:
-            kinds[each.kind] = kinds.get(each.kind, 0) + 1
-    shares = ", ".join(f"{count} {kind}" for kind, count in kinds.items())
-    yield f"  obligations  {proof.obligations} ({shares})"
-    for solver in solvers:
-        found = [each for each in proof.findings if each.solver == solver]
-        proved = [each for each in found if each.verdict == "proved"]
-        retried = sum(each.attempts > 1 for each in proved)
-        slowest = max(found, key=lambda each: each.seconds)
-        yield (
-            f"  {solver:<12} {len(proved)} proved, {retried} of them not at the first attempt; "
-            f"longest {slowest.seconds:.1f} s ({slowest.name})"
-        )
-    yield f"  time         {proof.seconds:.1f} s"
-    for each in proof.unknown[:10]:
-        yield f"  not proved   {each.name}, by {each.solver}"
-    if len(proof.unknown) > 10:
-        yield f"               and {len(proof.unknown) - 10} more"
-    yield from without_guard(WITHOUT_GUARD)
-
-
 # --- raft-ref prove satisfiable ------------------------------------------------------------------
 
 
@@ -271,25 +231,11 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
             say("at each action, and every invariant after it:")
             for step in replay(EXECUTION):
                 run.append(step)
-                say(_described(len(run), step))
+                say(describe_step(len(run), step))
                 deadline.check()
-            say(_end(run[-1]))
+            say(describe_end(run[-1]))
     except KeyboardInterrupt as interrupt:
         say(f"stopped by {deadline.interrupted(interrupt)}")
     report = satisfiable_report(actions, run, deadline.ended)
     write_json(report, json_path)
     return report.verdict == "satisfiable"
-
-
-def _described(number: int, step: StepResult) -> str:
-    lines = [f"  {number:>2}  {step}"]
-    if step.refused:
-        lines.append(f"      but these hypotheses do not hold: {', '.join(step.refused)}")
-    if step.broken:
-        lines.append(f"      after which these invariants do not hold: {', '.join(step.broken)}")
-    return "\n".join(lines)
-
-
-def _end(step: StepResult) -> str:
-    committed = ", ".join(f"S{each} {step.committed(each)}" for each in sorted(SERVERS))
-    return f"  committed entries in the end: {committed}"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
 from functools import partial
 from pathlib import Path
 
@@ -22,16 +21,11 @@ from model_check.cli.spreading import search_each, spreading_options
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
-from model_check.liveness.text import describe_need, needs_table
-from model_check.oracle.describe import changes, describe_action, describe_output
-from model_check.present.text.summary import describe_exercised, without_guard
+from model_check.present.text.summary import without_guard
 from model_check.present.text.tables import show_table
-from model_check.raft.mutants.catalogue import breaking, name_of
-from model_check.rules.departures import ExploredProfile, explore_departures, scopes_for
+from model_check.rules.departures import ExploredProfile, explore_departures, lock_text, scopes_for
 from model_check.rules.necessity import (
     SUFFICIENT,
-    Explored,
-    RuleRun,
     find_need,
     find_sufficiency,
 )
@@ -43,9 +37,15 @@ from model_check.rules.report import (
     rules_report,
     sufficiency_report,
 )
+from model_check.rules.text import (
+    necessity_table,
+    needs_table,
+    profiles_table,
+    rules_table,
+    run_lines,
+    sufficiency_table,
+)
 from spec.monitor.profiles import PROFILES, ProfileError, lock_of, read_profile
-from spec.most_general.reads import is_chosen
-from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID
 
 
@@ -78,7 +78,7 @@ def rules_command(
     require_writable(json_path)
     chosen = with_ids(ids, RULES_BY_ID, "rule", "rules")
     if write_json(rules_report(chosen), json_path):
-        show_table(_table(chosen))
+        show_table(rules_table(chosen))
         for line in without_guard(rule.id for rule in chosen):
             click.echo(line)
     if html_path is not None:
@@ -96,33 +96,8 @@ def profiles_command(*, json_path: Path | None) -> int:
     """Show the deliberate departures from rules that implementations may be allowed."""
     require_writable(json_path)
     if write_json(profiles_report(PROFILES.values()), json_path):
-        show_table(_profiles_table())
+        show_table(profiles_table())
     return 0
-
-
-def _table(chosen: Iterable[Rule]) -> Table:
-    about = ("rule", "statement", "cites", "obeyed by", "can be broken once")
-    found = ("mutants that break it first", "what breaks without it")
-    table = Table(*about, *found, show_lines=True)
-    for rule in chosen:
-        mutants = ", ".join(breaking(rule))
-        where, need = name_of(rule.implemented_by), describe_need(rule)
-        needs = describe_exercised(rule)
-        table.add_row(rule.id, rule.statement, rule.citation, where, needs, mutants, need)
-    return table
-
-
-def _profiles_table() -> Table:
-    columns = ("profile", "membership", "departure", "from the rule", "what is tolerated, and why")
-    table = Table(*columns, show_lines=True)
-    for profile in PROFILES.values():
-        variant = ["any"] if profile.membership is None else sorted(profile.membership) or ["fixed"]
-        about = profile.name, ", ".join(variant)
-        for each in profile.departures:
-            table.add_row(*about, each.id, each.rule.id, each.statement)
-        if not profile.departures:
-            table.add_row(*about, "none", "", "")
-    return table
 
 
 # --- claims about the rules, explored ------------------------------------------------------------
@@ -179,7 +154,7 @@ def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) ->
     stopped_by = deadline.ended or explored[-1].exploration.stopped_by
     match result.verdict:
         case "holds":
-            lock.write_text(_lock_text(result), "utf-8")
+            lock.write_text(lock_text(result), "utf-8")
             code, why = 0, f"the departures keep the properties within these scopes; wrote {lock}"
         case "violated":
             lock.unlink(missing_ok=True)
@@ -190,17 +165,9 @@ def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) ->
     if write_json(departures_report(result, stopped_by), json_path):
         click.echo(f"{result.verdict}: {why}")
         show_table(sufficiency_table(explored))
-        for line in (line for each in explored for line in _run_lines(each, f"With {path}:")):
+        for line in (line for each in explored for line in run_lines(each, f"With {path}:")):
             click.echo(line)
     return code
-
-
-def _lock_text(result: ExploredProfile) -> str:
-    scopes = "".join(f'  "{each.search}",\n' for each in result.explored)
-    return (
-        "# Written by raft-ref rules sufficient --departure: the properties hold in these scopes.\n"
-        f'digest = "{result.profile.digest}"\nscopes = [\n{scopes}]\n'
-    )
 
 
 @rules_command.command("necessary")
@@ -231,7 +198,7 @@ def necessary_command(
             show_table(necessity_table(runs))
         for run in runs if ids else ():
             title = f"Without {run.rule.id}: {run.rule.statement}"
-            for line in _run_lines(run.explored[-1], title):
+            for line in run_lines(run.explored[-1], title):
                 click.echo(line)
         if cycles:
             show_study(needs_table(cycles.items()), [each.cell for each in found if ids], deadline)
@@ -250,54 +217,3 @@ def _show(table: Table, report: SufficiencyReport, json_path: Path | None, begun
         show_table(table)
         if report.stopped_by is not None:
             click.echo(f"stopped by {report.stopped_by}: {begun} begun")
-
-
-def sufficiency_table(explored: Iterable[Explored]) -> Table:
-    """A row for each search."""
-    columns = ("verdict", "states", "orbits", "depth", "seconds")
-    table = Table("the most general server, within", *columns)
-    for each in explored:
-        found = each.exploration
-        figures = (f"{found.states:,}", f"{found.orbits:,}", str(found.depth))
-        table.add_row(str(each.search), found.verdict, *figures, f"{found.seconds:.1f}")
-    return table
-
-
-def necessity_table(runs: Iterable[RuleRun]) -> Table:
-    """A row for each rule taken away."""
-    table = Table("without", "need", "breaks", "steps", "within", "states", "seconds")
-    for run in runs:
-        found = [each.exploration for each in run.explored]
-        table.add_row(
-            run.rule.id,
-            run.need,
-            run.breaks or "",
-            _steps_of(run),
-            "; and ".join(str(each.search) for each in run.explored),
-            f"{sum(each.states for each in found):,}",
-            f"{sum(each.seconds for each in found):.1f}",
-        )
-    return table
-
-
-def _steps_of(run: RuleRun) -> str:
-    """The length of the run to the violation."""
-    if run.breaks is None:
-        return ""
-    found = run.explored[-1].exploration
-    return f"{'' if found.is_shortest else '≤ '}{found.depth}"
-
-
-def _run_lines(found: Explored, title: str) -> Iterator[str]:
-    """The run to a violation: each action, and how it changes the server."""
-    if found.run is None or found.run.violation is None:
-        return
-    yield f"\n{title}\n"
-    for number, moment in enumerate(found.run.moments, start=1):
-        assert moment.before is not None
-        assert moment.outcome is not None
-        # Other outputs follow from the state, and are too many to list.
-        chosen = map(describe_output, filter(is_chosen, moment.outcome.outputs))
-        made = "; ".join([*changes(moment.before, moment.outcome.state), *chosen])
-        yield f"{number:4}  {describe_action(moment.action)}: {made or 'no visible change'}"
-    yield f"\n{found.run.violation.property}: {found.run.violation.explanation}"

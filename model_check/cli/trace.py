@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import get_args
@@ -16,23 +15,13 @@ from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.profile_option import profile_option
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
-from model_check.oracle.describe import server_name
-from model_check.oracle.traces.claims import EVENT_NAMES, Claims
-from model_check.oracle.traces.describe import (
-    describe_observed_fields,
-    describe_sent,
-    describe_step,
-)
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.steps import Trace, TraceError
-from model_check.oracle.traces.verdict import TraceJudgement, TraceVerdict, TraceViolation
+from model_check.oracle.traces.steps import TraceError
+from model_check.oracle.traces.verdict import TraceJudgement
 from model_check.present.json.trace import malformed_report, trace_report
-from model_check.present.text.departures import describe_departures
-from model_check.present.text.summary import as_rows
-from raft_ref import NodeId
+from model_check.present.text.trace import trace_lines
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
-from spec.rules import RULES_BY_ID
 
 EXIT_CODES: dict[TraceJudgement, int] = {"conforms": 0, "violates": 1, "inconclusive": 4}
 EXIT_MALFORMED = 2
@@ -103,7 +92,7 @@ def trace_command(
         if not incomplete:
             verdict = with_note_on_claims(verdict, deadline)
     if write_json(trace_report(verdict, paths, trace_format), json_path):
-        click.echo("\n".join(_lines(verdict)))
+        click.echo("\n".join(trace_lines(verdict)))
     return EXIT_CODES[verdict.verdict]
 
 
@@ -116,106 +105,3 @@ def _temporary_files() -> Iterator[None]:
             f"cannot keep the trace in temporary files: {error}; set TMPDIR to a directory with "
             "more space"
         ) from None
-
-
-def _lines(verdict: TraceVerdict) -> Iterator[str]:
-    trace, violation = verdict.trace, verdict.violation
-    yield _headline(verdict)
-    last = "" if verdict.last is None else f", up to {verdict.last}"
-    rows = [
-        *_server_rows(trace),
-        ("allowed", f"{verdict.matched:,} of {len(trace.steps):,} steps{last}"),
-        ("profile", verdict.profile.name + describe_departures(verdict.profile)),
-    ]
-    if trace.features:
-        rows.append(("features", ", ".join(sorted(trace.features))))
-    if partly := _describe_gaps(trace):
-        rows.append(("not shown", partly))
-    if verdict.potential_violations:
-        rows.append(("may violate", _describe_potential(verdict.potential_violations)))
-    yield from as_rows(rows)
-    for rule, lacking in trace.unjudged.items():
-        needed = (f"complete {each}" if each in EVENT_NAMES else each for each in lacking)
-        yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
-    for place in trace.torn:
-        yield f"note: {place} is cut off in the middle, and was left out"
-    yield from (f"note: {each}" for each in trace.notes)
-    if verdict.potential_violations:
-        claims = trace.claims_of(verdict.potential_violations[0].step.server)
-        yield f"note: {_how_to_settle(trace, claims)}; see spec/formats/trace_format.md"
-    if violation is not None:
-        yield from _details(violation)
-
-
-def _server_rows(trace: Trace) -> Iterator[tuple[str, str]]:
-    no_vote = "no vote at first" if trace.changes_members else "no vote"
-    for name, servers, note in (
-        ("servers", trace.servers, ""),
-        ("learners", trace.learners, f" ({no_vote})"),
-        ("joining", trace.joining, f" ({no_vote})"),
-        ("unlisted", trace.unlisted, f" ({no_vote}: not among the servers)"),
-    ):
-        if servers:
-            yield name, _describe_servers(trace, servers) + note
-
-
-def _describe_potential(violations: Sequence[TraceViolation]) -> str:
-    """How many steps may break a rule, in all and by rule."""
-    times = Counter(each.name for each in violations).most_common()
-    steps = "1 step" if len(violations) == 1 else f"{len(violations):,} steps"
-    return f"{steps}: " + ", ".join(f"{name} ({count:,})" for name, count in times)
-
-
-def _how_to_settle(trace: Trace, claims: Claims) -> str:
-    """The claim in the first line that turns a potential violation into a violation."""
-    if claims.has_all_steps and (lacking := ", ".join(trace.lacking_for_members)):
-        return f"other members in force may explain this, since the trace lacks {lacking}"
-    if not claims.has_all_steps:
-        excuse, condition, claim = "a missing line", "none is missing", "complete"
-    else:
-        excuse, condition = "a step that shows in several lines", "each line shows a whole step"
-        claim = "synchronous"
-    return f'{excuse} may explain this; if {condition}, say so in the first line ("{claim}")'
-
-
-def _headline(verdict: TraceVerdict) -> str:
-    if (violation := verdict.violation) is not None:
-        return f"violates: {violation.name} at {violation.step.place}: {violation.explanation}"
-    if verdict.reason is not None:
-        return f"inconclusive: {verdict.reason}"
-    return "conforms: Raft allows every step, and nothing is violated"
-
-
-def _details(violation: TraceViolation) -> Iterator[str]:
-    """The forbidden step, and what Raft would have allowed instead."""
-    step, rule = violation.step, RULES_BY_ID.get(violation.name)
-    if rule is not None:
-        yield from as_rows([("rule", rule.statement), ("cites", rule.citation)])
-    yield ""
-    yield describe_step(step)
-    rows = [
-        ("before" if number == 0 else "or", each) for number, each in enumerate(violation.before)
-    ]
-    rows += [("seen after", describe_observed_fields(step.observed))]
-    rows += [("" if number else "it", each) for number, each in enumerate(describe_sent(step))]
-    yield from as_rows(rows)
-    if violation.allowed:
-        yield "  Raft would allow any one of these changes:"
-        yield from (f"    {each}" for each in violation.allowed)
-
-
-def _describe_servers(trace: Trace, servers: Iterable[NodeId]) -> str:
-    named = ((server, trace.names[server]) for server in sorted(servers))
-    names = (
-        server_name(server) if name == str(server) else f"{server_name(server)} is {name}"
-        for server, name in named
-    )
-    return ", ".join(names)
-
-
-def _describe_gaps(trace: Trace) -> str:
-    """The fields of the state that the trace does not show in every step."""
-    steps = len(trace.steps)
-    gaps = {name: steps - times for name, times in trace.steps.times_shown.items() if times < steps}
-    parts = [f"{name} in {count / steps:.0%} of the steps" for name, count in gaps.items()]
-    return ", ".join(parts)

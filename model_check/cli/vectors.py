@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
 import click
@@ -21,12 +20,9 @@ from model_check.cli.output import (
 from model_check.cli.subcommands import subcommand_follows
 from model_check.oracle.vectors.format import MOST_SERVERS, README, BoundsPart
 from model_check.oracle.vectors.reading import NoSuite, read_suite
-from model_check.present.json.vectors import FilePart, VectorsReport, vectors_report
-from model_check.present.text.summary import as_rows
+from model_check.present.json.vectors import VectorsReport, vectors_report
+from model_check.present.text.vectors import suite_lines
 from model_check.raft.bounds import Bounds
-
-SHOWN = 20
-"""The number of problems that are printed."""
 
 
 @click.group("vectors", invoke_without_command=True, subcommand_metavar="[COMMAND]")
@@ -117,31 +113,4 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
 
 def _show(report: VectorsReport, json_path: Path | None) -> None:
     if write_json(report, json_path):
-        click.echo("\n".join(_summary(report)))
-
-
-def _summary(report: VectorsReport) -> Iterator[str]:
-    problems = report.problems
-    whole = "would write the same bytes"
-    if report.release is not None:
-        whole = f"the suite, of release {report.release}, covers its bounds"
-    yield {
-        "written": f"written: a suite of vectors, in {report.directory}",
-        "holds": f"holds: the core answers each case as it says, and {whole}",
-        "differs": f"differs: {len(problems):,} problems",
-    }[report.verdict]
-    bounds = msgspec.to_builtins(report.bounds)
-    yield from as_rows(
-        [
-            ("bounds", ", ".join(f"{name} {value}" for name, value in bounds.items())),
-            *((name, _described(file)) for name, file in report.files.items()),
-            ("seconds", f"{report.seconds:.1f}"),
-        ]
-    )
-    yield from map(str, problems[:SHOWN])
-    if len(problems) > SHOWN:
-        yield f"and {len(problems) - SHOWN:,} more"
-
-
-def _described(file: FilePart) -> str:
-    return f"{file.cases:,} cases, {file.covering:,} of them covering; {file.bytes:,} bytes"
+        click.echo("\n".join(suite_lines(report)))

@@ -4,5 +4,6 @@
 - `history`: clients' operations, as histories that can be checked for linearizability;
 - `simulated`: runs and checks simulations, many at a time;
 - `tortured`: checks a torture run;
+- `status`: the state of running servers, as a table;
 - `report` and `text`: the results as JSON, and for a terminal.
 """

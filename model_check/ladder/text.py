@@ -6,17 +6,28 @@ from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
 
+from rich.table import Table
+
 from model_check.kernel.explore import Verdict
+from model_check.ladder.detection import KNOWN_BUGS, detection
+from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.foreign import ForeignSubject
-from model_check.ladder.rungs import Rung
+from model_check.ladder.plan import ladder
+from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult
 from model_check.ladder.verdict import Climb, duration_text
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.setup import judged_vacuously
 from model_check.present.text.departures import describe_departures, notes_on_departures
-from model_check.present.text.summary import as_rows, count, describe_vacuous, describe_violation
+from model_check.present.text.summary import (
+    as_rows,
+    count,
+    describe_bounds,
+    describe_vacuous,
+    describe_violation,
+)
 from model_check.present.text.verdict_text import VerdictText, describe_adapter, describe_rules
-from model_check.raft.check import CheckResult
+from model_check.raft.check import CheckResult, Setup
 
 CORE_VERDICTS: dict[str, Verdict] = {
     "passed": "holds",
@@ -174,3 +185,25 @@ def _notes(result: Climb[Finding], subject: ForeignSubject) -> Iterator[str]:
         )
     vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
     yield from describe_vacuous(vacuous, "these rungs")
+
+
+def rungs_table(kind: SubjectKind, depth: Depth) -> Table:
+    """A row for each rung, with the number of known bugs that are found up to it."""
+    table = Table("rung", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
+    so_far: dict[str, tuple[str, ...]] = {}
+    for rung in ladder(kind, depth, ALL_FEATURES):
+        so_far[rung.name] = ()
+        found = detection(kind, so_far, features=ALL_FEATURES).found
+        table.add_row(rung.name, rung.depth, rung.looks_for, _within(kind, rung), str(len(found)))
+    return table
+
+
+def _within(kind: SubjectKind, rung: Rung) -> str:
+    servers = count(rung.bounds.servers, "server")
+    if rung.steps:
+        voters = f", {count(rung.bounds.voters, 'voter')} at first" if rung.bounds.voters else ""
+        return f"{servers}{voters}, {rung.steps:,} steps"
+    if rung.plan is not None:
+        return f"{servers}, playing {' and '.join(rung.plan.kinds) or 'random schedules'}"
+    bounds = describe_bounds(Setup(bounds=rung.bounds), of_our_core=kind == "core")
+    return f"{bounds}, {rung.max_states:,} states at most" if rung.max_states else bounds

@@ -14,16 +14,14 @@ from model_check.liveness.dead_ends import DeadEnds
 from model_check.liveness.known import KnownCase
 from model_check.liveness.lasso import Lasso, LassoStep
 from model_check.liveness.marks import FAILURES
-from model_check.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
+from model_check.liveness.mutants import LivenessBugRun
 from model_check.liveness.search import LivenessFailure, LivenessResult
 from model_check.liveness.step_bugs import StepBugRun
 from model_check.liveness.table import LivenessCell, LivenessTable
 from model_check.oracle.describe import describe_action
 from model_check.present.text.summary import as_rows, count, describe_bounds
 from model_check.raft.check import Setup
-from model_check.rules.necessity import NECESSITY
 from raft_ref import NodeState, role_name
-from spec.rule_forms import Rule
 
 TIMING = "messages on working links arrive before any timer fires; one election timeout at a time"
 FAIRNESS = {
@@ -210,7 +208,7 @@ def lasso_table(lasso: Lasso) -> Table:
     return table
 
 
-# --- studies -------------------------------------------------------------------------------------
+# --- known failures and mutants ------------------------------------------------------------------
 
 
 def known_table(found: Iterable[tuple[KnownCase, LivenessCell]]) -> Table:
@@ -232,7 +230,7 @@ def bugs_table(runs: Iterable[LivenessBugRun]) -> Table:
     """A row for each mutant."""
     table = Table("id", "verdict", "mutant", "core", "rules broken", "features", "environment")
     for run in runs:
-        table.add_row(run.bug.id, run.verdict, *_compared(run))
+        table.add_row(run.bug.id, run.verdict, *compared_with_core(run))
     return table
 
 
@@ -254,23 +252,8 @@ def step_bug_lines(run: StepBugRun) -> Iterator[str]:
             yield f"{number:4}  {describe_action(moment.action)}"
 
 
-def describe_need(rule: Rule) -> str:
-    """The known result of ``raft-ref rules necessary``, for a rule of any kind."""
-    if rule.id not in NEEDED_FOR_LIVENESS:
-        return str(NECESSITY[rule.id])
-    return f"needed for liveness: {NEEDED_FOR_LIVENESS[rule.id].expected}"
-
-
-def needs_table(runs: Iterable[tuple[str, LivenessBugRun]]) -> Table:
-    """A row for each rule."""
-    table = Table("without", "need", "mutant", "core", "rules broken", "features", "environment")
-    for rule_id, run in runs:
-        need = "needed for liveness" if run.shows_need_of(rule_id) else "not shown"
-        table.add_row(rule_id, need, *_compared(run))
-    return table
-
-
-def _compared(run: LivenessBugRun) -> tuple[str, ...]:
+def compared_with_core(run: LivenessBugRun) -> tuple[str, ...]:
+    """The cells that show a mutant beside the unchanged core."""
     results = cell_text(run.cell.result), cell_text(run.of_core.result), ", ".join(run.broken)
     return *results, run.bug.features, describe_environment(run.bug.assumptions)
 

@@ -9,7 +9,6 @@ from pathlib import Path
 from jinja2 import Environment
 
 from model_check.liveness.step_bugs import STEP_BUGS
-from model_check.liveness.text import describe_need
 from model_check.pages.diagram import alarms_of, diagram
 from model_check.pages.environment import environment, rule_page
 from model_check.pages.proof import proof_drawing
@@ -23,6 +22,7 @@ from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.runs.fixed import FIXED_RUNS
 from model_check.raft.runs.kept import run_of_mutant, run_without
 from model_check.rules.necessity import NECESSITY
+from model_check.rules.text import describe_need
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 from spec.proof.guards import WITHOUT_GUARD

@@ -12,8 +12,17 @@ from typing import Literal, TypeAlias, cast
 
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.raft.monitored import StepChecker
-from model_check.rules.necessity import NECESSITY, Explored, SearchScope, explore_most_general
-from spec.monitor.profiles import ON_APPLY, Departure, Profile
+from model_check.rules.necessity import (
+    NECESSITY,
+    Explored,
+    SearchScope,
+    explore_most_general,
+)
+from spec.monitor.profiles import (
+    ON_APPLY,
+    Departure,
+    Profile,
+)
 from spec.monitor.run import MonitoredStep
 from spec.most_general.server import GUARDS
 from spec.observation.aspects import ASPECTS
@@ -213,3 +222,12 @@ def _guards(profile: Profile) -> Iterator[Rule]:
 def _weakened(rule: Rule, departures: tuple[Departure, ...], step: ObservedStep) -> Mismatch | None:
     mismatch = rule.predicate(step)
     return None if mismatch and any(each.tolerates(step) for each in departures) else mismatch
+
+
+def lock_text(result: ExploredProfile) -> str:
+    """The contents of the lock file of a profile whose departures keep the properties."""
+    scopes = "".join(f'  "{each.search}",\n' for each in result.explored)
+    return (
+        "# Written by raft-ref rules sufficient --departure: the properties hold in these scopes.\n"
+        f'digest = "{result.profile.digest}"\nscopes = [\n{scopes}]\n'
+    )

@@ -29,8 +29,8 @@ def fail(*_: object, **__: object) -> None:
     [
         (["check", "--servers", "1"], "model_check.cli.check.check"),
         (["conform", "play", "--", "an", "adapter"], "model_check.cli.conform.run_campaign"),
-        (["mutants", "list"], "model_check.cli.mutants._list"),
-        (["rules"], "model_check.cli.rules._table"),
+        (["mutants", "list"], "model_check.cli.mutants.catalogue_table"),
+        (["rules"], "model_check.cli.rules.rules_table"),
         (["prove"], "model_check.cli.main.cli.main"),
     ],
 )

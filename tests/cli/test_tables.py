@@ -14,12 +14,11 @@ from rich.text import Text
 
 import model_check
 from model_check.bench.cluster import TIMES, ClusterMeasurement
+from model_check.bench.cluster_text import cluster_table
 from model_check.bench.engines import Comparison, Measurement
 from model_check.cli import bench, mutants, rules
-from model_check.cli.bench_cluster import cluster_table
-from model_check.cli.cluster.run import COLUMNS, table_of
 from model_check.cli.main import run
-from model_check.cli.rules import necessity_table, sufficiency_table
+from model_check.cluster.status import COLUMNS, table_of
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Exploration
 from model_check.present.text.runs import as_table
@@ -28,6 +27,7 @@ from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.rules.necessity import SUFFICIENT, Explored, RuleRun
+from model_check.rules.text import necessity_table, sufficiency_table
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from spec.rules import RULES
 

@@ -4,34 +4,19 @@ from __future__ import annotations
 
 import shlex
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 
 import click
-from rich.box import SIMPLE
 from rich.console import Console
 from rich.live import Live
-from rich.table import Table
 
+from model_check.cluster.status import Infos, table_of
 from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from raft_ref.cluster.server.timers import Seconds
-from raft_ref.types import NodeId
-
-Infos = Mapping[NodeId, Mapping[str, str] | None]
 
 EVERY: Seconds = 0.5
 """How often the servers are asked for their state."""
-
-COLUMNS = {
-    "role": "role",
-    "term": "term",
-    "leader": "leader",
-    "log": "last_index",
-    "commit": "commit_index",
-    "keys": "keys",
-    "asked": "open_requests",
-}
-"""By column heading: the name of the fact in the server's answer to INFO."""
 
 
 def watch(cluster: LocalCluster, max_seconds: float | None) -> None:
@@ -74,24 +59,6 @@ def _infos(cluster: LocalCluster, end: float | None) -> Iterator[Infos]:
         cluster.require_any()
         yield {member.number: member.info() for member in cluster.members.values()}
         time.sleep(EVERY)
-
-
-def table_of(cluster: LocalCluster, infos: Infos) -> Table:
-    """The state of the servers, one per row."""
-    # Without edges, to fit into 80 columns.
-    table = Table("server", "pid", "port", *COLUMNS, box=SIMPLE, show_edge=False, pad_edge=False)
-    for member in cluster.members.values():
-        info = infos[member.number]
-        about = (
-            ("-",) * len(COLUMNS)
-            if info is None
-            else tuple(map(info.__getitem__, COLUMNS.values()))
-        )
-        pid = "ended" if member.pid is None else str(member.pid)
-        is_leader = info is not None and info["role"] == "leader"
-        style = "bold green" if is_leader else "red" if info is None else ""
-        table.add_row(str(member), pid, str(member.settings.client.port), *about, style=style)
-    return table
 
 
 def _print_changes(cluster: LocalCluster, all_infos: Iterable[Infos]) -> None:

@@ -5,9 +5,8 @@ from __future__ import annotations
 import asyncio
 import shutil
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import asdict
 from pathlib import Path
 
 import click
@@ -15,16 +14,16 @@ from rich.console import Console, Group
 from rich.live import Live
 from rich.text import Text
 
-from model_check.cli.cluster.run import table_of
 from model_check.cli.output import live_status, write_json
 from model_check.cluster.checks import ClusterAnswer, ClusterJudgement, overall
 from model_check.cluster.history import HISTORY, write_history
-from model_check.cluster.report import never_happened, operations_part, torture_report
+from model_check.cluster.report import torture_report
+from model_check.cluster.status import table_of
+from model_check.cluster.text import fault_rows, judgement_lines, torture_lines
 from model_check.cluster.tortured import judgements
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import LocalCluster
-from raft_ref.cluster.torture.fault_counts import FaultCounts
 from raft_ref.cluster.torture.run import (
     OnStatus,
     TortureOutcome,
@@ -50,11 +49,11 @@ def run_torture(scale: TortureScale, chosen: Path | None, json_path: Path | None
         for each in _judging(outcome, directory, scale):
             judged.append(each)
             if not is_quiet:
-                click.echo("\n".join(_described(each)))
+                click.echo("\n".join(judgement_lines(each)))
         is_worth_keeping = chosen is not None or overall(judged) != "holds"
         kept = str(directory) if is_worth_keeping else None
         if write_json(torture_report(scale, outcome, judged, kept), json_path):
-            click.echo("\n".join(_summary(scale, outcome, judged)))
+            click.echo("\n".join(torture_lines(scale, outcome, judged)))
     finally:
         if is_worth_keeping:
             click.echo(f"settings, logs, traces and {HISTORY} are in {directory}", err=True)
@@ -95,61 +94,9 @@ def _display(scale: TortureScale) -> Iterator[OnStatus]:
     with Live(console=terminal, auto_refresh=False, transient=True) as live:
 
         def show(cluster: LocalCluster, look: TortureStatus) -> None:
-            faults = "\n".join(as_rows(_fault_rows(look.fault_counts)))
+            faults = "\n".join(as_rows(fault_rows(look.fault_counts)))
             head = f"{look.seconds:.0f} of {scale.seconds:g} s, {look.operations:,} operations"
             table = fitted(table_of(cluster, look.infos), terminal.width)
             live.update(Group(Text(head), table, Text(faults)), refresh=True)
 
         yield show
-
-
-def _described(judgement: ClusterJudgement) -> Iterator[str]:
-    took = f", in {judgement.seconds:.1f} s" if judgement.seconds >= 1 else ""
-    yield f"{judgement.answer}: {judgement.question}: {judgement.reason}{took}"
-    yield from judgement.details
-
-
-def _summary(
-    scale: TortureScale, outcome: TortureOutcome, judged: Sequence[ClusterJudgement]
-) -> Iterator[str]:
-    ended = operations_part(outcome.operations)
-    yield ""
-    yield {
-        "holds": "holds: all of this, whatever went wrong",
-        "violated": "violated: see above",
-        "inconclusive": "inconclusive: see above",
-    }[overall(judged)]
-    yield from as_rows(
-        [
-            ("ran", f"{scale.servers} servers, {scale.seconds:g} s, seed {scale.seed}"),
-            *_fault_rows(outcome.fault_counts),
-            ("leaders", f"in {len(outcome.terms):,} terms"),
-            (
-                "operations",
-                f"{ended.ok:,} ok, {ended.failed:,} failed, {ended.unknown:,} of unknown outcome",
-            ),
-        ]
-    )
-    missing = never_happened(outcome, scale)
-    if missing:
-        yield f"warning: this says little; never happened: {', '.join(missing)} (--seconds)"
-
-
-def _fault_rows(tally: FaultCounts) -> list[tuple[str, str]]:
-    counts = {name: f"{count:,}" for name, count in asdict(tally).items()}
-    return [
-        (
-            "servers",
-            "{kills} kills, {restarts} restarts, {pauses} pauses".format(**counts),
-        ),
-        (
-            "network",
-            "{partitions} partitions, {one_way_partitions} one-way ones, {storms} storms, "
-            "{resets} connections reset".format(**counts),
-        ),
-        (
-            "messages",
-            "{messages}, of them {lost} lost, {repeated} repeated, {reordered} overtaken, "
-            "{delayed} delayed".format(**counts),
-        ),
-    ]

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from model_check.cli.cluster.run import table_of
 from model_check.cli.main import run
+from model_check.cluster.status import table_of
 from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from raft_ref.cluster.io.server_process import ServiceError

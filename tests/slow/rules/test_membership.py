@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.cli.membership import variant_rows
 from model_check.raft.most_general import most_general_steps
 from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
+from model_check.rules.text import variant_rows
 from raft_ref import NodeState
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations

@@ -1,0 +1,51 @@
+"""The measurements of a live cluster as text: ``raft-ref bench cluster``."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Sequence
+
+from rich.table import Table
+
+from model_check.bench.catch_up import LARGE, CatchUp
+from model_check.bench.cluster import (
+    TIMES,
+    ClusterMeasurement,
+)
+
+REMARKS = (
+    "The percentages are shares of the leader's time. The clients and all servers share the "
+    "processors of this machine. The event loop runs on during a save (disk). The rest (other) is "
+    "the event loop, sockets, the clients' protocol, and waiting."
+)
+
+
+def cluster_table(measurements: Sequence[ClusterMeasurement]) -> Table:
+    """The operations, their latencies, and the share of each activity in the leader's time."""
+    times = ("disk", "Raft, store", "frames", "other")
+    columns = ("clients", "writes/s", "p50 ms", "p90 ms", "p99 ms", "writes/save", *times)
+    table = Table(*columns, title="three servers, on loopback; each client has one write at a time")
+    for each in measurements:
+        disk, handle, encode, decode = (each.shares[name] for name in TIMES)
+        rest = max(0.0, 1 - disk - handle - encode - decode)
+        table.add_row(
+            f"{each.clients:,}",
+            f"{each.operations_per_second:,}",
+            *(f"{value * 1000:.1f}" for value in each.latency_seconds.values()),
+            f"{each.operations / max(1, each.saves):.1f}",
+            *(f"{share:.0%}" for share in (disk, handle, encode + decode, rest)),
+        )
+    return table
+
+
+def describe_catch_up(caught_up: CatchUp) -> str:
+    """A sentence on how long a server that was down took to catch up."""
+    backlog = caught_up.backlog
+    elections = "no election" if not caught_up.elections else f"{caught_up.elections} elections"
+    return textwrap.fill(
+        f"A server that was down during an election caught up in {caught_up.seconds:.1f} s: "
+        f"it applied {backlog.tiny:,} tiny entries and {backlog.large:,} of {LARGE // 1000} kB, "
+        f"and removed {backlog.conflicting:,} of its own. Meanwhile, there were "
+        f"{caught_up.rejections} rejections and {elections}.",
+        98,
+    )

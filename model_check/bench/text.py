@@ -1,0 +1,135 @@
+"""Measurements as text: ``raft-ref bench``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rich.table import Table
+
+from model_check.bench.conform import OracleSpeed
+from model_check.bench.engines import (
+    Comparison,
+    Measurement,
+)
+from model_check.bench.on_ray import TimedSearch
+from model_check.bench.profile import ProfiledSearch
+
+LEAST_STORED = 10_000
+"""With fewer states than this, bytes per state are not shown."""
+
+
+def engines_table(measurements: Sequence[Measurement]) -> Table:
+    """A row for each way to explore each configuration."""
+    figures = ("states", "stored", "transitions", "seconds", "states/s", "trans./s", "bytes")
+    table = Table("three servers", *figures, "faster", "fewer")
+    configuration = ""
+    for each in measurements:
+        if configuration != each.configuration:
+            configuration = each.configuration
+            table.add_section()
+            table.add_row(configuration)
+        table.add_row(
+            f"  {_way(each)}",
+            *(f"{figure:,}" for figure in (each.states, each.orbits, each.transitions)),
+            f"{each.seconds:.1f}",
+            f"{each.states_per_second:,.0f}",
+            f"{each.transitions_per_second:,.0f}",
+            _bytes(each),
+            _times(each.speedup),
+            _times(each.reduction),
+        )
+    return table
+
+
+def profiles_table(profiles: Sequence[ProfiledSearch]) -> Table:
+    """A row for each way in which the profiled search was run."""
+    figures = ("states", "transitions", "probes", "seconds", "expanding", "storing", "bytes")
+    table = Table("2 terms, in processor time", *figures, "times as long")
+    for each in profiles:
+        table.add_row(
+            each.way,
+            *(f"{figure:,}" for figure in (each.states, each.transitions, each.probes)),
+            *(f"{seconds:.1f}" for seconds in (each.seconds, each.expanding, each.storing)),
+            f"{each.bytes_per_state:.0f}",
+            f"{each.seconds / profiles[0].seconds:.2f}",
+        )
+    return table
+
+
+def tlc_table(comparisons: Sequence[Comparison]) -> Table:
+    """A row for each configuration that TLC and the compiled engine have explored."""
+    figures = ("states", "transitions", "TLC, s", "compiled, s", "times faster")
+    table = Table("three servers, no properties", *figures)
+    for each in comparisons:
+        table.add_row(
+            each.configuration,
+            f"{each.states:,}",
+            f"{each.transitions:,}",
+            f"{each.tlc_seconds:.1f}",
+            f"{each.seconds:.1f}",
+            _times(each.ratio),
+        )
+    return table
+
+
+def ray_table(searches: Sequence[TimedSearch]) -> Table:
+    """A column for each search: first that on threads, then those on Ray's actors."""
+    threads = searches[0]
+    whole = threads.starting + threads.seconds
+    columns = [
+        {
+            "workers": str(each.workers),
+            "nodes": str(each.nodes),
+            "start, s": f"{each.starting:.1f}",
+            "search, s": f"{each.seconds:.1f}",
+            "search, processor s": f"{each.processor_seconds:.1f}",
+            "  in kernels": f"{each.kernels.expanding + each.kernels.storing:.1f}",
+            "  in the command's process": f"{each.driver_seconds:.1f}",
+            "speed, wall clock": f"{threads.seconds / each.seconds:.2f}",
+            "  with the start": f"{whole / (each.starting + each.seconds):.2f}",
+            "speed, processor time": f"{threads.processor_seconds / each.processor_seconds:.2f}",
+            "supersteps on Ray": f"{each.kernels.supersteps:,}",
+            "rows sent, bytes a state": f"{each.kernels.row_bytes / each.states:.0f}",
+            "tables sent, MB an actor": f"{each.kernels.table_bytes / 1e6:.0f}",
+        }
+        for each in searches
+    ]
+    table = Table(f"{threads.states:,} states", *(each.engine for each in searches))
+    for name in columns[0]:
+        table.add_row(name, *(column[name] for column in columns))
+    return table
+
+
+def conform_table(speeds: Sequence[OracleSpeed]) -> Table:
+    """A column for each installation, and their ratio if there are two."""
+    rows: dict[str, list[float | None]] = {
+        "judged steps a second": [each.steps_per_second for each in speeds],
+        f"bugs found, of {len(speeds[0].found)}": [sum(each.found) for each in speeds],
+        "median seconds to the first finding": [each.median_seconds for each in speeds],
+        "bugs found a processor minute": [
+            60 * sum(each.found) / sum(each.processor_seconds) for each in speeds
+        ],
+    }
+    table = Table("conform", "this", *(["the other", "ratio"] if speeds[1:] else []))
+    for name, (own, *others) in rows.items():
+        ratios = (own / other if own is not None and other else None for other in others)
+        table.add_row(name, *(_times(each).removesuffix(".0") for each in (own, *others, *ratios)))
+    return table
+
+
+def _way(each: Measurement) -> str:
+    if each.engine == "reference":
+        return "reference" if each.complete else "reference, in part"
+    ways = [name for name in ("symmetry", "eager", "forget") if getattr(each, name)]
+    return ", ".join([each.engine, *ways, *(["2 workers"] if each.workers > 1 else [])])
+
+
+def _bytes(each: Measurement) -> str:
+    # In a small space it is the size of the smallest tables.
+    if each.bytes_per_state is None or each.orbits < LEAST_STORED:
+        return ""
+    return f"{each.bytes_per_state:.0f}"
+
+
+def _times(ratio: float | None) -> str:
+    return "" if ratio is None else f"{ratio:,.1f}"
