@@ -9,9 +9,10 @@ from pathlib import Path
 import click
 
 from model_check.cli.adapter_options import adapter_from, adapter_options
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options import bounds_from, json_option, options_from
 from model_check.cli.output import require_writable, usable, write_json
-from model_check.oracle.self_test.checks import SelfTestVerdict, self_test
+from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.skeletons import SKELETONS, skeleton_files
 from model_check.present.json.self_test import self_test_report
@@ -19,8 +20,6 @@ from model_check.present.text.self_test import describe_self_test
 from model_check.present.text.summary import as_rows
 from model_check.raft.bounds import Bounds
 from spec import formats
-
-EXIT_CODES: dict[SelfTestVerdict, int] = {"passed": 0, "adapter-failed": 3, "inconclusive": 4}
 
 
 @click.group("adapter", invoke_without_command=True)

@@ -13,6 +13,7 @@ from model_check.cli.checkpoint_options import (
     checkpoints_from,
 )
 from model_check.cli.command import LongCommand
+from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
     is_ladder,
@@ -38,7 +39,7 @@ from model_check.cli.output import STARTING, live_progress, require_writable, us
 from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
-from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError, Verdict
+from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.junit import as_junit
@@ -71,9 +72,6 @@ from model_check.raft.system import AnyDiskAction
 from raft_ref.features import NEEDS
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
-
-EXIT_CODES: dict[Verdict, int] = {"holds": 0, "violated": 1, "inconclusive": 4}
-
 
 _BY_HAND = (
     *options_of(Bounds),
@@ -317,7 +315,7 @@ def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None)
     run = replay(setup.system(), actions)
     if write_json(replay_report(run), json_path):
         _show_replay(setup, run, show)
-    return 0 if run.violation is None else EXIT_CODES["violated"]
+    return exit_code(is_wrong=run.violation is not None)
 
 
 def _show(result: CheckResult, rendering: Rendering) -> None:

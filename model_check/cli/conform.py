@@ -12,6 +12,7 @@ import click
 from model_check.cli.adapter_options import adapter_from, adapter_options
 from model_check.cli.adjustments import adjustments
 from model_check.cli.command import LongCommand
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
     is_ladder,
@@ -70,15 +71,6 @@ from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
 from model_check.raft.option import options_of
 from spec.monitor.profiles import PAPER
-
-EXIT_CODES: dict[ConformanceVerdict, int] = {
-    "conforms": 0,
-    "violates": 1,
-    "failed-step": 1,
-    "malformed": 2,
-    "adapter-failed": 3,
-    "inconclusive": 4,
-}
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 _Result = TypeVar("_Result", Conformance, Campaign)

@@ -14,7 +14,7 @@ from click.core import ParameterSource
 
 from model_check.cli.adapter_options import option_pairs
 from model_check.cli.check import read_report
-from model_check.cli.conform import EXIT_CODES
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.profile_option import profile_option
 from model_check.cli.schedule import read_schedule
 from model_check.cli.trace import PROFILE_OF

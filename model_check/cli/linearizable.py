@@ -6,6 +6,10 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.exit_codes import (
+    EXIT_CODES,
+    AnyVerdict,
+)
 from model_check.cli.options import deadline_of, files_argument, json_option, max_seconds_option
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.kernel.deadline import enforced
@@ -24,8 +28,11 @@ from model_check.linearizability.models import KeyValueStore
 from model_check.present.json.linearizable import history_report, malformed_report
 from model_check.present.text.linearizable import history_lines
 
-EXIT_CODES: dict[type, int] = {Linearizable: 0, NotLinearizable: 1, UndecidedHistory: 4}
-EXIT_MALFORMED = 2
+_VERDICTS: dict[type, AnyVerdict] = {
+    Linearizable: "linearizable",
+    NotLinearizable: "not-linearizable",
+    UndecidedHistory: "undecided",
+}
 
 
 @click.command("linearizable")
@@ -60,7 +67,7 @@ def linearizable_command(
     except HistoryError as error:
         write_json(malformed_report(paths, str(error)), json_path)
         click.echo(f"malformed: {error}", err=True)
-        return EXIT_MALFORMED
+        return EXIT_CODES["malformed"]
     except OSError as error:
         raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
     with live_status("judging") as update, enforced(deadline):
@@ -75,4 +82,4 @@ def linearizable_command(
     if str(json_path) != "-":
         pending = sum(isinstance(each, Pending) for each in history)
         click.echo("\n".join(history_lines(found, len(history), pending)))
-    return EXIT_CODES[type(found)]
+    return EXIT_CODES[_VERDICTS[type(found)]]

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, TypeVar
 import click
 
 from model_check.cli.adapter_options import adapter_from, adapter_options
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options import (
     CountOption,
     chosen_options,
@@ -53,7 +54,6 @@ from model_check.raft.check import Setup
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
-EXIT_CODES = {"live": 0, "holds": 0, "violated": 1, "adapter-failed": 3, "inconclusive": 4}
 
 mutant_option = click.option(
     "--mutant",

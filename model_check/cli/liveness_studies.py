@@ -9,7 +9,8 @@ from pathlib import Path
 import click
 from rich.table import Table
 
-from model_check.cli.liveness import EXIT_CODES, mutant_option, show_lassos
+from model_check.cli.exit_codes import EXIT_CODES, exit_code
+from model_check.cli.liveness import mutant_option, show_lassos
 from model_check.cli.options import (
     CountOption,
     bounds_from,
@@ -72,9 +73,8 @@ def known_command(
     if write_json(known_report(found, deadline.ended), json_path):
         show_study(text.known_table(found), cells if ids else (), deadline)
     others = [cell.result for case, cell in found if not case.is_reproduced_by(cell)]
-    if any(each.stopped_by is None for each in others):
-        return 1
-    return 4 if others or deadline.ended else 0
+    is_wrong = any(each.stopped_by is None for each in others)
+    return exit_code(is_wrong=is_wrong, is_unfinished=bool(others or deadline.ended))
 
 
 @click.command("mutants liveness")
@@ -115,9 +115,8 @@ def liveness_mutants_command(
             click.echo("\n".join(text.step_bug_lines(run)))
         if runs or deadline.ended:
             show_study(text.bugs_table(runs), [run.cell for run in runs if ids], deadline)
-    if counts["survived"]:
-        return 1
-    return 4 if counts["inconclusive"] or deadline.ended else 0
+    is_unfinished = bool(counts["inconclusive"] or deadline.ended)
+    return exit_code(is_wrong=counts["survived"] > 0, is_unfinished=is_unfinished)
 
 
 def run_liveness_bugs(bugs: Sequence[LivenessBug], deadline: Deadline) -> list[LivenessBugRun]:

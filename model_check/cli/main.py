@@ -1,20 +1,4 @@
-"""The command line: ``raft-ref``, also reachable as ``python -m model_check``.
-
-Exit codes, the same for every command:
-
-=====  ============================================================================
-0      holds: the command did its work and found nothing wrong
-1      violated: a property does not hold; or a mutant survived, a suite of test vectors differs,
-       the traces of a demo do not conform, a torture test found something
-2      usage: an option, a file or an input cannot be used, and nothing was checked; or a server
-       cannot start or continue
-3      adapter-failed: an adapter cannot be started, or breaks the protocol
-4      inconclusive: a limit, an interrupt or a closed pipe ended the command early; or unknown: a
-       solver found no proof
-70     internal error: a defect of raft-ref, and no verdict; a traceback says what to report (see
-       `raft_ref.entry.cli`)
-=====  ============================================================================
-"""
+"""The command line: ``raft-ref``, also reachable as ``python -m model_check``."""
 
 from __future__ import annotations
 
@@ -29,6 +13,7 @@ from typing import NoReturn
 import click
 
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
+from model_check.cli.exit_codes import EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.kernel.checkpoints import CheckpointError
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.deadline import OutOfTime
@@ -37,9 +22,6 @@ from raft_ref.entry.github import annotate_failure
 from raft_ref.entry.installation import how_to_add
 from raft_ref.entry.systems import UnsupportedSystem
 from spec.monitor.profiles import ProfileError
-
-EXIT_USAGE = 2
-EXIT_INCONCLUSIVE = 4
 
 _PLACES = {
     "check": "model_check.cli.check:check_command",

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.exit_codes import exit_code
 from model_check.cli.options import (
     deadline_of,
     id_option,
@@ -49,6 +50,5 @@ def membership_command(
         if deadline.ended:
             click.echo(f"stopped by {deadline.ended}: {len(runs)} of {len(cases)} searches begun")
     decided = {case: run.need for case, run in runs.items() if run.need != "inconclusive"}
-    if any((need == "needed") != case.is_needed for case, need in decided.items()):
-        return 1
-    return 0 if len(decided) == len(cases) else 4
+    is_wrong = any((need == "needed") != case.is_needed for case, need in decided.items())
+    return exit_code(is_wrong=is_wrong, is_unfinished=len(decided) != len(cases))

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.exit_codes import exit_code
 from model_check.cli.options import (
     deadline_of,
     id_option,
@@ -102,9 +103,8 @@ def list_command(*, ids: tuple[str, ...], json_path: Path | None) -> int:
 
 def _exit_code(runs: Sequence[MutantRun], stopped_by: str | None) -> int:
     verdicts = {run.verdict for run in runs if not _is_as_expected(run)}
-    if not verdicts:
-        return 0 if stopped_by is None else 4
-    return 4 if verdicts == {"inconclusive"} else 1
+    is_wrong = bool(verdicts - {"inconclusive"})
+    return exit_code(is_wrong=is_wrong, is_unfinished=bool(verdicts or stopped_by))
 
 
 def _is_as_expected(run: MutantRun) -> bool:

@@ -8,6 +8,7 @@ from typing import Literal
 
 import click
 
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options import (
     deadline_of,
     jobs_option,
@@ -20,7 +21,7 @@ from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.proof.execution import EXECUTION
 from model_check.proof.finite_models import find_counterexample, is_possible
-from model_check.proof.prove import ProofResult, ProofVerdict, prove
+from model_check.proof.prove import ProofResult, prove
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
@@ -36,7 +37,6 @@ from spec.rules import RULES_BY_ID
 LONGEST_SEARCH = 60.0
 """Seconds after which the search for a counterexample to induction ends."""
 _INVARIANT_NAMES = sorted(each.name for each in INVARIANTS)
-EXIT_CODES: dict[ProofVerdict, int] = {"proved": 0, "unknown": 4}
 
 
 def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tuple[str, ...]:

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 from rich.table import Table
 
+from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.liveness_studies import run_liveness_bugs, show_study
 from model_check.cli.options import (
     deadline_of,
@@ -132,9 +133,8 @@ def sufficient_command(
     begun = f"{len(explored)} of {len(SUFFICIENT)} searches"
     _show(sufficiency_table(explored), report, json_path, begun)
     verdicts = {each.exploration.verdict for each in explored}
-    if "violated" in verdicts:
-        return 1
-    return 4 if deadline.ended or "inconclusive" in verdicts else 0
+    is_unfinished = bool(deadline.ended) or "inconclusive" in verdicts
+    return exit_code(is_wrong="violated" in verdicts, is_unfinished=is_unfinished)
 
 
 def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) -> int:
@@ -155,19 +155,19 @@ def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) ->
     match result.verdict:
         case "holds":
             lock.write_text(lock_text(result), "utf-8")
-            code, why = 0, f"the departures keep the properties within these scopes; wrote {lock}"
+            why = f"the departures keep the properties within these scopes; wrote {lock}"
         case "violated":
             lock.unlink(missing_ok=True)
-            code, why = 1, "the departures allow a run that violates a property"
+            why = "the departures allow a run that violates a property"
         case _:
             unused = f"no explored step uses {', '.join(result.unused)}"
-            code, why = 4, f"stopped by {stopped_by}" if stopped_by else unused
+            why = f"stopped by {stopped_by}" if stopped_by else unused
     if write_json(departures_report(result, stopped_by), json_path):
         click.echo(f"{result.verdict}: {why}")
         show_table(sufficiency_table(explored))
         for line in (line for each in explored for line in run_lines(each, f"With {path}:")):
             click.echo(line)
-    return code
+    return EXIT_CODES[result.verdict]
 
 
 @rules_command.command("necessary")
@@ -207,9 +207,8 @@ def necessary_command(
             click.echo(f"stopped by {deadline.ended}: {begun} of {len(chosen)} rules begun")
     needs: set[str] = {run.need for run in runs if not run.is_as_known}
     needs |= {each.verdict for name, each in cycles.items() if not each.shows_need_of(name)}
-    if needs - {"inconclusive"}:
-        return 1
-    return 4 if needs or deadline.ended else 0
+    is_wrong = bool(needs - {"inconclusive"})
+    return exit_code(is_wrong=is_wrong, is_unfinished=bool(needs or deadline.ended))
 
 
 def _show(table: Table, report: SufficiencyReport, json_path: Path | None, begun: str) -> None:

@@ -9,14 +9,15 @@ from pathlib import Path
 import click
 
 from model_check.cli.command import LongCommand
-from model_check.cli.conform import EXIT_CODES, adapter_failed, common_options, foreign_setup
+from model_check.cli.conform import adapter_failed, common_options, foreign_setup
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options import given, refuse
 from model_check.cli.sinks import Sinks, sinks_from
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
 from model_check.oracle.learn.replay import replay_schedule
-from model_check.oracle.schedules.interpreter import ScheduleVerdict, play_schedule
+from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup
@@ -29,13 +30,6 @@ from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import show_replay, text_of_replay
 from model_check.raft.bounds import Bounds
 
-_EXIT_CODES: dict[ScheduleVerdict, int] = {
-    "played": 0,
-    "violates": 1,
-    "failed-step": 1,
-    "unexpected": 1,
-    "inconclusive": 4,
-}
 _file_argument = click.argument(
     "path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path)
 )
@@ -112,7 +106,7 @@ def _play(context: click.Context, schedule: Schedule | TextSchedule, named: Fore
             click.echo(as_mermaid(played.replay.run), nl=False)
         elif sinks.rendering == "table":
             show_table(as_table(played.replay.run))
-    return _EXIT_CODES[played.verdict]
+    return EXIT_CODES[played.verdict]
 
 
 def _replay_exactly(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> int:

@@ -10,6 +10,7 @@ from typing import get_args
 
 import click
 
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options import deadline_of, files_argument, json_option, max_seconds_option
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.profile_option import profile_option
@@ -18,13 +19,9 @@ from model_check.kernel.deadline import enforced
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.steps import TraceError
-from model_check.oracle.traces.verdict import TraceJudgement
 from model_check.present.json.trace import malformed_report, trace_report
 from model_check.present.text.trace import trace_lines
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
-
-EXIT_CODES: dict[TraceJudgement, int] = {"conforms": 0, "violates": 1, "inconclusive": 4}
-EXIT_MALFORMED = 2
 
 PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
 
@@ -78,7 +75,7 @@ def trace_command(
     except TraceError as error:
         write_json(malformed_report(paths, trace_format, str(error)), json_path)
         click.echo(f"malformed: {error}", err=True)
-        return EXIT_MALFORMED
+        return EXIT_CODES["malformed"]
     except OSError as error:
         raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
     if incomplete:

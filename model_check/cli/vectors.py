@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 import msgspec
 
+from model_check.cli.exit_codes import exit_code
 from model_check.cli.options import bounds_from, json_option, options_from
 from model_check.cli.output import (
     STARTING,
@@ -108,7 +109,7 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
     seconds = time.monotonic() - started
     report = vectors_report(directory, written.files, written.texts, problems, seconds)
     _show(msgspec.structs.replace(report, release=release and release.commit), json_path)
-    return 1 if problems else 0
+    return exit_code(is_wrong=bool(problems))
 
 
 def _show(report: VectorsReport, json_path: Path | None) -> None:

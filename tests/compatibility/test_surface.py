@@ -47,12 +47,21 @@ EARLIER = [line for lines in recorded().values() for line in lines]
 
 @cache
 def present():
-    return surface.surface(EARLIER)
+    return set(map(for_any_command, surface.surface(EARLIER)))
+
+
+def for_any_command(line):
+    """Releases had a table of exit codes for each command. Now one table holds for all."""
+    match line.split():
+        case ["exit", _command, verdict, code]:
+            return f"exit {verdict.replace('-', '')} {code}"
+        case _:
+            return line
 
 
 def gone(release):
     lines = recorded()[release]
-    return {line for line in lines if not line.startswith("version ")} - present()
+    return {for_any_command(each) for each in lines if not each.startswith("version ")} - present()
 
 
 @pytest.mark.parametrize("release", recorded())

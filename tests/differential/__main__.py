@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from model_check.bench.tlc import TlcMissing
-from model_check.cli.main import EXIT_INCONCLUSIVE, EXIT_USAGE
+from model_check.cli.exit_codes import EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.kernel.deadline import Deadline
 from tests.differential import explorers, guards, tlc, traces
 from tests.differential.harness import Comparison, Findings, Rounds, Tally, until

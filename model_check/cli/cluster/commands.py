@@ -15,14 +15,12 @@ from typing import Any
 
 import click
 
+from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
 from model_check.cli.options import POSITIVE, CountOption, DurationOption, jobs_option, json_option
 from model_check.cli.output import require_writable
 from raft_ref.cluster.io.limits import LIMIT_HELP
 from raft_ref.entry.installation import how_to_add
 from raft_ref.entry.systems import require
-
-EXIT_CODES = {"holds": 0, "violated": 1, "inconclusive": 4}
-
 
 _nodes_option = click.option(
     "--nodes",
@@ -115,7 +113,7 @@ def node_command(*, path: Path, **options: str | None) -> int:
             serve(settings)
         except ServiceError as error:
             report_fatal_problem(str(error), sys.stderr)
-            return 2
+            return EXIT_USAGE
     return 0
 
 
@@ -166,7 +164,7 @@ def demo_command(*, directory: Path | None) -> int:
     ):
         from model_check.cli.cluster.demo import play
 
-        return 0 if play(Path(name)) else 1
+        return exit_code(is_wrong=not play(Path(name)))
 
 
 @cluster_command.command("torture")
