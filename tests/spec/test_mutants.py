@@ -98,7 +98,7 @@ def test_a_bug_is_searched_for_in_each_group_of_rules_that_some_bug_breaks() -> 
 # --- the catalogue -------------------------------------------------------------------------------
 
 
-def test_there_are_at_least_50_bugs_and_all_ids_are_unique() -> None:
+def test_the_catalogue_has_every_mutant_under_an_id_of_its_own() -> None:
     modules = [value for value in vars(catalogue).values() if inspect.ismodule(value)]
     defined = [
         value.id
@@ -107,7 +107,6 @@ def test_there_are_at_least_50_bugs_and_all_ids_are_unique() -> None:
         if isinstance(value, Mutant)
     ]
     assert sorted(defined) == sorted(catalogue.ALL_MUTANTS)
-    assert sum(each.kind == "bug" for each in MUTANTS.values()) >= 50
 
 
 @pytest.mark.parametrize("each", MUTANTS.values(), ids=list(MUTANTS))

@@ -13,8 +13,6 @@ from functools import partial
 from itertools import chain
 from typing import TypeAlias
 
-from model_check.raft.runs.known import recorded_runs
-
 from model_check.ladder.rungs import RUNGS
 from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
 from model_check.liveness.step_bugs import STEP_BUGS
@@ -24,6 +22,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS, Mutant
 from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.mutants.mutant import NO_REPORT
+from model_check.raft.runs.stored import recorded_runs
 from model_check.rules.necessity import NECESSITY
 from spec.milestones import DESCRIPTIONS
 from spec.properties import ALL_PROPERTIES

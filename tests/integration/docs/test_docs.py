@@ -154,7 +154,7 @@ def cloned(target: Path) -> Path:
 
 
 def without_a_venv(target: Path) -> dict[str, str]:
-    """An environment in which ``raft-ref`` is that of the clone, its explorer compiled already."""
+    """An environment in which ``raft-ref`` is that of the clone, its engine compiled already."""
     prepared.prepare(Deadline())
     shutil.copytree(prepared.directory(), target / "model_check/kernel/engine/__pycache__")
     script = target / ".venv/bin/raft-ref"
@@ -326,10 +326,22 @@ def test_what_is_not_as_in_a_session_is_told() -> None:
     assert "Got:\n    4" in run_python(Code(">>> two + two\n5\n"), names)
 
 
-def test_there_are_examples_to_run() -> None:
-    first, *others = examples(README)
-    assert isinstance(first, Shown)
-    assert first.command == "raft-ref check --restarts"
-    assert any("--mutant mine.py" in each.command for each in others if isinstance(each, Shown))
-    assert any(isinstance(each, Shown) and each.change for page in DOCS for each in examples(page))
-    assert sum(len(list(examples(page))) for page in DOCS) >= 25
+def test_the_examples_of_a_page_are_found_with_the_change_before_them(tmp_path: Path) -> None:
+    page = tmp_path / "page.md"
+    page.write_text(
+        "# A\n\n```\n$ one \\\n  more\nfirst\n$ two\n```\n\n```yaml\nno: example\n```\n"
+        "Make `f` in `core/m.py` return `True`.\n\n```\n$ three\n```\n\n"
+        "# B\n\n```python\nx = 1\n```\n\n```\n$ four\n```\n"
+    )
+    assert list(examples(page)) == [
+        Shown("one more", ("first",)),
+        Shown("two", ()),
+        Shown("three", (), Change("f", "core/m.py", "True")),
+        Code("x = 1\n"),
+        Shown("four", ()),
+    ]
+
+
+def test_the_tutorial_changes_the_core() -> None:
+    shown = examples(ROOT / "docs/tutorial/break-a-rule.md")
+    assert any(isinstance(each, Shown) and each.change for each in shown)

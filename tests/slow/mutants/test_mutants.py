@@ -10,7 +10,9 @@ from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import WORKERS_OF_BEAM, run_mutant
 from model_check.raft.mutants import MUTANTS
 from spec.properties import PROPERTY_NAMES
-from tests.spec.test_mutants import OF_FEATURES, assert_expected_verdict
+from tests.spec.test_mutants import assert_expected_verdict
+
+OF_FEATURES = [name for name, each in MUTANTS.items() if each.bounds.needed_features]
 
 
 @pytest.mark.parametrize("name", MUTANTS)

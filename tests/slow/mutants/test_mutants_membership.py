@@ -9,7 +9,9 @@ import pytest
 from model_check.cli.main import run
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutants import MUTANTS
-from tests.spec.test_mutants_membership import BUGS, OF_2015
+from tests.spec.test_mutants_membership import OF_2015
+
+BUGS = [each for each in MUTANTS.values() if each.expected and each.bounds.membership != "none"]
 
 
 def test_the_page_of_the_bug_draws_the_fix(tmp_path: Path) -> None:
