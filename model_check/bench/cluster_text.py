@@ -8,10 +8,7 @@ from collections.abc import Sequence
 from rich.table import Table
 
 from model_check.bench.catch_up import LARGE, CatchUp
-from model_check.bench.cluster import (
-    TIMES,
-    ClusterMeasurement,
-)
+from model_check.bench.cluster import TIMES, ClusterMeasurement
 
 REMARKS = (
     "The percentages are shares of the leader's time. The clients and all servers share the "

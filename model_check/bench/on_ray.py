@@ -13,7 +13,8 @@ from model_check.bench.engines import MeasurementError, Size
 from model_check.bench.profile import PROFILED, STATES
 from model_check.kernel.distributed.connection import simulated_nodes
 from model_check.kernel.explore import Budget, Figures, KernelCounters, ignore
-from model_check.raft.check import EngineName, Means, check
+from model_check.kernel.means import EngineName, Means
+from model_check.raft.check import check
 
 WAYS: tuple[tuple[EngineName, int, int], ...] = (
     ("compiled", 2, 1),

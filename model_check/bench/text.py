@@ -7,10 +7,7 @@ from collections.abc import Sequence
 from rich.table import Table
 
 from model_check.bench.conform import OracleSpeed
-from model_check.bench.engines import (
-    Comparison,
-    Measurement,
-)
+from model_check.bench.engines import Comparison, Measurement
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 

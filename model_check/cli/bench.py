@@ -9,12 +9,7 @@ from pathlib import Path
 import click
 
 from model_check.bench.conform import SLIPS, THIS, BenchFailed, measure_oracles
-from model_check.bench.engines import (
-    SIZES,
-    Size,
-    compare_with_tlc,
-    measure,
-)
+from model_check.bench.engines import SIZES, Size, compare_with_tlc, measure
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
 from model_check.bench.report import BenchReport, ConformBenchReport, RayBenchReport

@@ -7,11 +7,7 @@ from pathlib import Path
 
 import click
 
-from model_check.bench.cluster import (
-    BenchError,
-    measure,
-    measure_catch_up,
-)
+from model_check.bench.cluster import BenchError, measure, measure_catch_up
 from model_check.bench.cluster_report import ClusterBenchReport
 from model_check.bench.cluster_text import REMARKS, cluster_table, describe_catch_up
 from model_check.cli.output import live_status, write_json

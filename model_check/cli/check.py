@@ -40,15 +40,13 @@ from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
+from model_check.kernel.means import Means
+from model_check.kernel.option import options_of
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.junit import as_junit
 from model_check.ladder.report import core_ladder_report
-from model_check.ladder.text import (
-    CORE_VERDICTS,
-    describe_core_finding,
-    summary_of_core_ladder,
-)
+from model_check.ladder.text import CORE_VERDICTS, describe_core_finding, summary_of_core_ladder
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import GRAPH_LIMIT, WRITERS, GraphTooLarge, write_graph
 from model_check.present.json.check import parse_report, replay_report, report
@@ -62,11 +60,10 @@ from model_check.present.text.summary import (
 )
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import CheckResult, Means, RaftReplay, Setup, check
+from model_check.raft.check import CheckResult, RaftReplay, Setup, check
 from model_check.raft.json_actions import ReportError
 from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
-from model_check.raft.option import options_of
 from model_check.raft.own_core import CALLED, never_called
 from model_check.raft.system import AnyDiskAction
 from raft_ref.features import NEEDS

@@ -15,9 +15,9 @@ from model_check.kernel.checkpoints import (
     UntrustedCheckpoint,
     read_manifest,
 )
+from model_check.kernel.means import COMPILED_ENGINES, Means
+from model_check.kernel.option import options_of
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import COMPILED_ENGINES, Means
-from model_check.raft.option import options_of
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 

@@ -9,9 +9,9 @@ from typing import Any
 
 import click
 
+from model_check.kernel.means import Means
+from model_check.kernel.option import options_of
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means
-from model_check.raft.option import options_of
 
 _SECTIONS = {
     "What to check": ("core", "mutant", "properties", "rules", "profile"),

@@ -38,6 +38,8 @@ from model_check.cli.output import STARTING, live_progress, live_status, require
 from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
+from model_check.kernel.means import Means
+from model_check.kernel.option import options_of
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.junit import as_junit, error_as_junit
 from model_check.ladder.report import foreign_ladder_report
@@ -51,11 +53,7 @@ from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, schedule_of
-from model_check.present.json.conform import (
-    campaign_report,
-    conform_report,
-    failure_report,
-)
+from model_check.present.json.conform import campaign_report, conform_report, failure_report
 from model_check.present.json.report import Report
 from model_check.present.text.campaign import describe_progress, text_of_campaign
 from model_check.present.text.conformance import text_of_conformance
@@ -68,8 +66,7 @@ from model_check.present.text.verdict_text import (
     text_of_failure,
 )
 from model_check.raft.bounds import OF_THE_CORE, Bounds
-from model_check.raft.check import Means, Setup
-from model_check.raft.option import options_of
+from model_check.raft.check import Setup
 from spec.monitor.profiles import PAPER
 
 _F = TypeVar("_F", bound=Callable[..., Any])

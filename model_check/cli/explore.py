@@ -38,8 +38,8 @@ from model_check.oracle.learn.learner import Learner
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
-from model_check.raft.check import NETWORK_NAMES
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.setup import NETWORK_NAMES
 from spec.monitor.profiles import PAPER, PROFILES
 
 _MODES = {

@@ -16,11 +16,7 @@ from model_check.cli.options import (
 )
 from model_check.cli.output import in_turn, require_writable, write_json
 from model_check.present.text.tables import show_table
-from model_check.rules.membership import (
-    CASES,
-    MEMBERSHIP_RULES,
-    explore_case,
-)
+from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
 from model_check.rules.report import membership_report
 from model_check.rules.text import variants_table
 

@@ -1,7 +1,7 @@
 """The options that commands share.
 
 Those that set a field of `Bounds`, `Setup` or `Means` are made from its declaration; see
-`model_check.raft.option`.
+`model_check.kernel.option`.
 """
 
 from __future__ import annotations
@@ -22,11 +22,12 @@ from model_check.cli.adjustments import adjustments
 from model_check.cli.output import announce
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Beam, Budget
+from model_check.kernel.means import COMPILED_ENGINES, Means
+from model_check.kernel.option import Option, options_of
 from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.present.text.runs import Rendering
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import COMPILED_ENGINES, Means, Setup
-from model_check.raft.option import Option, options_of
+from model_check.raft.check import Setup
 from raft_ref.entry.systems import require
 from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS
 

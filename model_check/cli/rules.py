@@ -25,11 +25,7 @@ from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.present.text.summary import without_guard
 from model_check.present.text.tables import show_table
 from model_check.rules.departures import ExploredProfile, explore_departures, lock_text, scopes_for
-from model_check.rules.necessity import (
-    SUFFICIENT,
-    find_need,
-    find_sufficiency,
-)
+from model_check.rules.necessity import SUFFICIENT, find_need, find_sufficiency
 from model_check.rules.report import (
     SufficiencyReport,
     departures_report,

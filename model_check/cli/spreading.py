@@ -14,7 +14,7 @@ from model_check.cli.output import in_turn, live_status
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import ActorExecutor, actor_pool
 from model_check.kernel.explore import Budget, Figures, ignore
-from model_check.raft.check import ADDRESS_HELP
+from model_check.kernel.means import ADDRESS_HELP
 from raft_ref.entry.systems import require
 
 _F = TypeVar("_F", bound=Callable[..., Any])

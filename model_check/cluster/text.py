@@ -6,19 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 
 from model_check.cluster.checks import ClusterJudgement, overall
-from model_check.cluster.report import (
-    never_happened,
-    never_simulated,
-    operations_part,
-)
+from model_check.cluster.report import never_happened, never_simulated, operations_part
 from model_check.cluster.simulated import CheckedRun, Series, Total
 from model_check.present.text.summary import as_rows
 from raft_ref.cluster.simulation import SETTLE_TIME
 from raft_ref.cluster.torture.fault_counts import FaultCounts
-from raft_ref.cluster.torture.run import (
-    TortureOutcome,
-    TortureScale,
-)
+from raft_ref.cluster.torture.run import TortureOutcome, TortureScale
 
 
 def simulation_lines(series: Series, total: Total, seconds: float) -> Iterator[str]:

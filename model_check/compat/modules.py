@@ -306,6 +306,12 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
+    "model_check.raft.check": (
+        "model_check.kernel.means: EngineName ENGINE_NAMES COMPILED_ENGINES ADDRESS_HELP",
+        "model_check.raft.setup: NetworkName NETWORK_NAMES",
+        "model_check.raft.vacuity: unexercised",
+    ),
+    "model_check.raft.option": "model_check.kernel.option",
     "model_check.oracle.adapter.protocol": (
         "model_check.oracle.adapter.replies",
         "model_check.oracle.adapter.declarations",

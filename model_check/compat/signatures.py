@@ -106,7 +106,7 @@ CHANGED: dict[str, Adaptation] = {
         foresee="prefetch", is_outdated="is_dead_message"
     ),
     "model_check.kernel.system:System": renamed_fields(watch="monitor"),
-    "model_check.raft.check:Means": all_of(
+    "model_check.kernel.means:Means": all_of(
         renamed_values("engine", {None: "compiled"}),
         with_members(
             chosen_engine=property(
@@ -114,8 +114,8 @@ CHANGED: dict[str, Adaptation] = {
             )
         ),
     ),
-    "model_check.raft.check:Setup": renamed_values("mutant", RENAMED_MUTANTS),
+    "model_check.raft.setup:Setup": renamed_values("mutant", RENAMED_MUTANTS),
     "model_check.raft.check:check": also_a_module("model_check.check"),
-    "model_check.raft.check:unexercised": _with_sets_of_milestones,
+    "model_check.raft.vacuity:unexercised": _with_sets_of_milestones,
     "model_check.raft.mutants.catalogue:MUTANTS": renamed_keys("MUTANTS", RENAMED_MUTANTS),
 }

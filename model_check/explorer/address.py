@@ -12,10 +12,10 @@ from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
 from model_check.explorer.moves import AddressError, Move, Moves, parse_moves, write_moves
+from model_check.kernel.option import options_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from model_check.raft.option import options_of
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 

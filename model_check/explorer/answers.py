@@ -30,10 +30,10 @@ from model_check.explorer.scenarios import SCENARIOS
 from model_check.explorer.search import MOST_SECONDS, VIOLATION, nearest
 from model_check.explorer.subjects import ExploredSubject, core_subject, subject_without
 from model_check.explorer.traces import TracedRun, traced_run
+from model_check.kernel.means import EngineName
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.traces.files import read_trace
 from model_check.pages.environment import environment
-from model_check.raft.check import EngineName
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.kept import kept_actions
 from spec.monitor.profiles import PAPER

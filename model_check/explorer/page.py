@@ -20,7 +20,7 @@ from model_check.explorer.traces import TracedRun
 from model_check.oracle.describe import changes, server_name
 from model_check.pages.diagram import Diagram, diagram
 from model_check.pages.states import StateView, state_view
-from model_check.raft.check import unexercised
+from model_check.raft.vacuity import unexercised
 from raft_ref import NodeId
 from spec.observation.evidence import NO_EVIDENCE, VARIABLES
 from spec.properties import properties_of

@@ -10,10 +10,10 @@ from model_check.explorer.run import LivePosition, moves_for, retaken
 from model_check.explorer.subjects import AnySystem
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
+from model_check.kernel.means import EngineName, Means, explore_system
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import EngineName, Means, explore_system
 from raft_ref import Event, Leader, NodeState, Output
 from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone

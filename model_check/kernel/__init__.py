@@ -58,6 +58,7 @@ The modules, in the order in which to read them:
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
 - `engine`: the compiled explorer, and `checkpoints`: the files from which it resumes;
 - `symbolic`: the explorer that keeps what is in flight in decision diagrams, for FIFO links;
+- `means`: the engines behind one interface, and `option`: how its fields become options;
 - `graphs`: fair cycles and backward search, for liveness;
 - `relaxation`: the local steps that nodes could take if messages and states never vanished;
 - `deadline`, `machine`, `worker_processes`: budgets of time and memory, and worker processes.

@@ -6,14 +6,15 @@ node's own step function and the properties, without numbers, tables or caches.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass
 from typing import Generic
 
 from model_check.kernel.actions import Action, Lose
 from model_check.kernel.contracts import attempt
 from model_check.kernel.deadline import Deadline
-from model_check.kernel.monitor import Violation
+from model_check.kernel.explore import Exploration
+from model_check.kernel.monitor import Memory, Violation
 from model_check.kernel.network import Q
 from model_check.kernel.node import M, Outcome
 from model_check.kernel.shortening import omitting, one_by_one, shorten
@@ -102,3 +103,35 @@ def _moment(
         return Moment(action, None, None, None)
     node, before, event = step
     return Moment(action, node, before, attempt(system.node, node, before, event)[action.choice])
+
+
+def replayed(
+    system: System[S, E, O, M, Hashable, Memory],
+    found: Exploration[E, M],
+    deadline: Deadline | None = None,
+) -> Replay[S, E, O, M]:
+    """Replay the run to the violation that was ``found`` on ``system``.
+
+    A run that may not be the shortest is shortened until the deadline, and ``found`` is updated.
+
+    Raises:
+        AssertionError: if it does not lead to that violation: a defect of the explorer.
+    """
+    assert found.violation is not None
+    deadline = deadline or Deadline()
+    with deadline.finishing():
+        run = replay(system, found.actions)
+    assert run.violation == found.violation, (
+        f"the explorer found {found.violation}, but its run leads to {run.violation}"
+    )
+    if not found.is_shortest:
+        run = minimal_replay(system, found.actions, found.violation.property, deadline)
+        found.actions = [moment.action for moment in run.moments]
+        found.violation, found.depth = run.violation, len(found.actions)
+        found.notes.append(
+            "the run to the violation needs each of its actions, but may not be the shortest"
+            if deadline.ended is None
+            else "the run to the violation may have actions that it does not need: shortening it "
+            f"was stopped by {deadline.ended}"
+        )
+    return run

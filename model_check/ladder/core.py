@@ -10,6 +10,7 @@ from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget, Exploration
+from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.rungs import Rung
@@ -18,7 +19,7 @@ from model_check.oracle.guided.core import CoreServers, Swarm, events_with
 from model_check.oracle.guided.run import Run
 from model_check.oracle.setup import foreign_milestones
 from model_check.raft.bounds import ASYNC_DISK
-from model_check.raft.check import CheckResult, Means, Setup, check
+from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import CALLED, mutant_named, never_called

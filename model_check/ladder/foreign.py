@@ -13,6 +13,7 @@ from typing import Self
 
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
+from model_check.kernel.means import Means
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungFault, RungResult, Subject
 from model_check.oracle.adapter.process import AdapterFailed
@@ -32,7 +33,6 @@ from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, unjudged, with_features
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import ASYNC_DISK, Bounds
-from model_check.raft.check import Means
 from raft_ref import ClientRequest, ContactLost, Leader
 from raft_ref.features import MEMBERSHIP
 from spec.milestones import RaftMilestone

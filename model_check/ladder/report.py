@@ -40,7 +40,8 @@ from model_check.present.json.report import (
 )
 from model_check.present.text.verdict_text import VerdictText
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import CheckResult, NetworkName, Setup
+from model_check.raft.check import CheckResult, Setup
+from model_check.raft.setup import NetworkName
 
 
 class RungPart(ReportPart, frozen=True, kw_only=True):

@@ -17,8 +17,9 @@ from model_check.oracle.guided.search import GuidedSearch, Reach
 from model_check.oracle.guided.servers import M, Servers
 from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.play.campaign import Campaign
-from model_check.raft.check import CheckResult, NetworkName
+from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.setup import NetworkName
 from spec.milestones import RaftMilestone
 from spec.monitor.profiles import PAPER, PROFILES, Profile
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
+from model_check.kernel.option import check_least, option
 from model_check.liveness.reconfigurations import FIXED, parse_configurations
 from model_check.liveness.topology import Topology
-from model_check.raft.option import check_least, option
 from raft_ref import Members
 
 Fairness: TypeAlias = Literal["weak", "strong"]

@@ -27,7 +27,7 @@ from model_check.present.json.report import (
     ReportPart,
     part_from,
 )
-from model_check.raft.check import NetworkName
+from model_check.raft.setup import NetworkName
 from raft_ref.types import RoleName, role_name
 
 

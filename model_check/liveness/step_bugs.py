@@ -12,11 +12,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import cast
 
+from model_check.kernel.counterexample import replayed
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration
+from model_check.kernel.means import Means, explore_system
 from model_check.kernel.network import Replayable
 from model_check.liveness.mutants import LivenessBugVerdict
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, RaftReplay, explore_system, replayed
+from model_check.raft.check import RaftReplay
 from model_check.raft.monitored import RuleProperty, StepChecker, monitored_system
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.own_core import mutant_named

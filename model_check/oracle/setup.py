@@ -11,8 +11,9 @@ from model_check.oracle.adapter.configurations import last_members
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Setup, unexercised
+from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
+from model_check.raft.vacuity import unexercised
 from raft_ref import NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED

@@ -1,2 +1,9 @@
-"""Raft as a closed system for the kernel: `bounds`, the `system`, a whole `check`, servers with
-monitors (`monitored`), most general servers, and the catalogue of known bugs (`mutants`)."""
+"""Raft as a closed system for the kernel.
+
+- `bounds` and `scripts`: what the environment may do;
+- `system`, `disk`, `monitored`, `most_general`: the kinds of servers, as systems to explore;
+- `setup`: what a check is about; `check`: one check from start to end; `vacuity`: what it could not
+  have found;
+- `mutants`: the catalogue of known bugs; `own_core`: code of the user's in place of the core's;
+- `runs`: the stored run to each bug.
+"""

@@ -8,8 +8,8 @@ from functools import partial
 from itertools import combinations
 from typing import Any, Literal, TypeAlias, get_args
 
+from model_check.kernel.option import check_least, option, options_of
 from model_check.raft.feature_bounds import switched_on
-from model_check.raft.option import check_least, option, options_of
 from model_check.raft.scripts import check_line, script_limit
 from raft_ref import (
     ChangeRequest,
@@ -30,12 +30,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.features import WAYS_TO_SEND, features_of
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
-from spec.milestones import (
-    LOST_WRITE,
-    OUTSTANDING_WRITE,
-    RaftMilestone,
-    milestones_of,
-)
+from spec.milestones import LOST_WRITE, OUTSTANDING_WRITE, RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.property_forms import AtMost, Limit, Property
 

@@ -8,7 +8,8 @@ from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
-from model_check.raft.check import CheckResult, Means, Setup, check
+from model_check.kernel.means import Means
+from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.mutant import PRIMARY, Mutant
 from spec.monitor.run import RuleViolation, rule_violations

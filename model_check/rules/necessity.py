@@ -20,8 +20,9 @@ from dataclasses import dataclass, fields, replace
 from itertools import product
 from typing import Literal, TypeAlias
 
+from model_check.kernel.counterexample import replayed
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
-from model_check.raft.check import Means, explore_system, replayed
+from model_check.kernel.means import Means, explore_system
 from model_check.raft.most_general import MostGeneralRun, SentMessage, most_general_system
 from raft_ref import NodeState, Output
 from raft_ref.disk import ServerEvent

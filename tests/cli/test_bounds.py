@@ -10,9 +10,9 @@ import pytest
 from model_check.cli.check import check_command
 from model_check.cli.conform import conform_explore_command
 from model_check.cli.main import run
+from model_check.kernel.option import Option, options_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
-from model_check.raft.option import Option, options_of
 
 DECLARED: dict[str, tuple[Option, object]] = {
     each.name: (options_of(settings)[each.name], each.default)

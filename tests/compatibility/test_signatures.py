@@ -24,9 +24,9 @@ from model_check import (
 from model_check.kernel.explore import Budget, Exploration
 from model_check.kernel.monitor import Violation
 from model_check.raft import strategies
-from model_check.raft.check import vacuous
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.system import RaftNode
+from model_check.raft.vacuity import vacuous
 from raft_ref import (
     AppendEntries,
     ClientRequest,

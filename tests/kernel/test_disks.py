@@ -14,8 +14,10 @@ import raft_ref.disk
 from model_check.cli.main import run
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
+from model_check.kernel.means import EngineName
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NETWORK_NAMES, EngineName, Means, NetworkName, Setup, check
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from model_check.raft.system import AnyDiskAction
 from raft_ref import ElectionTimeout, Message, PersistentState, Restart
 from raft_ref.disk import AsyncDisk, WriteCompleted

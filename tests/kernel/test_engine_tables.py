@@ -21,7 +21,8 @@ from model_check.kernel.engine.values import Values
 from model_check.kernel.engine.workers import AnyTables, ThreadWorkers, WorkerSetup
 from model_check.kernel.explore import UNLIMITED, Budget, Figures
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NETWORK_NAMES, NetworkName, Setup
+from model_check.raft.check import Setup
+from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from tests.kernel.test_engine_checkpoints import AnySystem
 from tests.support.engines import all_states
 from tests.support.toys import Counters, counters

@@ -16,8 +16,9 @@ from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.engine.workers import ExpandedBatch, ThreadWorkers, expand_batch
 from model_check.kernel.explore import UNLIMITED
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NETWORK_NAMES, NetworkName, Setup
+from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from tests.kernel.test_engine_checkpoints import SMALL_CASES, result
 from tests.support.caught_within import script_of
 from tests.support.engines import first_shortest_run

@@ -22,12 +22,10 @@ from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Once
 from model_check.kernel.node import Outcome
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NETWORK_NAMES, Setup
+from model_check.raft.check import Setup
+from model_check.raft.setup import NETWORK_NAMES
 from model_check.raft.system import RaftNode, RaftSystem, raft_system
-from raft_ref import (
-    NodeState,
-    Restart,
-)
+from raft_ref import NodeState, Restart
 from tests.support.engines import compiled, summary
 from tests.support.toys import Counters, FewTicks, NeverBothAtTwo, NeverCountsDown, Ping, counters
 

@@ -29,19 +29,15 @@ from model_check.present.json.conform import campaign_report
 from model_check.present.text.campaign import text_of_campaign
 from model_check.present.text.verdict_text import show_verdict
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NetworkName, Setup
+from model_check.raft.check import Setup
 from model_check.raft.cover import cover
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.runs.stored import recorded_runs
+from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction, RaftNode
-from raft_ref import (
-    AppendEntries,
-    ElectionTimeout,
-    Entry,
-    RequestVoteReply,
-)
+from raft_ref import AppendEntries, ElectionTimeout, Entry, RequestVoteReply
 from spec.monitor.profiles import PAPER
 from spec.monitor.run import rule_violations
 from tests.oracle.small import SAMPLE, escalating

@@ -14,6 +14,7 @@ from types import SimpleNamespace
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.kernel.means import EngineName
 from model_check.oracle.adapter import process
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ObservedState
@@ -27,7 +28,8 @@ from model_check.oracle.wire.messages import ForeignMessage
 from model_check.present.json.conform import conform_report
 from model_check.present.json.report import Report, as_json
 from model_check.raft.bounds import Bounds, following
-from model_check.raft.check import EngineName, Means, NetworkName, Setup, check
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.setup import NetworkName
 from raft_ref import Entry, IndexMap, Leader, Log, PersistentState
 from spec import formats
 from tests.support.paths import SUPPORT, TESTS

@@ -24,17 +24,12 @@ from model_check.oracle.play.plan import Plan, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, NetworkName, Setup, check
+from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
+from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction
-from raft_ref import (
-    AppendEntries,
-    ClientRequest,
-    ElectionTimeout,
-    RequestVote,
-    RequestVoteReply,
-)
+from raft_ref import AppendEntries, ClientRequest, ElectionTimeout, RequestVote, RequestVoteReply
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import PAPER
 from spec.observation.evidence import MESSAGE_EVIDENCE

@@ -10,7 +10,8 @@ from typing import TypeAlias
 import pytest
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, Setup, check, unexercised
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.vacuity import unexercised
 from raft_ref import (
     ClientRequest,
     ContactLost,

@@ -18,7 +18,8 @@ from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Means, NetworkName, Setup
+from model_check.raft.check import Means, Setup
+from model_check.raft.setup import NetworkName
 from raft_ref import Leader, ReadRequest
 from spec.monitor.profiles import PROFILES
 from spec.properties import PROPERTY_NAMES

@@ -15,6 +15,7 @@ from itertools import product
 from typing import cast
 
 from model_check.kernel.actions import Occur
+from model_check.kernel.counterexample import replayed
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import Node, Outcome
 from model_check.oracle.adapter.observed import (
@@ -32,7 +33,7 @@ from model_check.oracle.learn.witness import Explore
 from model_check.oracle.setup import with_features
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import Setup, replayed
+from model_check.raft.check import Setup
 from model_check.raft.monitored import StepChecker
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import breaking

@@ -9,9 +9,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeAlias
 
-from model_check.kernel.counterexample import replay
+from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
+from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
 from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
@@ -31,7 +32,6 @@ from model_check.oracle.setup import (
     judged_vacuously,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.raft.check import FASTEST, EngineName, Means, explore_system, replayed
 from spec.milestones import RaftMilestone
 from spec.property_forms import Property
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Protocol, cast
 
-from model_check.kernel.counterexample import replay
+from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Exploration
 from model_check.oracle.adapter.observed import (
@@ -19,7 +19,7 @@ from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.potential_violations import PotentialViolation, monitored_node
 from model_check.oracle.wire.messages import ForeignMessage
-from model_check.raft.check import Setup, replayed
+from model_check.raft.check import Setup
 from model_check.raft.monitored import RuleProperty, StepChecker
 from raft_ref import Event, NodeState, Output
 from spec.monitor.checker import RuleChecker

@@ -16,6 +16,7 @@ from functools import partial
 
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.explore import Budget
+from model_check.kernel.means import Means, explore_system
 from model_check.kernel.shortening import by_halves, omitting, shorten
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
@@ -37,7 +38,6 @@ from model_check.oracle.setup import (
     judged_vacuously,
     unjudged,
 )
-from model_check.raft.check import Means, explore_system
 from model_check.raft.system import RaftAction
 from spec.milestones import RaftMilestone
 from spec.rules import RULES_BY_ID

@@ -16,11 +16,11 @@ from itertools import count
 from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.means import ADDRESS_HELP
+from model_check.kernel.option import option
 from model_check.oracle.play.generators.batches import BATCH, RandomKind, random_runs
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import ADDRESS_HELP
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.option import option
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
 from raft_ref.features import FEATURES

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias, TypeVar, cast, 
 import msgspec
 from msgspec import UNSET, Meta, Struct
 
+from model_check.kernel.option import options_of
 from model_check.oracle.vectors.values import (
     ConfigPart,
     EventPart,
@@ -27,7 +28,6 @@ from model_check.oracle.vectors.values import (
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.raft.bounds import Bounds
 from model_check.raft.feature_bounds import DECLARED_BOUNDS
-from model_check.raft.option import options_of
 from raft_ref import Transition
 from raft_ref.codec import JSON, decode_transition
 from raft_ref.features import FEATURES

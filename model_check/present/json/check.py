@@ -22,8 +22,9 @@ from model_check.present.json.report import (
     part_from,
 )
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import CheckResult, NetworkName, RaftReplay, Setup
+from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.json_actions import ReportError, decode_action, encode_action
+from model_check.raft.setup import NetworkName
 from model_check.raft.system import AnyDiskAction
 from spec.monitor.profiles import PAPER
 

@@ -32,7 +32,7 @@ from model_check.present.json.report import (
     reached_report,
 )
 from model_check.raft.bounds import OF_THE_CORE
-from model_check.raft.check import NetworkName
+from model_check.raft.setup import NetworkName
 
 Judgement: TypeAlias = Literal["conforms", "violates", "failed-step", "inconclusive"]
 

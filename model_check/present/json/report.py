@@ -15,10 +15,10 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.compat.files.report_fields import add_deprecated_fields
 from model_check.kernel.explore import Beam, Exploration
+from model_check.kernel.means import EngineName
 from model_check.kernel.node import M
+from model_check.kernel.option import options_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
-from model_check.raft.check import EngineName
-from model_check.raft.option import options_of
 from spec.milestones import MILESTONES, RaftMilestone
 from spec.monitor.run import RuleViolation
 from spec.property_forms import E

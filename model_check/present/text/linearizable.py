@@ -4,11 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from model_check.linearizability.check import (
-    Linearizable,
-    NotLinearizable,
-    UndecidedHistory,
-)
+from model_check.linearizability.check import Linearizable, NotLinearizable, UndecidedHistory
 from model_check.linearizability.explanation import explain, headline
 from model_check.present.json.linearizable import HistoryVerdict
 from model_check.present.text.summary import as_rows

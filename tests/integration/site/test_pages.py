@@ -15,10 +15,11 @@ from model_check.oracle.describe import describe_way
 from model_check.pages.diagram import PADDING, brief, diagram
 from model_check.pages.proof import proof_drawing
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NetworkName, Setup
+from model_check.raft.check import Setup
 from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.kept import run_of_mutant
+from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction
 from raft_ref import (
     AppendEntries,

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NETWORK_NAMES, Means, NetworkName, Setup, check
+from model_check.raft.check import Means, Setup, check
+from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from tests.kernel.test_disks import ELECTIONS, assert_engines_agree, figures
 
 ENTRIES = Bounds(

@@ -7,7 +7,8 @@ from itertools import product
 import pytest
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NETWORK_NAMES, NetworkName, Setup
+from model_check.raft.check import Setup
+from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from tests.kernel.test_engine import Break, assert_agree, describe
 from tests.support import broken_cores
 from tests.support.engines import by_reference, compiled, summary

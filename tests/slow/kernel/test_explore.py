@@ -7,25 +7,14 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.explore import (
-    explore,
-)
+from model_check.kernel.explore import explore
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.network import Once
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import NetworkName, Setup
+from model_check.raft.check import Setup
+from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftNode, raft_system
-from raft_ref import (
-    Config,
-    Event,
-    Follower,
-    Message,
-    NodeState,
-    Receive,
-    Send,
-    replication,
-    step,
-)
+from raft_ref import Config, Event, Follower, Message, NodeState, Receive, Send, replication, step
 from tests.kernel.test_explore import TINY, known
 from tests.support.engines import compiled, summary
 

@@ -10,9 +10,10 @@ import pytest
 from model_check.kernel.actions import Deliver
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.system import System
-from model_check.raft.check import Means, NetworkName, Setup, explore_system
+from model_check.raft.check import Means, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.kept import kept_actions
+from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftSystem
 from tests.kernel.test_same_verdicts import EXPLICIT, compare_worlds
 from tests.support.caught_within import caught_within, script_of

@@ -1,0 +1,141 @@
+"""What a check is about: the core, its bounds, the network, and what must hold."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, replace
+from typing import Literal, TypeAlias, cast, get_args
+
+from model_check.kernel.network import Fifo, Once, Replayable
+from model_check.kernel.option import check_least, option, options_of
+from model_check.raft.bounds import Bounds
+from model_check.raft.disk import disk_system
+from model_check.raft.identity import code_identity
+from model_check.raft.monitored import monitored_system, rule_properties
+from model_check.raft.mutants.node import MutantNode
+from model_check.raft.own_core import core_named, mutant_named
+from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
+from spec.monitor.profiles import PAPER, profile_named
+from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
+from spec.property_forms import Property
+
+NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
+
+
+NETWORK_NAMES: tuple[NetworkName, ...] = get_args(NetworkName)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Setup:
+    """Everything that defines a check, so that it can be repeated.
+
+    Raises:
+        ValueError: if there is no such property, profile, core or mutant, if a core and a mutant
+            are given, or if ``max_in_flight`` is below 1.
+    """
+
+    bounds: Bounds
+    network: NetworkName = option(
+        "replayable",
+        choices=NETWORK_NAMES,
+        help="How messages travel. replayable: any number of times, in any order, or never. once: "
+        "at most once, in any order. fifo: in order, over links that hold a few messages, and "
+        "lose them in a restart.",
+    )
+    max_in_flight: int = option(
+        2,
+        least=1,
+        help="Most messages that wait on a link; further ones are lost.",
+        needs=("network fifo",),
+    )
+    loss: bool = option(True, help="Links may lose messages.", needs=("network fifo",))
+    properties: tuple[str, ...] = option(
+        WITHOUT_REDIRECTS,
+        choices=PROPERTY_NAMES,
+        help=f"Check only this property; may be repeated. By default, all that apply: "
+        f"{', '.join(PROPERTY_NAMES)}. The last four need --redirects, --snapshots or --reads.",
+    )
+    rules: bool = option(False, help="Check every step against the rules of raft-ref rules, too.")
+    """See `model_check.raft.monitored`."""
+    ignored: frozenset[str] = frozenset()
+    """Properties and rules to leave out, so that a known violation does not hide the next."""
+    profile: str = PAPER.name
+    """The departures from ``rules`` that the core is allowed; see `profile_named`."""
+    core: str | None = None
+    """The function that takes the place of `raft_ref.step`; see `model_check.raft.own_core`."""
+    mutant: str | None = None
+    """The mutant of the reference core that takes its place; see `model_check.raft.own_core`."""
+    any_events: bool = False
+    """Whether a run that is replayed may have any timeout, request and restart at any server, as a
+    guided run does. An exploration still has only those within ``bounds``."""
+
+    def __post_init__(self) -> None:
+        check_least(self)
+        unknown = [name for name in self.properties if name not in PROPERTY_NAMES]
+        if unknown:
+            raise ValueError(f"no property {unknown[0]!r}; there are {', '.join(PROPERTY_NAMES)}")
+        if self.core is not None and self.mutant is not None:
+            raise ValueError("choose a core or a mutant: mutants change the reference core")
+        self.node()
+        profile_named(self.profile)
+
+    @property
+    def applicable_properties(self) -> tuple[str, ...]:
+        """Those of ``properties`` that do not belong to a feature which is off."""
+        names = {item.name for item in properties_of(self.bounds.features)}
+        return tuple(name for name in self.properties if name in names)
+
+    @property
+    def chosen_properties(self) -> tuple[Property, ...]:
+        """The properties to check, in the order of the specification."""
+        names = {*self.properties} - self.ignored
+        if self.rules:
+            names -= profile_named(self.profile).replaced_properties
+        return tuple(item for item in properties_of(self.bounds.features) if item.name in names)
+
+    def network_object(self) -> RaftNetwork:
+        """The network of that name."""
+        networks: dict[NetworkName, object] = {
+            "replayable": Replayable(),
+            "once": Once(),
+            "fifo": Fifo(self.max_in_flight, self.loss),
+        }
+        # Each has its own type of what is in flight, which only the network itself looks into.
+        return cast(RaftNetwork, networks[self.network])
+
+    def system(self) -> RaftSystem:
+        """The closed system to explore."""
+        node = self.node()
+        if not self.rules:
+            return disk_system(node, self.network_object(), self.chosen_properties)
+        checker = replace(self.bounds.checker, profile=profile_named(self.profile))
+        rules = (
+            each
+            for each in rule_properties(self.bounds.servers, checker)
+            if each.name not in self.ignored
+        )
+        properties = (*self.chosen_properties, *rules)
+        return monitored_system(node, self.network_object(), properties, checker)
+
+    def node(self) -> RaftNode:
+        """The servers, without disks and monitors."""
+        node = RaftNode(self.bounds, None if self.core is None else core_named(self.core))
+        if self.mutant is not None:
+            node = MutantNode(self.bounds, mutant_named(self.mutant))
+        node.any_events = self.any_events
+        return node
+
+    def identity(self) -> dict[str, object]:
+        """All that must be the same to resume a check: see `Checkpoints.subject`."""
+        named = asdict(self)
+        named["ignored"] = sorted(self.ignored)
+        del named["any_events"]
+        bounds = named.pop("bounds")
+        return {**bounds, **named, **code_identity(self.core or self.mutant)}
+
+    def described_bounds(self) -> dict[str, int | bool | list[int] | list[str] | None]:
+        """The bounds by name, with those of a fifo network."""
+        values = ((name, getattr(self.bounds, name)) for name in options_of(Bounds))
+        named = {name: list(each) if isinstance(each, tuple) else each for name, each in values}
+        if self.network == "fifo":
+            named |= {"max_in_flight": self.max_in_flight, "loss": self.loss}
+        return named
