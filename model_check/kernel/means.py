@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Literal, TypeAlias, cast, get_args
+from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, cast, get_args
 
 from model_check.kernel.actions import Action
 from model_check.kernel.checkpoints import CheckpointError, Checkpoints
@@ -26,6 +26,9 @@ from model_check.kernel.option import option
 from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.kernel.system import System
 from spec.property_forms import E, O, S
+
+if TYPE_CHECKING:
+    from model_check.kernel.engine.search import EngineOptions
 
 EngineName: TypeAlias = Literal["compiled", "reference", "symbolic", "ray"]
 
@@ -114,7 +117,7 @@ def explore_system(
     """Explore any system by ``means``.
 
     Raises:
-        MistakenClaim: if a message that was dropped would have had an effect.
+        UnsoundReductionError: if a message that was dropped would have had an effect.
         ValueError: if symmetry was requested, and the system is not symmetric.
     """
     budget, deadline = budget.begun()
@@ -130,38 +133,9 @@ def _explore_system(
     means: Means,
     on_progress: Callable[[Figures], None],
 ) -> Exploration[E, M]:
-    if means.engine == "reference":
-        interned = InternedSystem(system)
-        found = explore(interned, budget, on_progress=on_progress)
-        actions: list[Action[E, M]] = [interned.original(action) for action in found.actions]
-        translated = cast("Exploration[E, M]", found)
-        return replace(translated, actions=actions, core_calls=interned.core_calls)
-    if means.engine == "symbolic":
-        from model_check.kernel.symbolic import search as symbolic  # a browser has no psutil
-
-        return symbolic.explore(system, budget, on_progress=on_progress)
-    if means.reduce:
+    if means.reduce and means.engine in COMPILED_ENGINES:
         return _explore_reduced(system, budget, replace(means, reduce=False), on_progress)
-    # Imported here, since it takes a second that the reference engine need not spend.
-    with interrupts_deferred():  # numba cannot be imported again after an interrupted import
-        from model_check.kernel.engine import explorer, search
-        from model_check.kernel.restarting import resume_or_restart
-
-    options = search.EngineOptions(
-        workers=means.workers,
-        symmetry=means.symmetry,
-        eager=means.eager,
-        forget=means.forget,
-        beam=means.beam,
-        checkpoints=means.checkpoints,
-    )
-    if means.engine == "ray":
-        from model_check.kernel.distributed.explorer import explore as on_ray
-
-        run = partial(on_ray, system, budget, address=means.address, on_progress=on_progress)
-    else:
-        run = partial(explorer.explore, system, budget, on_progress=on_progress)
-    return resume_or_restart(run, options)
+    return ENGINES[means.engine](system, budget, means, on_progress)
 
 
 def _explore_reduced(
@@ -196,3 +170,96 @@ def _explore_reduced(
         if means.checkpoints is not None:  # a directory holds one search
             raise
         return by(eager, f"--eager without --forget: {error}")
+
+
+# --- the engines ---------------------------------------------------------------------------------
+# Each imports its code when it runs: numba takes a second, and a browser has no psutil.
+
+
+class Engine(Protocol):
+    """A way to explore any system."""
+
+    def __call__(
+        self,
+        system: System[S, E, O, M, Hashable, Memory],
+        budget: Budget,
+        means: Means,
+        on_progress: Callable[[Figures], None],
+    ) -> Exploration[E, M]:
+        """Explore ``system``; the fields of ``means`` that are for other engines are ignored."""
+
+
+def _reference(
+    system: System[S, E, O, M, Hashable, Memory],
+    budget: Budget,
+    means: Means,
+    on_progress: Callable[[Figures], None],
+) -> Exploration[E, M]:
+    interned = InternedSystem(system)
+    found = explore(interned, budget, on_progress=on_progress)
+    actions: list[Action[E, M]] = [interned.original(action) for action in found.actions]
+    translated = cast("Exploration[E, M]", found)
+    return replace(translated, actions=actions, core_calls=interned.core_calls)
+
+
+def _symbolic(
+    system: System[S, E, O, M, Hashable, Memory],
+    budget: Budget,
+    means: Means,
+    on_progress: Callable[[Figures], None],
+) -> Exploration[E, M]:
+    from model_check.kernel.symbolic import search
+
+    return search.explore(system, budget, on_progress=on_progress)
+
+
+def _compiled(
+    system: System[S, E, O, M, Hashable, Memory],
+    budget: Budget,
+    means: Means,
+    on_progress: Callable[[Figures], None],
+) -> Exploration[E, M]:
+    with interrupts_deferred():  # numba cannot be imported again after an interrupted import
+        from model_check.kernel.engine import explorer
+
+    return _with_options(partial(explorer.explore, system, budget, on_progress=on_progress), means)
+
+
+def _on_ray(
+    system: System[S, E, O, M, Hashable, Memory],
+    budget: Budget,
+    means: Means,
+    on_progress: Callable[[Figures], None],
+) -> Exploration[E, M]:
+    with interrupts_deferred():  # as above
+        from model_check.kernel.distributed import explorer
+
+    run = partial(explorer.explore, system, budget, address=means.address, on_progress=on_progress)
+    return _with_options(run, means)
+
+
+def _with_options(
+    run: Callable[[EngineOptions], Exploration[E, M]], means: Means
+) -> Exploration[E, M]:
+    """Call one of the `COMPILED_ENGINES` with its options."""
+    from model_check.kernel.engine.search import EngineOptions
+    from model_check.kernel.restarting import resume_or_restart
+
+    options = EngineOptions(
+        workers=means.workers,
+        symmetry=means.symmetry,
+        eager=means.eager,
+        forget=means.forget,
+        beam=means.beam,
+        checkpoints=means.checkpoints,
+    )
+    return resume_or_restart(run, options)
+
+
+ENGINES: Mapping[EngineName, Engine] = {
+    "compiled": _compiled,
+    "reference": _reference,
+    "symbolic": _symbolic,
+    "ray": _on_ray,
+}
+"""A new engine needs a row here, and its name in `EngineName`."""

@@ -51,8 +51,8 @@ def check(
     """Explore ``setup`` within ``budget``, and replay a violation on the core.
 
     Raises:
-        AssertionError: if the replay does not end in the same violation: a defect of the explorer.
-        MistakenClaim: if a message that was dropped would have had an effect.
+        AssertionError: if the replay does not end in the same violation: a defect of the engine.
+        UnsoundReductionError: if a message that was dropped would have had an effect.
         ValueError: if symmetry was requested, and the system is not symmetric.
     """
     budget, deadline = budget.begun()
