@@ -85,6 +85,8 @@ if TYPE_CHECKING:
     from model_check.kernel.network import Replayable as Replayable
     from model_check.kernel.node import Node as Node
     from model_check.kernel.node import Outcome as Outcome
+    from model_check.kernel.state_graph import GraphTooLarge as GraphTooLarge
+    from model_check.kernel.state_graph import state_graph as state_graph
     from model_check.kernel.system import System as System
     from model_check.raft.bounds import Bounds as Bounds
     from model_check.raft.check import Means as Means
@@ -101,6 +103,7 @@ else:
         "model_check.kernel.explore": "explore",
         "model_check.kernel.monitor": "PropertyMonitor",
         "model_check.kernel.network": "Fifo Once Replayable",
+        "model_check.kernel.state_graph": "GraphTooLarge state_graph",
         "model_check.kernel.system": "Node Outcome System",
         "model_check.raft.bounds": "Bounds",
         "model_check.raft.check": "Means Setup check",

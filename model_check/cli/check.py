@@ -42,13 +42,14 @@ from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
+from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.junit import as_junit
 from model_check.ladder.report import core_ladder_report
 from model_check.ladder.text import CORE_VERDICTS, describe_core_finding, summary_of_core_ladder
 from model_check.oracle.schedules.writer import core_schedule_text
-from model_check.present.graph import GRAPH_LIMIT, WRITERS, GraphTooLarge, write_graph
+from model_check.present.graph import WRITERS, write_graph
 from model_check.present.json.check import parse_report, replay_report, report
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
@@ -337,9 +338,11 @@ def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:
     budget, deadline = budget.begun()
     with usable(path), enforced(deadline), deadline.phase("writing the state graph"):
         try:
-            write_graph(setup.system(), path, deadline)
+            is_complete = write_graph(setup.system(), path, deadline)
         except GraphTooLarge as error:
-            raise click.ClickException(f"{path} not written: {error}") from None
+            raise click.ClickException(f"{path} not written: {error} to write it") from None
+    if not is_complete:
+        click.echo(f"note: the graph in {path} ends at the depth of the first violation", err=True)
 
 
 def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction]]:

@@ -10,8 +10,8 @@ from model_check.kernel.actions import Action
 from model_check.kernel.explore import Budget, explore
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
+from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
 from model_check.kernel.system import State, System
-from model_check.present.graph import GRAPH_LIMIT, GraphTooLarge
 from spec.property_forms import E, H, O, S
 
 

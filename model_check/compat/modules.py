@@ -270,7 +270,11 @@ MOVED: dict[str, Homes] = {
     "model_check.proof.walk": "model_check.studies.proof.replay: * Passage=StepResult walk=replay",
     "model_check.tlc": "model_check.studies.tlc",
     # --- after d06e224: presentation and the command line ---
-    "model_check.graph": ("model_check.present.graph", "model_check.compat.graph: state_graph"),
+    "model_check.graph": (
+        "model_check.present.graph",
+        "model_check.kernel.state_graph: GRAPH_LIMIT GraphTooLarge",
+        "model_check.compat.graph: state_graph",
+    ),
     "model_check.render": (
         "model_check.oracle.describe",
         "model_check.present.text.runs",

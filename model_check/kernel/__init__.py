@@ -56,6 +56,7 @@ The modules, in the order in which to read them:
 - `explore`: the reference explorer, which defines what the figures mean;
 - `interning`: the same system over numbers, which makes the reference explorer faster;
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
+- `state_graph`: all states and transitions of a small system, as a graph of networkx;
 - `engine`: the compiled explorer, and `checkpoints`: the files from which it resumes;
 - `symbolic`: the explorer that keeps what is in flight in decision diagrams, for FIFO links;
 - `means`: the engines behind one interface, and `option`: how its fields become options;

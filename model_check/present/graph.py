@@ -11,34 +11,21 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
-from model_check.kernel.actions import Action
-from model_check.kernel.deadline import Deadline, OutOfTime
-from model_check.kernel.explore import Budget, explore
-from model_check.kernel.interning import InternedSystem
-from model_check.kernel.system import State
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.state_graph import GRAPH_LIMIT, state_graph
 from model_check.oracle.describe import describe_action, describe_entries, describe_way, server_name
 from model_check.raft.system import RaftSystem
-from raft_ref import Message, NodeState, Output, role_name
-from raft_ref.disk import ServerEvent
+from raft_ref import NodeState, role_name
 
 if TYPE_CHECKING:
     import networkx as nx
 
     FileGraph: TypeAlias = nx.MultiDiGraph[int]
 
-InternedState: TypeAlias = State[int, int, int]
 
-GRAPH_LIMIT = 50_000
-"""The most states that a graph may have; with more, it would be of little use."""
-
-
-class GraphTooLarge(ValueError):
-    """The space has more states than a graph may have."""
-
-
-def write_graph(system: RaftSystem, path: Path, deadline: Deadline | None = None) -> None:
+def write_graph(system: RaftSystem, path: Path, deadline: Deadline | None = None) -> bool:
     """Write the state graph of Raft, up to the first violation, in the format that the suffix of
-    ``path`` names.
+    ``path`` names. Returns whether that is the whole graph.
 
     States are numbered in the order of discovery, with a description of each server and of the
     messages in flight. Actions are described by sentences.
@@ -46,41 +33,27 @@ def write_graph(system: RaftSystem, path: Path, deadline: Deadline | None = None
     Raises:
         GraphTooLarge: if there are more than `GRAPH_LIMIT` states.
         OSError: if the file cannot be written.
-        OutOfTime: if the deadline or an interrupt comes before it is complete.
+        OutOfTime: if the deadline comes before it is complete.
     """
-    WRITERS[path.suffix](_state_graph(InternedSystem(system), deadline or Deadline()), path)
+    graph = state_graph(system, max_states=GRAPH_LIMIT, until_violation=True, deadline=deadline)
+    is_complete: bool = graph.graph["complete"]
+    _put_into_words(graph)
+    graph.graph = {} if is_complete else {"complete": False}
+    WRITERS[path.suffix](graph, path)
+    return is_complete
 
 
-def _state_graph(
-    system: InternedSystem[NodeState, ServerEvent, Output, Message], deadline: Deadline
-) -> FileGraph:
-    import networkx as nx
-
-    graph: FileGraph = nx.MultiDiGraph()
-    numbers = {system.initial(): 0}
-    graph.add_node(0, depth=0)
-    describe = cache(lambda action: describe_action(system.original(action)))
-
-    def record(before: InternedState, action: Action[int, int], after: InternedState) -> None:
-        if after not in numbers:
-            numbers[after] = len(numbers)
-            graph.add_node(numbers[after], depth=graph.nodes[numbers[before]]["depth"] + 1)
-        graph.add_edge(numbers[before], numbers[after], action=describe(action))
-
-    found = explore(system, Budget(max_states=GRAPH_LIMIT, deadline=deadline), record=record)
-    if deadline.ended is not None:
-        raise OutOfTime(deadline.ended)
-    if found.verdict == "inconclusive":
-        raise GraphTooLarge(
-            f"the state graph has more than {GRAPH_LIMIT} states; choose smaller bounds to write it"
-        )
-    for state, number in numbers.items():
-        graph.nodes[number]["in_flight"] = ", ".join(
-            map(describe_way, system.original_messages(state))
-        )
-        for node, local in enumerate(system.original_nodes(state), start=1):
-            graph.nodes[number][server_name(node)] = _describe_server(local)
-    return graph
+def _put_into_words(graph: FileGraph) -> None:
+    """Replace the data of states and transitions by text, which every format can hold."""
+    action, way, server = cache(describe_action), cache(describe_way), cache(_describe_server)
+    for _, data in graph.nodes(data=True):
+        data["in_flight"] = ", ".join(map(way, data.pop("in_flight")))
+        for node, state in enumerate(data.pop("states"), start=1):
+            data[server_name(node)] = server(state)
+    for *_, data in graph.edges(data=True):
+        sentence = action(data["action"])
+        data.clear()
+        data["action"] = sentence
 
 
 def _describe_server(state: NodeState) -> str:

@@ -408,7 +408,8 @@ def test_a_graph_does_not_change_the_exit_code(
     outcome = Outcome(["check", "--restarts", *limits, "--graph", str(path)], capsys)
     assert outcome.code == 1
     assert outcome.out.startswith("violated")
-    assert path.exists()
+    assert "ends at the depth of the first violation" in outcome.err
+    assert json.loads(path.read_text())["graph"] == {"complete": False}
 
 
 def test_a_graph_takes_no_longer_than_there_is_time(
