@@ -21,15 +21,10 @@ from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
 from spec.milestones import RaftMilestone
-from spec.monitor.profiles import PAPER, PROFILES, Profile
+from spec.monitor.profiles import FALLBACKS, PAPER, Profile
 
 F = TypeVar("F")
 """A finding, with its run."""
-
-FALLBACKS = (PROFILES["harmless"], PROFILES["raft-rs"], PROFILES["even-quorum"])
-"""Profiles that a ladder takes up by itself, where one tolerates a run that breaks a rule. Each was
-explored alone, so they are never combined. None is taken from the start: a server that follows the
-paper need not keep their promises."""
 RESERVE, RESERVED_SHARE = 5.0, 0.1
 """Guided runs end so many seconds before the budget does, but by at most this share of it, so that
 a late finding can still be shortened."""

@@ -292,3 +292,8 @@ PROFILES = {PAPER.name: PAPER} | {
     for path in sorted(BUILT_IN.glob("*.toml"))
 }
 ETCD = PROFILES["etcd"]
+
+FALLBACKS = (PROFILES["harmless"], PROFILES["raft-rs"], PROFILES["even-quorum"])
+"""Profiles that a ladder or a stateful test takes up by itself, where one tolerates a run that
+breaks a rule. Each was explored alone, so they are never combined. None is taken from the start: a
+server that follows the paper need not keep their promises."""

@@ -19,9 +19,9 @@ from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import is_worth_trying, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import RUNGS, SubjectKind
-from model_check.ladder.subject import FALLBACKS
 from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.mutants import MUTANTS
+from spec.monitor.profiles import FALLBACKS
 from tests.detection import record
 from tests.detection.mutants import core_mutants
 from tests.detection.trial import exit_code
