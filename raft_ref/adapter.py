@@ -16,29 +16,32 @@ import sys
 import traceback
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any, TypeAlias, TypeVar
 
 Json: TypeAlias = dict[str, Any]
+_Method = TypeVar("_Method", bound=Callable[..., list[Json]])
 
 _NOT_SUPPORTED, _MALFORMED_REQUEST, _CRASH = 10, 12, 13
 _STATE_FIELDS = ("current_term", "voted_for", "role", "log", "commit_index")
-_EVENTS = ("election_timeout", "heartbeat_timeout", "propose", "restart")
-_TIMERS = ("contact_lost", "quorum_check", "transfer_timeout")
-_ARGUMENTS = {
-    "transfer": "target",
-    "compact": "index",
-    "read": "read",
-    "lease_expired": "round",
-    "change": "members",
-}
-"""The events of features that have an argument, and its field in the request."""
-_REPORTS = ("applied", "redirect", *_ARGUMENTS, *_TIMERS)
+_BASIC_EVENTS = ("election_timeout", "heartbeat_timeout", "propose", "restart")
+"""An adapter lists those that it lacks. It lists all later events if it has them."""
+_ENVELOPE = ("type", "msg_id", "node")
 _OPTIONAL_FIELDS = ("disk", "in_contact", "transferee", "members")
 
 
 class Unsupported(Exception):
     """The adapter does not know an option or an event. Any other exception in an event counts as a
     failure of the implementation."""
+
+
+def event(method: _Method) -> _Method:
+    """Mark a method as an event of a feature. It has the name of the request, and gets the further
+    field of the request, if there is one. An override needs no mark.
+
+    Use it in a subclass for an event of the protocol that `AdapterServer` has no method for.
+    """
+    vars(method)["is_event"] = True
+    return method
 
 
 class AdapterServer(ABC):
@@ -89,22 +92,27 @@ class AdapterServer(ABC):
         """The features whose rules the server claims to obey, such as ``pre_vote``."""
         return []
 
+    @event
     def contact_lost(self) -> list[Json]:
         """Let the minimum election timeout pass at a follower, without starting an election."""
         raise Unsupported("the adapter has no method contact_lost")
 
+    @event
     def quorum_check(self) -> list[Json]:
         """Let a leader check whether a quorum has answered it."""
         raise Unsupported("the adapter has no method quorum_check")
 
+    @event
     def transfer(self, target: int) -> list[Json]:
         """Ask a leader to hand over to another server."""
         raise Unsupported("the adapter has no method transfer")
 
+    @event
     def transfer_timeout(self) -> list[Json]:
         """Let the timer of a leader's transfer fire."""
         raise Unsupported("the adapter has no method transfer_timeout")
 
+    @event
     def compact(self, index: int) -> list[Json]:
         """Take a snapshot and discard the entries up to ``index``, if these are applied."""
         raise Unsupported("the adapter has no method compact")
@@ -113,6 +121,7 @@ class AdapterServer(ABC):
         """``index`` and ``term`` of a leader's snapshot that was loaded since the last call."""
         return None
 
+    @event
     def read(self, read: int) -> list[Json]:
         """Pass a client's read to the server. No pending read has this number."""
         raise Unsupported("the adapter has no method read")
@@ -121,10 +130,12 @@ class AdapterServer(ABC):
         """The reads answered since the last call, each with ``read`` and ``index``."""
         raise Unsupported("the adapter has a method read, but no method read_ready")
 
+    @event
     def lease_expired(self, number: int) -> list[Json]:
         """Let the lease time pass since the leader first sent the round with this number."""
         raise Unsupported("the adapter has no method lease_expired")
 
+    @event
     def change(self, members: Json) -> list[Json]:
         """Ask a leader to append a configuration: ``voters``, ``outgoing`` and ``learners``."""
         raise Unsupported("the adapter has no method change")
@@ -147,7 +158,7 @@ class AdapterServer(ABC):
     def provides(self, method: str) -> bool:
         """Whether the method of an event or report may be called. Override this if it depends on
         an option."""
-        return getattr(type(self), method) is not getattr(AdapterServer, method)
+        return getattr(type(self), method) is not getattr(AdapterServer, method, None)
 
 
 StartServer: TypeAlias = Callable[[int, list[int], dict[str, str]], AdapterServer]
@@ -184,6 +195,8 @@ class _AdapterHost:
         self._servers: dict[int, AdapterServer] = {}
         self._settings: Json = {}
         """The request ``init``."""
+        self._events: frozenset[str] = frozenset()
+        """The requests that call the method of their name."""
 
     def reply(self, request: Json) -> str:
         kind = request["type"]
@@ -209,12 +222,15 @@ class _AdapterHost:
         self._servers = {each: self._new(each) for each in nodes}
         states: list[Json] = [{"node": node, **self._view(node)} for node in nodes]
         server, state = self._servers[nodes[0]], states[0]["state"]
+        of_features = _marked_events(type(server))
+        self._events = frozenset({*_BASIC_EVENTS, "persist", *of_features})
+        optional = ("applied", "redirect", *of_features)
         return {
             "name": self._name,
             "unobservable": [field for field in _STATE_FIELDS if field not in state],
-            "unsupported": [event for event in _EVENTS if not server.provides(event)],
+            "unsupported": [name for name in _BASIC_EVENTS if not server.provides(name)],
             "reports": [
-                *(name for name in _REPORTS if _reports(server, name)),
+                *(name for name in optional if _reports(server, name)),
                 *(field for field in _OPTIONAL_FIELDS if field in state),
             ],
             **({"features": server.features()} if server.features() else {}),
@@ -237,14 +253,11 @@ class _AdapterHost:
                 server.close()
                 self._servers[node] = self._new(node)
                 return {"messages": []}
-            case "propose":
-                messages = server.propose(request["command"])
             case "deliver":
                 messages = server.deliver(request["from"], request["payload"])
-            case _ if kind in _ARGUMENTS:
-                messages = getattr(server, kind)(request[_ARGUMENTS[kind]])
-            case _ if kind in (*_EVENTS, *_TIMERS, "persist"):
-                messages = getattr(server, kind)()
+            case _ if kind in self._events:
+                arguments = [request[name] for name in request if name not in _ENVELOPE]
+                messages = getattr(server, kind)(*arguments)
             case _:
                 raise Unsupported(f"no request {kind!r}")
         if not isinstance(messages, list):
@@ -260,12 +273,18 @@ class _AdapterHost:
         return {"state": state, "fingerprint": server.fingerprint()}
 
 
-def _outputs(server: AdapterServer, event: str) -> Json:
+def _marked_events(server_type: type) -> list[str]:
+    """The names of the methods that `event` marks, in the class or a base class."""
+    methods = (each for base in reversed(server_type.__mro__) for each in vars(base).items())
+    return [*{name: None for name, method in methods if getattr(method, "is_event", None) is True}]
+
+
+def _outputs(server: AdapterServer, kind: str) -> Json:
     """The optional fields of the reply to an event."""
     outputs: Json = {}
     if _reports(server, "applied"):
         outputs["applied"] = server.applied()
-    if event == "propose" and _reports(server, "redirect"):
+    if kind == "propose" and _reports(server, "redirect"):
         outputs["redirect"] = server.redirect()
     if _reports(server, "restored"):
         outputs["restored"] = server.restored()

@@ -10,32 +10,23 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TypeAlias, assert_never
 
 from raft_ref.codec import encode
+from raft_ref.event_kinds import (
+    kind_of,
+)
 from raft_ref.events import (
     Appended,
     Apply,
     ChangeRefused,
-    ChangeRequest,
-    ClientRequest,
     Compact,
-    ContactLost,
-    ElectionTimeout,
     Event,
-    ExtensionEvent,
-    HeartbeatTimeout,
-    LeaseExpired,
     NotLeader,
     Output,
-    QuorumCheck,
     ReadLost,
     ReadReady,
-    ReadRequest,
     Receive,
     ResetElectionTimer,
-    Restart,
     Restore,
     Send,
-    TransferRequest,
-    TransferTimeout,
 )
 from raft_ref.messages import (
     BasicMessage,
@@ -82,42 +73,15 @@ def start_line(server: NodeId, state: TracePart, *, is_restart: bool = False) ->
 
 def event_line(server: NodeId, event: Event, state: TracePart) -> TracePart:
     """The line of an event at a server; ``state`` is the state after it."""
-    match event:
-        case ElectionTimeout():
-            return {"event": "election_timeout", "server": server, "state": state}
-        case HeartbeatTimeout():
-            return {"event": "heartbeat_timeout", "server": server, "state": state}
-        case ClientRequest(command):
-            return {"event": "propose", "server": server, "state": state, "command": command}
-        case Receive(message):
-            return receive_line(server, message_part(message), state)
-        case Restart():
-            return start_line(server, state, is_restart=True)
-        case _:
-            return _extension_line(server, event, state)
-
-
-def _extension_line(server: NodeId, event: ExtensionEvent, state: TracePart) -> TracePart:
-    line = {"server": server, "state": state}
-    match event:
-        case ContactLost():
-            return {"event": "contact_lost", **line}
-        case QuorumCheck():
-            return {"event": "quorum_check", **line}
-        case TransferRequest(target):
-            return {"event": "transfer", **line, "target": target}
-        case TransferTimeout():
-            return {"event": "transfer_timeout", **line}
-        case Compact():
-            return {"event": "compact", **line}
-        case ReadRequest(read):
-            return {"event": "read", **line, "read": read}
-        case LeaseExpired(number):
-            return {"event": "lease_expired", **line, "round": number}
-        case ChangeRequest(members):
-            return {"event": "change", **line, "members": encode(members)}
-        case _:
-            assert_never(event)
+    if isinstance(event, Receive):
+        return receive_line(server, message_part(event.message), state)
+    kind = kind_of(event)
+    line = {"event": kind.name, "server": server, "state": state}
+    # The index of a compaction is the base of the log in the state.
+    if kind.argument is not None and not isinstance(event, Compact):
+        value = kind.argument_of(event)
+        line[kind.argument_name] = value if isinstance(value, int | str) else encode(value)
+    return line
 
 
 def receive_line(server: NodeId, message: TracePart, state: TracePart) -> TracePart:

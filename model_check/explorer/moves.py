@@ -12,40 +12,25 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable
-from dataclasses import astuple
 from typing import NamedTuple, TypeAlias
 
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    LeaseExpired,
     Members,
-    QuorumCheck,
-    ReadRequest,
-    Restart,
-    TransferRequest,
-    TransferTimeout,
+    Receive,
 )
-from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.disk import ServerEvent
+from raft_ref.event_kinds import (
+    KINDS_BY_WORD,
+    kind_of,
+)
 
 EVENTS: dict[str, ServerEvent] = {
-    "timeout": ElectionTimeout(),
-    "heartbeat": HeartbeatTimeout(),
-    "restart": Restart(),
-    "write": WriteCompleted(),
-    "contact-lost": ContactLost(),
-    "quorum-check": QuorumCheck(),
-    "transfer-timeout": TransferTimeout(),
+    word: kind.event_with() for word, kind in KINDS_BY_WORD.items() if kind.argument is None
 }
 NUMBERED: dict[str, Callable[[int], ServerEvent]] = {
-    "transfer": TransferRequest,
-    "compact": Compact,
-    "read": ReadRequest,
-    "lease-expired": LeaseExpired,
+    word: kind.event_with for word, kind in KINDS_BY_WORD.items() if kind.has_number
 }
 """The events that have a number: a target, an index, a read, a round."""
 FATES = ("deliver", "duplicate", "lose")
@@ -97,11 +82,9 @@ def move_of(server: int, event: ServerEvent, choice: int = 0) -> Move:
         new, old, learners = ("".join(map(str, sorted(each))) for each in groups)
         named = (old and f"{old}to") + new + (learners and f"plus{learners}")
         return Move("change", server, named, choice)
-    for word, kind in NUMBERED.items():
-        if type(event) is kind:
-            return Move(word, server, str(*astuple(event)), choice)
-    word = next((word for word in EVENTS if EVENTS[word] == event), "request")
-    return Move(word, server, choice=choice)
+    assert not isinstance(event, Receive)
+    kind = kind_of(event)
+    return Move(kind.word, server, str(kind.argument_of(event)) if kind.argument else "", choice)
 
 
 def write_moves(moves: Iterable[Move]) -> str:

@@ -12,7 +12,7 @@ from model_check.ladder.detection import Detection, detection
 from model_check.ladder.plan import cost, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
-from model_check.oracle.adapter.observed import EVENT_TYPES
+from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.coverage import NO_COMMIT, NO_LEADER
 from model_check.oracle.guided.situations import Situation
 from model_check.raft.bounds import ASYNC_DISK

@@ -16,6 +16,9 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import (
+    KINDS_BY_TYPE,
+)
 from spec.property_forms import InOrder
 
 _FREE: dict[str, type] = {
@@ -29,15 +32,13 @@ _FREE: dict[str, type] = {
 
 
 _SCRIPTED: dict[type, str] = {
-    ElectionTimeout: "timeout",
-    HeartbeatTimeout: "heartbeat",
-    ClientRequest: "request",
-    Restart: "restart",
-    WriteCompleted: "write",
-    Compact: "compact",
-    ReadRequest: "read",
-    ChangeRequest: "change",
+    each: KINDS_BY_TYPE[each].word
+    for each in (
+        *(ElectionTimeout, HeartbeatTimeout, ClientRequest, Restart),
+        *(WriteCompleted, Compact, ReadRequest, ChangeRequest),
+    )
 }
+"""The words of the events that scripts order. The others may happen at any time."""
 
 
 def scripted(node: NodeId, event: Hashable) -> str | None:

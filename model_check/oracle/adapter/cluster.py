@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
-from typing import assert_never, cast
 
 from msgspec import UNSET
 
@@ -16,45 +15,18 @@ from model_check.oracle.adapter.observed import Arrival, ForeignEvent
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.replies import AnyReply, ErrorReply, EventReply, InitOk
 from model_check.oracle.adapter.requests import (
+    EVENT_REQUESTS,
     PROTOCOL_VERSION,
-    AnyRequest,
-    BeginChangeRequest,
-    BeginReadRequest,
-    BeginTransferRequest,
-    CompactRequest,
-    ContactLostRequest,
     CrashRequest,
     DeliverRequest,
-    ElectionTimeoutRequest,
-    HeartbeatTimeoutRequest,
     InitRequest,
-    LeaseExpiredRequest,
     NodeRequest,
-    PersistRequest,
-    ProposeRequest,
-    QuorumCheckRequest,
     ResetRequest,
-    RestartRequest,
-    TransferTimeoutRequest,
 )
-from model_check.oracle.wire.values import configuration_part
 from raft_ref import (
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    LeaseExpired,
     NodeId,
-    QuorumCheck,
-    ReadRequest,
     Restart,
-    TransferRequest,
-    TransferTimeout,
 )
-from raft_ref.disk import WriteCompleted
-from raft_ref.events import ExtensionEvent
 from raft_ref.features import MEMBERSHIP
 
 
@@ -223,7 +195,7 @@ class Cluster(AdapterProcess):
             requests += needed
             positions += [position] * len(needed)
         try:
-            replies = self.exchange(cast("list[AnyRequest]", requests))
+            replies = self.exchange(requests)
         except Unanswered as unanswered:
             position = positions[unanswered.position]
             raise StepFailed(
@@ -256,42 +228,10 @@ class Cluster(AdapterProcess):
 
     def _requests_for(self, node: NodeId, event: ForeignEvent) -> list[NodeRequest]:
         msg_id = next(self._msg_ids)
-        match event:
-            case ElectionTimeout():
-                return [ElectionTimeoutRequest(msg_id=msg_id, node=node)]
-            case HeartbeatTimeout():
-                return [HeartbeatTimeoutRequest(msg_id=msg_id, node=node)]
-            case ClientRequest(command):
-                return [ProposeRequest(msg_id=msg_id, node=node, command=command)]
-            case Arrival(message):
-                source, payload = message.source, message.payload
-                return [DeliverRequest(msg_id=msg_id, node=node, source=source, payload=payload)]
-            case WriteCompleted():
-                return [PersistRequest(msg_id=msg_id, node=node)]
-            case Restart():
-                crash = CrashRequest(msg_id=msg_id, node=node)
-                return [crash, RestartRequest(msg_id=next(self._msg_ids), node=node)]
-            case _:
-                return [_feature_request(msg_id, node, event)]
-
-
-def _feature_request(msg_id: int, node: NodeId, event: ExtensionEvent) -> NodeRequest:
-    match event:
-        case TransferRequest(target):
-            return BeginTransferRequest(msg_id=msg_id, node=node, target=target)
-        case ContactLost():
-            return ContactLostRequest(msg_id=msg_id, node=node)
-        case QuorumCheck():
-            return QuorumCheckRequest(msg_id=msg_id, node=node)
-        case TransferTimeout():
-            return TransferTimeoutRequest(msg_id=msg_id, node=node)
-        case Compact(index):
-            return CompactRequest(msg_id=msg_id, node=node, index=index)
-        case ReadRequest(read):
-            return BeginReadRequest(msg_id=msg_id, node=node, read=read)
-        case LeaseExpired(number):
-            return LeaseExpiredRequest(msg_id=msg_id, node=node, round=number)
-        case ChangeRequest(members):
-            return BeginChangeRequest(msg_id=msg_id, node=node, members=configuration_part(members))
-        case _:
-            assert_never(event)
+        if isinstance(event, Arrival):
+            source, payload = event.message.source, event.message.payload
+            return [DeliverRequest(msg_id=msg_id, node=node, source=source, payload=payload)]
+        if isinstance(event, Restart):
+            crash = CrashRequest(msg_id=msg_id, node=node)
+            return [crash, EVENT_REQUESTS.part(event, msg_id=next(self._msg_ids), node=node)]
+        return [EVENT_REQUESTS.part(event, msg_id=msg_id, node=node)]

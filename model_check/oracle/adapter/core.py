@@ -25,35 +25,28 @@ from model_check.raft.own_core import mutant_named
 from model_check.raft.system import RaftNode
 from raft_ref import (
     Apply,
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
     Follower,
-    HeartbeatTimeout,
     Leader,
-    LeaseExpired,
     Members,
     Message,
     NodeState,
     NotLeader,
     Output,
     PersistentState,
-    QuorumCheck,
     ReadLost,
     ReadReady,
     ReadRequest,
     Receive,
     Restart,
     Restore,
-    TransferRequest,
-    TransferTimeout,
     members,
     role_name,
 )
 from raft_ref.codec import decode_message, dumps, encode, parse
-from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.disk import ServerEvent
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+)
 from raft_ref.features import all_events_of
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads
@@ -165,36 +158,14 @@ class _Servers:
         return view | {"state": view["state"] | {"members": encode(in_force)}}
 
 
-_EVENTS: Mapping[str, ServerEvent] = {
-    "election_timeout": ElectionTimeout(),
-    "heartbeat_timeout": HeartbeatTimeout(),
-    "restart": Restart(),
-    "persist": WriteCompleted(),
-    "contact_lost": ContactLost(),
-    "quorum_check": QuorumCheck(),
-    "transfer_timeout": TransferTimeout(),
-}
-
-
 def _event(request: _Part) -> ServerEvent:
-    match request["type"]:
-        case "deliver":
-            return _arrival(request["payload"])
-        case "propose":
-            return ClientRequest(request["command"])
-        case "transfer":
-            return TransferRequest(request["target"])
-        case "compact":
-            return Compact(request["index"])
-        case "read":
-            return ReadRequest(request["read"])
-        case "lease_expired":
-            return LeaseExpired(request["round"])
-        case "change":
-            groups = {name: frozenset(servers) for name, servers in request["members"].items()}
-            return ChangeRequest(Members(**groups))
-        case kind:
-            return _EVENTS[kind]
+    if request["type"] == "deliver":
+        return _arrival(request["payload"])
+    kind = EVENT_KINDS[request["type"]]
+    argument = request[kind.argument_name] if kind.argument else None
+    if isinstance(argument, dict):
+        argument = Members(**{name: frozenset(servers) for name, servers in argument.items()})
+    return kind.event_with(argument)
 
 
 @lru_cache(maxsize=1 << 14)

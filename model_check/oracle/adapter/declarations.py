@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from typing import Literal, TypeAlias, get_args
 
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+    EnvironmentEvent,
+)
+from raft_ref.events import ExtensionEvent
 from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, features_on, features_with
 
 StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "commit_index"]
 """The fields of a state that every adapter gives, except those it lists as unobservable."""
-EventName: TypeAlias = Literal["election_timeout", "heartbeat_timeout", "propose", "restart"]
+BASIC_EVENTS = tuple(name for name, kind in EVENT_KINDS.items() if kind.is_basic)
 """The events that every adapter can cause, except those it lists as unsupported."""
 OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
 """Fields and events that an adapter provides only if it lists them in `InitOk.reports`.
@@ -18,25 +23,23 @@ OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
 An extension of the protocol adds its names here, never to the two lists above: adapters that were
 written before it do not list them, and keep working.
 """
-FeatureReport: TypeAlias = Literal[
-    "contact_lost",
-    "quorum_check",
-    "transfer",
-    "transfer_timeout",
-    "in_contact",
-    "transferee",
-    "compact",
-    "read",
-    "lease_expired",
-    "change",
-    "members",
-]
+FEATURE_REPORTS = (
+    *(name for name, kind in EVENT_KINDS.items() if issubclass(kind.type, ExtensionEvent)),
+    *("in_contact", "transferee", "members"),
+)
 """As `OptionalName`: the events and fields of features. Nothing is missing without the feature.
 
 ``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply.
 """
 
-BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *get_args(EventName)})
+BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *BASIC_EVENTS})
+
+EVENT_TYPES: dict[str, type[EnvironmentEvent]] = {
+    name: EVENT_KINDS[name].type
+    for name in (*BASIC_EVENTS, *FEATURE_REPORTS)
+    if name in EVENT_KINDS
+}
+"""The events that an adapter declares by their names: all but ``persist``."""
 
 # The events of elections may be offered without a feature.
 _OF_ELECTIONS = all_events_of(features_on("elections"))

@@ -29,22 +29,14 @@ from model_check.oracle.wire.values import EntryPart, optional_members
 from raft_ref import (
     AppendEntries,
     Apply,
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
     Entry,
     Follower,
-    HeartbeatTimeout,
     Leader,
-    LeaseExpired,
     Log,
     NodeId,
     NotLeader,
     Output,
     PersistentState,
-    QuorumCheck,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -53,11 +45,11 @@ from raft_ref import (
     Restore,
     Role,
     Send,
-    TransferRequest,
-    TransferTimeout,
 )
-from raft_ref.disk import AsyncDisk, Write, WriteCompleted
-from raft_ref.events import ExtensionEvent
+from raft_ref.disk import AsyncDisk, Write
+from raft_ref.event_kinds import (
+    EnvironmentEvent,
+)
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -105,24 +97,6 @@ class ForeignSend:
     and waits for the disk. ``released``: it has waited, and left in this step."""
 
 
-EnvironmentEvent: TypeAlias = (
-    ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart | WriteCompleted | ExtensionEvent
-)
-EVENT_TYPES: dict[str, type[EnvironmentEvent]] = {
-    "election_timeout": ElectionTimeout,
-    "heartbeat_timeout": HeartbeatTimeout,
-    "propose": ClientRequest,
-    "restart": Restart,
-    "contact_lost": ContactLost,
-    "quorum_check": QuorumCheck,
-    "transfer": TransferRequest,
-    "transfer_timeout": TransferTimeout,
-    "compact": Compact,
-    "read": ReadRequest,
-    "lease_expired": LeaseExpired,
-    "change": ChangeRequest,
-}
-"""The events that an adapter may provide, by name."""
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
 ForeignOutput: TypeAlias = ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]

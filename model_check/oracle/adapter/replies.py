@@ -6,32 +6,42 @@ Every line is checked against these types and those of `requests`, and the publi
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, Literal, TypeAlias, get_args
+from typing import TYPE_CHECKING, Annotated, ClassVar, Literal, TypeAlias, get_args
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.oracle.adapter.declarations import (
+    BASIC_EVENTS,
     BASIC_NAMES,
-    EventName,
-    FeatureReport,
+    FEATURE_REPORTS,
     OptionalName,
     StateField,
     check_features,
 )
 from model_check.oracle.adapter.states import StatePart
+from model_check.oracle.wire.events import (
+    published_stem,
+    subtype,
+    union_of,
+)
 from model_check.oracle.wire.messages import MessagePart
 from model_check.oracle.wire.values import EntryPart, Natural, NodeNumber, ProtocolPart
+from raft_ref import ClientRequest
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+    EventKind,
+)
 from raft_ref.features import MEMBERSHIP, WITH_RULES
 
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
-    "unsupported": get_args(EventName),
-    "reports": (*get_args(OptionalName), *get_args(FeatureReport)),
+    "unsupported": BASIC_EVENTS,
+    "reports": (*get_args(OptionalName), *FEATURE_REPORTS),
     "features": WITH_RULES,
 }
 _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(StateField)})]
-_UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": get_args(EventName)})]
+_UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": BASIC_EVENTS})]
 _ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
 _DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": WITH_RULES})]
 
@@ -119,16 +129,8 @@ class ResetOk(EventReply, frozen=True, kw_only=True, tag="reset_ok"):
     """The server is in its state after `InitRequest`."""
 
 
-class ElectionTimeoutOk(EventReply, frozen=True, kw_only=True, tag="election_timeout_ok"):
-    """The election timer has fired."""
-
-
-class HeartbeatTimeoutOk(EventReply, frozen=True, kw_only=True, tag="heartbeat_timeout_ok"):
-    """The heartbeat timer has fired."""
-
-
 class ProposeOk(EventReply, frozen=True, kw_only=True, tag="propose_ok"):
-    """The server has received the command."""
+    """The reply to ``propose``."""
 
     redirect: NodeNumber | UnsetType | None = UNSET
     """The leader that the server named to the client; null if it named none."""
@@ -138,48 +140,8 @@ class DeliverOk(EventReply, frozen=True, kw_only=True, tag="deliver_ok"):
     """The server has received the message."""
 
 
-class PersistOk(EventReply, frozen=True, kw_only=True, tag="persist_ok"):
-    """The write is completed."""
-
-
 class CrashOk(AdapterReply, frozen=True, kw_only=True, tag="crash_ok"):
     """The server is down."""
-
-
-class RestartOk(EventReply, frozen=True, kw_only=True, tag="restart_ok"):
-    """The server is up again."""
-
-
-class ContactLostOk(EventReply, frozen=True, kw_only=True, tag="contact_lost_ok"):
-    """The minimum election timeout has passed."""
-
-
-class QuorumCheckOk(EventReply, frozen=True, kw_only=True, tag="quorum_check_ok"):
-    """The quorum was checked."""
-
-
-class BeginTransferOk(EventReply, frozen=True, kw_only=True, tag="transfer_ok"):
-    """The server has received the request for a transfer."""
-
-
-class TransferTimeoutOk(EventReply, frozen=True, kw_only=True, tag="transfer_timeout_ok"):
-    """The timer of the transfer has fired."""
-
-
-class CompactOk(EventReply, frozen=True, kw_only=True, tag="compact_ok"):
-    """The server has compacted its log, as far as it can."""
-
-
-class BeginReadOk(EventReply, frozen=True, kw_only=True, tag="read_ok"):
-    """The server has received the read."""
-
-
-class LeaseExpiredOk(EventReply, frozen=True, kw_only=True, tag="lease_expired_ok"):
-    """The lease time has passed."""
-
-
-class BeginChangeOk(EventReply, frozen=True, kw_only=True, tag="change_ok"):
-    """The server has received the request for a change, and may have refused it."""
 
 
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
@@ -192,23 +154,20 @@ class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     text: str
 
 
-AnyEventReply: TypeAlias = (
-    ResetOk
-    | ElectionTimeoutOk
-    | HeartbeatTimeoutOk
-    | ProposeOk
-    | DeliverOk
-    | PersistOk
-    | RestartOk
-    | ContactLostOk
-    | QuorumCheckOk
-    | BeginTransferOk
-    | TransferTimeoutOk
-    | CompactOk
-    | BeginReadOk
-    | LeaseExpiredOk
-    | BeginChangeOk
-)
+def _reply_to(kind: EventKind) -> type[EventReply]:
+    if kind.type is ClientRequest:
+        return ProposeOk
+    name, doc = f"{published_stem(kind)}Ok", f"The reply to ``{kind.name}``."
+    return subtype(EventReply, name, f"{kind.name}_ok", doc)
+
+
+EVENT_REPLIES = {name: _reply_to(kind) for name, kind in EVENT_KINDS.items()}
+"""By the name of the event: the type of its reply."""
+
+if TYPE_CHECKING:
+    AnyEventReply: TypeAlias = EventReply
+else:
+    AnyEventReply = union_of(ResetOk, DeliverOk, *EVENT_REPLIES.values())
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 
 

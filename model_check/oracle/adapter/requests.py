@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
-from model_check.oracle.wire.values import ConfigurationPart, Natural, NodeNumber
+from model_check.oracle.wire.events import (
+    EventTypes,
+    union_of,
+)
+from model_check.oracle.wire.values import Natural, NodeNumber
 
 PROTOCOL_VERSION: Literal[1] = 1
 
@@ -42,20 +46,6 @@ class ResetRequest(NodeRequest, frozen=True, kw_only=True, tag="reset"):
     """Put the server back into its state after `InitRequest`."""
 
 
-class ElectionTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="election_timeout"):
-    """Let the election timer fire."""
-
-
-class HeartbeatTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="heartbeat_timeout"):
-    """Let the heartbeat timer fire."""
-
-
-class ProposeRequest(NodeRequest, frozen=True, kw_only=True, tag="propose"):
-    """Pass a client's command to the server."""
-
-    command: str
-
-
 class DeliverRequest(
     NodeRequest, frozen=True, kw_only=True, tag="deliver", rename={"source": "from"}
 ):
@@ -65,79 +55,18 @@ class DeliverRequest(
     payload: str
 
 
-class PersistRequest(NodeRequest, frozen=True, kw_only=True, tag="persist"):
-    """Complete the server's oldest outstanding write."""
-
-
 class CrashRequest(NodeRequest, frozen=True, kw_only=True, tag="crash"):
-    """Stop the server and lose its volatile state."""
+    """Stop the server and lose its volatile state. ``restart`` always follows."""
 
 
-class RestartRequest(NodeRequest, frozen=True, kw_only=True, tag="restart"):
-    """Start the server again with its durable state."""
+EVENT_REQUESTS = EventTypes(NodeRequest, "Request")
 
-
-class ContactLostRequest(NodeRequest, frozen=True, kw_only=True, tag="contact_lost"):
-    """Let the minimum election timeout pass at a follower, without starting an election."""
-
-
-class QuorumCheckRequest(NodeRequest, frozen=True, kw_only=True, tag="quorum_check"):
-    """Let a leader check whether a quorum has answered it."""
-
-
-class BeginTransferRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer"):
-    """Ask a leader to hand over to another server."""
-
-    target: NodeNumber
-
-
-class TransferTimeoutRequest(NodeRequest, frozen=True, kw_only=True, tag="transfer_timeout"):
-    """Let the timer of a leader's transfer fire."""
-
-
-class CompactRequest(NodeRequest, frozen=True, kw_only=True, tag="compact"):
-    """Ask the server to take a snapshot, and to discard its entries up to an index."""
-
-    index: Natural
-
-
-class BeginReadRequest(NodeRequest, frozen=True, kw_only=True, tag="read"):
-    """Pass a client's read to the server."""
-
-    read: Natural
-
-
-class LeaseExpiredRequest(NodeRequest, frozen=True, kw_only=True, tag="lease_expired"):
-    """Let the lease time pass since a leader first sent this round."""
-
-    round: Natural
-
-
-class BeginChangeRequest(NodeRequest, frozen=True, kw_only=True, tag="change"):
-    """Ask a leader to append this configuration."""
-
-    members: ConfigurationPart
-
-
-AnyRequest: TypeAlias = (
-    InitRequest
-    | ResetRequest
-    | ElectionTimeoutRequest
-    | HeartbeatTimeoutRequest
-    | ProposeRequest
-    | DeliverRequest
-    | PersistRequest
-    | CrashRequest
-    | RestartRequest
-    | ContactLostRequest
-    | QuorumCheckRequest
-    | BeginTransferRequest
-    | TransferTimeoutRequest
-    | CompactRequest
-    | BeginReadRequest
-    | LeaseExpiredRequest
-    | BeginChangeRequest
-)
+if TYPE_CHECKING:
+    AnyRequest: TypeAlias = InitRequest | NodeRequest
+else:
+    AnyRequest = union_of(
+        InitRequest, ResetRequest, DeliverRequest, CrashRequest, *EVENT_REQUESTS.types.values()
+    )
 
 _ENCODER = msgspec.json.Encoder()
 _REPLIES: msgspec.json.Decoder[AnyReply] = msgspec.json.Decoder(AnyReply)

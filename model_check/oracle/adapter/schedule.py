@@ -7,7 +7,7 @@ A schedule is a run of the cluster behind an adapter, as a list of actions that 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Annotated, Literal, TypeAlias, assert_never
+from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -16,31 +16,22 @@ from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.oracle.adapter.configurations import is_requestable
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
+from model_check.oracle.wire.events import (
+    EventTypes,
+    union_of,
+)
 from model_check.oracle.wire.messages import ForeignMessage, MessagePart
 from model_check.oracle.wire.values import (
-    ConfigurationPart,
-    Natural,
     NodeNumber,
-    configuration_part,
-    members_in,
 )
 from raft_ref import (
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    LeaseExpired,
+    Members,
     NodeId,
-    QuorumCheck,
-    ReadRequest,
-    Restart,
-    TransferRequest,
-    TransferTimeout,
 )
-from raft_ref.disk import WriteCompleted
-from raft_ref.events import ExtensionEvent
+from raft_ref.event_kinds import (
+    kind_of,
+)
+from raft_ref.schema import Kind
 
 ForeignAction: TypeAlias = Action[ForeignEvent, ForeignMessage]
 
@@ -66,70 +57,6 @@ class EventPart(ScheduleValue, frozen=True, kw_only=True, tag_field="action"):
     node: NodeNumber
 
 
-class ElectionTimeoutPart(EventPart, frozen=True, kw_only=True, tag="election_timeout"):
-    """The election timer fires."""
-
-
-class HeartbeatTimeoutPart(EventPart, frozen=True, kw_only=True, tag="heartbeat_timeout"):
-    """The heartbeat timer fires."""
-
-
-class ProposePart(EventPart, frozen=True, kw_only=True, tag="propose"):
-    """A client sends a command."""
-
-    command: str
-
-
-class RestartPart(EventPart, frozen=True, kw_only=True, tag="restart"):
-    """The server crashes and restarts."""
-
-
-class PersistPart(EventPart, frozen=True, kw_only=True, tag="persist"):
-    """The server's disk completes its oldest outstanding write."""
-
-
-class ContactLostPart(EventPart, frozen=True, kw_only=True, tag="contact_lost"):
-    """The minimum election timeout passes at a follower."""
-
-
-class QuorumCheckPart(EventPart, frozen=True, kw_only=True, tag="quorum_check"):
-    """A leader checks its quorum."""
-
-
-class BeginTransferPart(EventPart, frozen=True, kw_only=True, tag="transfer"):
-    """A leader is asked to hand over."""
-
-    target: NodeNumber
-
-
-class TransferTimeoutPart(EventPart, frozen=True, kw_only=True, tag="transfer_timeout"):
-    """A transfer times out."""
-
-
-class CompactPart(EventPart, frozen=True, kw_only=True, tag="compact"):
-    """The server is asked to compact its log."""
-
-    index: Natural
-
-
-class BeginReadPart(EventPart, frozen=True, kw_only=True, tag="read"):
-    """A client begins a read."""
-
-    read: Natural
-
-
-class LeaseExpiredPart(EventPart, frozen=True, kw_only=True, tag="lease_expired"):
-    """The lease of a round expires."""
-
-    round: Natural
-
-
-class BeginChangePart(EventPart, frozen=True, kw_only=True, tag="change"):
-    """A leader is asked to append a configuration."""
-
-    members: ConfigurationPart
-
-
 class ScheduledDelivery(
     ScheduleValue, frozen=True, kw_only=True, tag_field="action", tag="deliver"
 ):
@@ -144,25 +71,12 @@ class ScheduledLoss(ScheduleValue, frozen=True, kw_only=True, tag_field="action"
     message: MessagePart
 
 
-_FeatureEventPart: TypeAlias = (
-    ContactLostPart
-    | QuorumCheckPart
-    | BeginTransferPart
-    | TransferTimeoutPart
-    | CompactPart
-    | BeginReadPart
-    | LeaseExpiredPart
-    | BeginChangePart
-)
-ScheduledEvent: TypeAlias = (
-    ElectionTimeoutPart
-    | HeartbeatTimeoutPart
-    | ProposePart
-    | RestartPart
-    | PersistPart
-    | _FeatureEventPart
-)
-ScheduledAction: TypeAlias = ScheduledEvent | ScheduledDelivery | ScheduledLoss
+_EVENTS = EventTypes(EventPart, "Part")
+
+if TYPE_CHECKING:
+    ScheduledAction: TypeAlias = EventPart | ScheduledDelivery | ScheduledLoss
+else:
+    ScheduledAction = union_of(*_EVENTS.types.values(), ScheduledDelivery, ScheduledLoss)
 
 
 class NetworkPart(ScheduleValue, frozen=True, kw_only=True):
@@ -202,43 +116,9 @@ def encode_action(action: ForeignAction) -> ScheduledAction:
 
 
 def _event_part(node: int, event: ForeignEvent) -> ScheduledAction:
-    match event:
-        case ElectionTimeout():
-            return ElectionTimeoutPart(node=node)
-        case HeartbeatTimeout():
-            return HeartbeatTimeoutPart(node=node)
-        case ClientRequest(command):
-            return ProposePart(node=node, command=command)
-        case Restart():
-            return RestartPart(node=node)
-        case WriteCompleted():
-            return PersistPart(node=node)
-        case Arrival(message):
-            return ScheduledDelivery(message=_message_part(message))
-        case _:
-            return _feature_part(node, event)
-
-
-def _feature_part(node: int, event: ExtensionEvent) -> ScheduledEvent:
-    match event:
-        case ContactLost():
-            return ContactLostPart(node=node)
-        case QuorumCheck():
-            return QuorumCheckPart(node=node)
-        case TransferTimeout():
-            return TransferTimeoutPart(node=node)
-        case TransferRequest(target):
-            return BeginTransferPart(node=node, target=target)
-        case Compact(index):
-            return CompactPart(node=node, index=index)
-        case ReadRequest(read):
-            return BeginReadPart(node=node, read=read)
-        case LeaseExpired(number):
-            return LeaseExpiredPart(node=node, round=number)
-        case ChangeRequest(members):
-            return BeginChangePart(node=node, members=configuration_part(members))
-        case _:
-            assert_never(event)
+    if isinstance(event, Arrival):
+        return ScheduledDelivery(message=_message_part(event.message))
+    return _EVENTS.part(event, node=node)
 
 
 def _message_part(message: ForeignMessage) -> MessagePart:
@@ -267,44 +147,17 @@ def decode_action(part: ScheduledAction, servers: int) -> ForeignAction:
             return Occur(part.node, _decode_event(part, servers))
 
 
-def _decode_event(part: ScheduledEvent, servers: int) -> ForeignEvent:
-    match part:
-        case ProposePart(command=command):
-            return ClientRequest(command)
-        case PersistPart():
-            return WriteCompleted()
-        case ElectionTimeoutPart():
-            return ElectionTimeout()
-        case HeartbeatTimeoutPart():
-            return HeartbeatTimeout()
-        case RestartPart():
-            return Restart()
-        case _:
-            return _decode_feature_event(part, servers)
-
-
-def _decode_feature_event(part: _FeatureEventPart, servers: int) -> ExtensionEvent:
-    match part:
-        case BeginTransferPart(target=target):
-            _require_server(target, servers)
-            return TransferRequest(target)
-        case ContactLostPart():
-            return ContactLost()
-        case QuorumCheckPart():
-            return QuorumCheck()
-        case TransferTimeoutPart():
-            return TransferTimeout()
-        case CompactPart(index=index):
-            return Compact(index)
-        case BeginReadPart(read=read):
-            return ReadRequest(read)
-        case LeaseExpiredPart(round=number):
-            return LeaseExpired(number)
-        case BeginChangePart():
-            if not is_requestable(members := members_in(part.members)):
-                raise AdapterProtocolError("a change needs voters, none of which is a learner")
-            _require_server(max(members.servers), servers)
-            return ChangeRequest(members)
+def _decode_event(part: EventPart, servers: int) -> ForeignEvent:
+    event = _EVENTS.event(part)
+    kind = kind_of(event)
+    argument = kind.argument_of(event)
+    if kind.argument_kind is Kind.SERVER:
+        _require_server(argument, servers)
+    if isinstance(argument, Members):
+        if not is_requestable(argument):
+            raise AdapterProtocolError("a change needs voters, none of which is a learner")
+        _require_server(max(argument.servers), servers)
+    return event
 
 
 def _decode_message(part: MessagePart, servers: int) -> ForeignMessage:

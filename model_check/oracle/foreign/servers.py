@@ -9,14 +9,8 @@ from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Network
 from model_check.kernel.node import Node
 from model_check.kernel.system import System
-from model_check.oracle.adapter.observed import (
-    EVENT_TYPES,
-    Arrival,
-    EnvironmentEvent,
-    ForeignEvent,
-    ForeignOutput,
-    ObservedState,
-)
+from model_check.oracle.adapter.declarations import EVENT_TYPES
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutput, ObservedState
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.setup import foreign_milestones
@@ -27,6 +21,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of, from_durable_state
 from spec.property_forms import Milestone, Property, Step
 

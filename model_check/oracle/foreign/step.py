@@ -8,7 +8,6 @@ from typing import TypeVar
 
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import (
-    EnvironmentEvent,
     ForeignEvent,
     ForeignOutcome,
     ForeignOutput,
@@ -39,6 +38,7 @@ from raft_ref import (
     Restore,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.run import MonitoredStep
 from spec.property_forms import Step

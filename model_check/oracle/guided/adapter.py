@@ -9,14 +9,8 @@ from typing import cast
 
 from model_check.kernel.actions import Action
 from model_check.oracle.adapter.cluster import StepFailed
-from model_check.oracle.adapter.observed import (
-    EVENT_TYPES,
-    Arrival,
-    EnvironmentEvent,
-    ForeignEvent,
-    ObservedState,
-    observed_event,
-)
+from model_check.oracle.adapter.declarations import EVENT_TYPES
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState, observed_event
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import local_event
@@ -32,6 +26,7 @@ from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
 from spec.property_forms import Step

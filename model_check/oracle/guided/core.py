@@ -10,8 +10,8 @@ from typing import Any, cast
 
 from model_check.kernel.actions import Action
 from model_check.kernel.network import Fifo
-from model_check.oracle.adapter.declarations import BASIC_NAMES
-from model_check.oracle.adapter.observed import EVENT_TYPES, NO_READS, EnvironmentEvent
+from model_check.oracle.adapter.declarations import BASIC_NAMES, EVENT_TYPES
+from model_check.oracle.adapter.observed import NO_READS
 from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.guided.requests import VALUES
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
@@ -21,6 +21,7 @@ from model_check.raft.disk import with_disks
 from model_check.raft.feature_bounds import settings_for
 from raft_ref import Leader, Message, NodeId, NodeState, Receive
 from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP, all_events_of, supported
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import MonitoredStep

@@ -13,7 +13,6 @@ from operator import itemgetter
 from random import Random
 from typing import Generic
 
-from model_check.oracle.adapter.observed import EnvironmentEvent
 from model_check.oracle.guided.rates import AimedMoment, Happening, Rates, Reaction
 from model_check.oracle.guided.requests import KINDS, random_event
 from model_check.oracle.guided.run import Run, RunMove, Sending
@@ -31,6 +30,7 @@ from raft_ref import (
     TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
 
 CHOICES = 10

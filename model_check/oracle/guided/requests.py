@@ -7,7 +7,6 @@ from dataclasses import replace
 from random import Random
 
 from model_check.oracle.adapter.configurations import change_towards, last_members
-from model_check.oracle.adapter.observed import EnvironmentEvent
 from model_check.oracle.play.generators.membership import random_members
 from raft_ref import (
     ChangeRequest,
@@ -25,6 +24,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.reads.evidence import ALL_ROUNDS
 
 VALUES = 3

@@ -10,7 +10,6 @@ from typing import Generic, NamedTuple, cast
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.configurations import is_requestable
-from model_check.oracle.adapter.observed import EnvironmentEvent
 from model_check.oracle.guided import details
 from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.servers import M, Servers, Stepped
@@ -30,6 +29,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.monitor.run import MonitoredStep

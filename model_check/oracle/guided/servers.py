@@ -9,11 +9,11 @@ from random import Random
 from typing import Generic, NamedTuple, TypeVar
 
 from model_check.kernel.actions import Action
-from model_check.oracle.adapter.observed import EnvironmentEvent
 from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
 from raft_ref import Message, NodeId, NodeState
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep

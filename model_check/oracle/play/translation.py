@@ -35,7 +35,6 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import EnvironmentEvent
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.play.catch_up import catch_up
 from model_check.oracle.play.live_run import LiveRun
@@ -63,6 +62,7 @@ from raft_ref import (
     RequestVote,
     Term,
 )
+from raft_ref.event_kinds import EnvironmentEvent
 
 MOST_UNKNOWN = 4
 """How many messages of unknown kinds are delivered at most to get the wanted one, times the number

@@ -15,7 +15,7 @@ from random import Random
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import by_halves, omitting, shorten
-from model_check.oracle.adapter.observed import EVENT_TYPES
+from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.finding import Finding

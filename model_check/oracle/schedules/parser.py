@@ -11,7 +11,6 @@ from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     EVENT_WORDS,
     GROUPS,
-    NUMBERED_WORDS,
     OBSERVATIONS,
     WRITES,
     EventStep,
@@ -25,7 +24,11 @@ from model_check.oracle.schedules.steps import (
 )
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.wire.parts import MOST
-from raft_ref import ChangeRequest, ClientRequest, Members, TransferRequest
+from raft_ref import ChangeRequest, Members
+from raft_ref.event_kinds import (
+    EventKind,
+)
+from raft_ref.schema import Kind
 from spec.observation.observed_step import BARE_ROLES
 
 MOST_SERVERS = 1000
@@ -42,17 +45,23 @@ _SETTINGS = {
     "core": "NAME=VALUE",
     "manual": "writes|leases|KIND...",
 }
+
+
+def _form(kind: EventKind) -> str:
+    """The rest of the line of an event."""
+    if kind.argument is None:
+        return "SERVER"
+    if kind.type is ChangeRequest:
+        return "SERVER [towards] voters SERVER... [outgoing SERVER...] [learners SERVER...]"
+    argument = "NUMBER" if kind.argument_name == kind.word else kind.argument_name.upper()
+    return f"SERVER -> {argument}" if kind.argument_kind is Kind.SERVER else f"SERVER [{argument}]"
+
+
 _FORMS = {
-    **dict.fromkeys(EVENT_WORDS, "SERVER"),
-    "request": "SERVER [COMMAND]",
+    **{word: _form(kind) for word, kind in EVENT_WORDS.items()},
     **dict.fromkeys(
         ("deliver", "redeliver", "lose"), "[oldest|newest|all] [KIND] FROM -> TO [FIELD=VALUE]..."
     ),
-    "transfer": "SERVER -> TARGET",
-    "compact": "SERVER [INDEX]",
-    "read": "SERVER [NUMBER]",
-    "lease-expired": "SERVER [ROUND]",
-    "change": "SERVER [towards] voters SERVER... [outgoing SERVER...] [learners SERVER...]",
     "settle": "[SERVER]...",
     "expect": "leader|candidate|pre_candidate|follower SERVER, or "
     "term|vote|commit|last|log|snapshot|reads|voters|outgoing|learners SERVER = VALUE",
@@ -131,19 +140,20 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
 
 
 def _event_step(words: list[str], servers: int) -> EventStep:
-    server = partial(_server, servers)
+    server, kind = partial(_server, servers), EVENT_WORDS[words[0]]
+    is_server = kind.argument_kind is Kind.SERVER
     match words:
-        case [word, node] if word in EVENT_WORDS:
-            return EventStep(server(node), EVENT_WORDS[word])
-        case [word, node, *given] if word in NUMBERED_WORDS and len(given) <= 1:
-            number = _number(given[0], f"the last word of {word}", MOST) if given else 0
-            return EventStep(server(node), NUMBERED_WORDS[word](number))
-        case ["request", node, command]:
-            return EventStep(server(node), ClientRequest(_text(command)))
-        case ["transfer", node, "->", target]:
-            return EventStep(server(node), TransferRequest(server(target)))
         case ["change", node, *rest]:
             return EventStep(server(node), _change(words, servers), is_goal="towards" in rest)
+        case [_, node] if kind.argument is None:
+            return EventStep(server(node), kind.event_with())
+        case [_, node, "->", target] if is_server:
+            return EventStep(server(node), kind.event_with(server(target)))
+        case [word, node, *given] if kind.has_number and not is_server and len(given) <= 1:
+            number = _number(given[0], f"the last word of {word}", MOST) if given else 0
+            return EventStep(server(node), kind.event_with(number))
+        case [_, node, *given] if kind.argument_kind is Kind.COMMAND and len(given) <= 1:
+            return EventStep(server(node), kind.event_with(_text(given[0]) if given else "v1"))
         case _:
             raise _wrong_form(words)
 
@@ -162,8 +172,10 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
                 kind = _text(kinds[0]) if kinds else None
                 link = server(rest[arrow - 1]), server(rest[arrow + 1])
                 return MessageStep(verb, position, kind, *link, _tests(rest[arrow + 2 :], kind))
-        case _:
+        case [word, *_] if word in EVENT_WORDS:
             return _event_step(words, servers)
+        case _:
+            pass
     raise _wrong_form(words)
 
 

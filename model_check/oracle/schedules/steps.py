@@ -9,43 +9,29 @@ from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.oracle.adapter.configurations import change_towards
-from model_check.oracle.adapter.observed import EnvironmentEvent, ObservedState
+from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     ChangeRequest,
-    ClientRequest,
     Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
     LeaseExpired,
     NodeId,
-    QuorumCheck,
     ReadRequest,
     Restart,
-    TransferTimeout,
     role_name,
 )
-from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import (
+    KINDS_BY_TYPE,
+    KINDS_BY_WORD,
+    EnvironmentEvent,
+    EventKind,
+)
 
-EVENT_WORDS: Mapping[str, EnvironmentEvent] = {
-    "timeout": ElectionTimeout(),
-    "heartbeat": HeartbeatTimeout(),
-    "request": ClientRequest("v1"),
-    "crash": Restart(),
-    "restart": Restart(),
-    "write": WriteCompleted(),
-    "contact-lost": ContactLost(),
-    "quorum-check": QuorumCheck(),
-    "transfer-timeout": TransferTimeout(),
-}
-NUMBERED_WORDS: Mapping[str, type[Compact | ReadRequest | LeaseExpired]] = {
-    "compact": Compact,
-    "read": ReadRequest,
-    "lease-expired": LeaseExpired,
-}
-"""Events with an optional number, which is 0 if the line has none; see `EventStep.event_at`."""
+CRASH = "crash"
+"""Another word for ``restart``; the one that is written."""
+EVENT_WORDS: Mapping[str, EventKind] = {**KINDS_BY_WORD, CRASH: KINDS_BY_TYPE[Restart]}
+"""By the first word of a line. A number that the line leaves out is 0; see `EventStep.event_at`."""
 LEASES = "leases"
 """In the setting ``manual``: leases expire only where the schedule says so, even too late."""
 WRITES = "writes"

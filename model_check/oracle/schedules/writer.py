@@ -9,19 +9,18 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import astuple, replace
+from dataclasses import replace
 from itertools import groupby
 from typing import cast
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.oracle.adapter.observed import Arrival, ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
-    EVENT_WORDS,
+    CRASH,
     GROUPS,
     LEASES,
-    NUMBERED_WORDS,
     WRITES,
     FieldTest,
     MessageStep,
@@ -31,7 +30,17 @@ from model_check.oracle.setup import ForeignSetup, voters_at_start
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
-from raft_ref import ChangeRequest, ClientRequest, Members, Message, TransferRequest
+from raft_ref import (
+    Members,
+    Message,
+    NodeId,
+    Restart,
+)
+from raft_ref.event_kinds import (
+    EnvironmentEvent,
+    kind_of,
+)
+from raft_ref.schema import Kind
 from raft_ref.tracing import message_part
 from spec.extensions.disk.evidence import disk_of
 
@@ -109,19 +118,25 @@ def _foreign(message: Message | ForeignMessage) -> ForeignMessage:
     return ForeignMessage(message.source, message.destination, str(part["kind"]), fields, "")
 
 
+def event_words(node: NodeId, event: EnvironmentEvent) -> str:
+    """The line of an event at a server."""
+    kind = kind_of(event)
+    start = f"{CRASH if isinstance(event, Restart) else kind.word} {node}"
+    match kind.argument_of(event):
+        case None:
+            return start
+        case Members() as members:
+            return f"{start} {members_words(members)}"
+        case target if kind.argument_kind is Kind.SERVER:
+            return f"{start} -> {target}"
+        case argument:
+            return f"{start} {_word(str(argument))}"
+
+
 def _line(action: ForeignAction, mailbox: Mailbox) -> str:
     if isinstance(action, Occur):
-        if isinstance(action.event, ClientRequest):
-            return f"request {action.node} {_word(action.event.command)}"
-        if isinstance(action.event, TransferRequest):
-            return f"transfer {action.node} -> {action.event.target}"
-        if isinstance(action.event, ChangeRequest):
-            return f"change {action.node} {members_words(action.event.members)}"
-        for word, kind in NUMBERED_WORDS.items():
-            if isinstance(action.event, kind):
-                return f"{word} {action.node} {astuple(action.event)[0]}"
-        word = next(word for word, event in EVENT_WORDS.items() if event == action.event)
-        return f"{word} {action.node}"
+        assert not isinstance(action.event, Arrival)
+        return event_words(action.node, action.event)
     step = _describing(action, mailbox)
     words = [step.verb, _position(step.position or 0), _word(action.message.kind)]
     return " ".join([*words, f"{step.source} -> {step.destination}", *map(str, step.tests)])

@@ -16,7 +16,8 @@ from typing import Literal, TypeAlias
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
 from model_check.oracle.adapter.configurations import last_members
-from model_check.oracle.adapter.observed import EVENT_TYPES, Arrival, ForeignEvent, ObservedState
+from model_check.oracle.adapter.declarations import EVENT_TYPES
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import AdapterReply, InitOk
 from model_check.oracle.describe import describe_event

@@ -13,7 +13,6 @@ from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.configurations import change_towards, last_members
 from model_check.oracle.adapter.observed import (
     Arrival,
-    EnvironmentEvent,
     ForeignEvent,
     ObservedState,
     foreign_message,
@@ -25,38 +24,20 @@ from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
     Leader,
-    LeaseExpired,
     Members,
     NodeId,
-    QuorumCheck,
-    ReadRequest,
     Restart,
-    TransferRequest,
-    TransferTimeout,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+)
 
 MOST_DELIVERIES = 40
 """After one event, since some servers answer each other for ever."""
 RANDOM_STEPS = 40
 
-EVENTS: dict[str, EnvironmentEvent] = {
-    "election_timeout": ElectionTimeout(),
-    "heartbeat_timeout": HeartbeatTimeout(),
-    "propose": ClientRequest("v1"),
-    "restart": Restart(),
-}
-_TIMERS: dict[str, EnvironmentEvent] = {
-    "contact_lost": ContactLost(),
-    "quorum_check": QuorumCheck(),
-    "transfer_timeout": TransferTimeout(),
-}
 _OF_LEADERS = ("read", "lease_expired", "compact", "quorum_check", "transfer", "transfer_timeout")
 _OF_OTHERS = ("contact_lost", "read", "compact")
 
@@ -182,16 +163,18 @@ class RunRecorder:
 
     def _cause(self, node: NodeId, name: str) -> Iterator[RecordedStep]:
         state = self._states[node]
-        events: dict[str, EnvironmentEvent] = {
-            **EVENTS,
-            **_TIMERS,
-            "transfer": TransferRequest(node % len(self._states) + 1),
-            "compact": Compact(state.commit_index),
-            "read": ReadRequest(state.reads.free_id()),
-            "lease_expired": LeaseExpired(state.reads.round),
+        if name not in self._cluster.init.provided:
+            return
+        arguments = {
+            "propose": "v1",
+            "transfer": node % len(self._states) + 1,
+            "compact": state.commit_index,
+            "read": state.reads.free_id(),
+            "lease_expired": state.reads.round,
         }
-        if name in self._cluster.init.provided and can_occur(events[name], state):
-            yield self._take(node, events[name])
+        event = EVENT_KINDS[name].event_with(arguments.get(name))
+        if can_occur(event, state):
+            yield self._take(node, event)
 
     def _take(self, node: NodeId, event: ForeignEvent) -> RecordedStep:
         if isinstance(event, Arrival):

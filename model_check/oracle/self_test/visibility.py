@@ -14,9 +14,12 @@ from typing import get_args
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
-from model_check.oracle.adapter.declarations import BASIC_NAMES, OptionalName
-from model_check.oracle.adapter.observed import EVENT_TYPES
-from model_check.oracle.self_test.recording import EVENTS
+from model_check.oracle.adapter.declarations import (
+    BASIC_EVENTS,
+    BASIC_NAMES,
+    EVENT_TYPES,
+    OptionalName,
+)
 from model_check.oracle.setup import JUDGED_AS_RULES, judgeable
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
@@ -68,7 +71,7 @@ def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
         return False
     if MUTANTS[bug].is_of_disk:  # recorded runs have no writes: go by the rule that it breaks
         return lacking.isdisjoint(
-            {"disk", *EVENTS, *RULES_BY_ID[MUTANTS[bug].breaks or ""].observes}
+            {"disk", *BASIC_EVENTS, *RULES_BY_ID[MUTANTS[bug].breaks or ""].observes}
         )
     run, breaches = _checked_run(bug)
     unsupported = tuple(kind for name, kind in EVENT_TYPES.items() if name in lacking)

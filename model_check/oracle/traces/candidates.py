@@ -34,20 +34,14 @@ from raft_ref import (
     AppendEntriesReply,
     ChangeRequest,
     ClientRequest,
-    Compact,
-    ContactLost,
     ElectionTimeout,
     Entry,
-    HeartbeatTimeout,
     Index,
     InstallSnapshot,
-    LeaseExpired,
     Message,
     NodeId,
     PreVote,
     PreVoteReply,
-    QuorumCheck,
-    ReadRequest,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -55,10 +49,7 @@ from raft_ref import (
     RoleName,
     Term,
     TimeoutNow,
-    TransferRequest,
-    TransferTimeout,
 )
-from raft_ref.disk import WriteCompleted
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.shared_log import Chain, Chains
 
@@ -129,13 +120,7 @@ def _terms(context: StepContext, before: Belief) -> Iterator[Term]:
             named += [term_of(message), message.term]
         case UnknownMessage():  # its term may show only later
             named.append(context.upcoming.current_term or 0)
-        case ElectionTimeout() | HeartbeatTimeout() | ClientRequest() | Restart():
-            pass
-        case (
-            WriteCompleted() | ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout()
-        ):
-            pass
-        case Compact() | ReadRequest() | LeaseExpired() | ChangeRequest():
+        case _:  # only a message can bring a term
             pass
     yield from (term for term in named if term > before.current_term)
 

@@ -12,9 +12,13 @@ rule may be legal, and is only a *potential violation*. Two claims change that:
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal, TypeAlias, get_args
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+)
 from raft_ref.features import events_of
+from raft_ref.tracing import EVENTS
 from spec.extensions.leases.rules import lease_kept, lease_transfer
 from spec.extensions.membership import rules as membership
 from spec.extensions.reads.rules import read_applied, read_leader, read_round
@@ -38,30 +42,20 @@ from spec.rules.log import (
 from spec.rules.term import term_adopt, term_step_down
 from spec.rules.vote import vote_requested, vote_self, vote_truthful, vote_up_to_date
 
-ClaimedEvent: TypeAlias = Literal[
-    "start",
-    "election_timeout",
-    "heartbeat_timeout",
-    "propose",
-    "receive",
-    "send",
-    "apply",
-    "persist",
-    "contact_lost",
-    "quorum_check",
-    "transfer",
-    "transfer_timeout",
-    "compact",
-    "read",
-    "lease_expired",
-    "configurations",
-]
-"""An event of which a trace may claim that no line is missing. ``start`` means restarts, too,
+EVENT_NAMES = (
+    *("start", "receive", "send", "apply", "configurations"),
+    *(name for name in EVENT_KINDS if name not in ("restart", "change")),
+)
+"""The events of which a trace may claim that no line is missing. ``start`` means restarts, too,
 and ``propose`` requests for changes. ``configurations`` says that each configuration entry shows in
 the step in which a leader appends it, and, if it takes effect on apply, where it is applied."""
 
-EVENT_NAMES: tuple[ClaimedEvent, ...] = get_args(ClaimedEvent)
-STEP_NAMES = frozenset({"start", "election_timeout", "heartbeat_timeout", "propose", "receive"})
+if TYPE_CHECKING:
+    ClaimedEvent: TypeAlias = str
+else:
+    ClaimedEvent = Literal[EVENT_NAMES]
+
+STEP_NAMES = frozenset(EVENTS) - {"send", "apply"}
 """The events of Figure 2 that begin a step."""
 _OF_APPLYING = ("apply", "start", "receive")
 

@@ -26,27 +26,16 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ChangeRequest,
-    ClientRequest,
     Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
     InstallSnapshot,
-    LeaseExpired,
     NodeId,
     PreVote,
     PreVoteReply,
-    QuorumCheck,
     ReadReady,
-    ReadRequest,
     RequestVote,
     RequestVoteReply,
-    Restart,
     TimeoutNow,
-    TransferRequest,
-    TransferTimeout,
 )
-from raft_ref.disk import WriteCompleted
 from spec.describe import entry_text, members_text
 from spec.observation.shared_log import Chain
 
@@ -78,20 +67,12 @@ def describe_step(step: TraceStep) -> str:
             return f"{server_name(server)}: {feature}"
         case MessageArrival(message):
             return f"{server_name(server)} receives {describe_observed_message(message)}"
-        case ElectionTimeout() | HeartbeatTimeout() | ClientRequest() | Restart():
-            return describe_event(server, cause)
-        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
-            return describe_event(server, cause)
-        case ReadRequest() | LeaseExpired():
-            return describe_event(server, cause)
         case ChangeRequest(members):
             return f"{server_name(server)} is asked for the configuration {members_text(members)}"
         case Compact():
             return f"{server_name(server)} compacts its log"
-        case WriteCompleted():
-            return f"the disk of {server_name(server)} completes a write"
         case _:
-            assert_never(cause)
+            return describe_event(server, cause)
 
 
 def describe_sent(step: TraceStep) -> Iterator[str]:

@@ -15,10 +15,7 @@ from model_check.oracle.traces.spilling import SpillingList
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
-    ClientRequest,
-    ElectionTimeout,
     Entry,
-    HeartbeatTimeout,
     Index,
     InstallSnapshot,
     Message,
@@ -30,13 +27,13 @@ from raft_ref import (
     ReadRequest,
     RequestVote,
     RequestVoteReply,
-    Restart,
     RoleName,
     Term,
     TimeoutNow,
 )
-from raft_ref.disk import WriteCompleted
-from raft_ref.events import ExtensionEvent
+from raft_ref.event_kinds import (
+    EnvironmentEvent,
+)
 from raft_ref.features import MEMBERSHIP
 from raft_ref.types import Members
 from spec.extensions.reads.rules import read_leader
@@ -155,17 +152,7 @@ class UnmodelledEvent:
     feature: str
 
 
-Cause: TypeAlias = (
-    Start
-    | ElectionTimeout
-    | HeartbeatTimeout
-    | ClientRequest
-    | Restart
-    | MessageArrival
-    | WriteCompleted
-    | ExtensionEvent
-    | UnmodelledEvent
-)
+Cause: TypeAlias = Start | EnvironmentEvent | MessageArrival | UnmodelledEvent
 """The cause of a step."""
 
 

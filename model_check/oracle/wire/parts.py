@@ -43,6 +43,8 @@ class Format:
     known: Mapping[type, type[Struct]] = field(default_factory=dict)
     """Objects that are declared by hand, by the type of their values."""
     null_may_be_missing: bool = False
+    server: Any = Annotated[int, Meta(ge=1, le=MOST)]
+    """The type of the name of a server."""
     _made: dict[type, type[Struct]] = field(default_factory=dict)
 
     def part(self, value_type: type) -> type[Struct]:
@@ -63,6 +65,29 @@ class Format:
             self.record,
             f"The fields of {article} ``{kind.__name__}``.",
         )
+
+    def type_of(self, shape: Shape) -> Any:
+        """The type of the JSON of values of this shape."""
+        match shape:
+            case Scalar(scalar_type, kind, least):
+                if kind is Kind.SERVER:
+                    return self.server
+                return (
+                    Annotated[int, Meta(ge=least, le=MOST)] if scalar_type is int else scalar_type
+                )
+            case Nullable(item):
+                return Union[self.type_of(item), None]  # noqa: UP007 - likewise
+            case Array(item) | SetOf(item):
+                return list[self.type_of(item)]  # type: ignore[misc] # it is known only here
+            case MapOf(_, _, value):  # by server, its number as a string
+                key = Annotated[str, Meta(pattern="^[1-9][0-9]*$")]
+                return dict[key, self.type_of(value)]  # type: ignore[misc] # it is known only here
+            case Record(value_type):
+                return self.part(value_type)
+            case Sum(members):
+                return self.union(members)
+            case _:
+                assert_never(shape)
 
     def _part(self, value_type: type, base: type[Struct]) -> type[Struct]:
         if value_type in self.known:
@@ -93,30 +118,10 @@ class Format:
         shape = declared.shape
         if declared.is_extension:  # absent where it has its default
             item = shape.item if isinstance(shape, Nullable) else shape
-            return declared.json_name, Union[self._type(item), msgspec.UnsetType], UNSET  # noqa: UP007 - likewise
+            return declared.json_name, Union[self.type_of(item), msgspec.UnsetType], UNSET  # noqa: UP007 - likewise
         if isinstance(shape, Nullable) and self.null_may_be_missing:
-            return declared.json_name, self._type(shape), None
-        return declared.json_name, self._type(shape)
-
-    def _type(self, shape: Shape) -> Any:
-        match shape:
-            case Scalar(scalar_type, kind, least):
-                if scalar_type is not int:
-                    return scalar_type
-                return Annotated[int, Meta(ge=1 if kind is Kind.SERVER else least, le=MOST)]
-            case Nullable(item):
-                return Union[self._type(item), None]  # noqa: UP007 - likewise
-            case Array(item) | SetOf(item):
-                return list[self._type(item)]  # type: ignore[misc] # it is known only here
-            case MapOf(_, _, value):  # by server, its number as a string
-                key = Annotated[str, Meta(pattern="^[1-9][0-9]*$")]
-                return dict[key, self._type(value)]  # type: ignore[misc] # likewise
-            case Record(value_type):
-                return self.part(value_type)
-            case Sum(members):
-                return self.union(members)
-            case _:
-                assert_never(shape)
+            return declared.json_name, self.type_of(shape), None
+        return declared.json_name, self.type_of(shape)
 
 
 def value_of(value_type: type, part: Struct, **others: object) -> Any:

@@ -6,11 +6,12 @@ from typing import Annotated
 
 from msgspec import Meta, Struct, UnsetType
 
+from model_check.oracle.wire.parts import MOST
 from raft_ref import Members
 
-Natural = Annotated[int, Meta(ge=0, le=2**53 - 1)]
+Natural = Annotated[int, Meta(ge=0, le=MOST)]
 """A term, an index or a count, within what every language's JSON can represent."""
-NodeNumber = Annotated[int, Meta(ge=1, le=2**53 - 1)]
+NodeNumber = Annotated[int, Meta(ge=1, le=MOST)]
 
 
 class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -6,15 +6,26 @@ The types are the schema: every line is checked against them, and
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, TypeAlias
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.oracle.traces.claims import ClaimedEvent
-from model_check.oracle.wire.parts import Format
+from model_check.oracle.wire.events import (
+    event_type,
+    regular_stem,
+    union_of,
+)
+from model_check.oracle.wire.parts import MOST, Format
 from model_check.oracle.wire.values import Natural, ProtocolPart
-from raft_ref import AppendEntries, Entry, RoleName
+from raft_ref import AppendEntries, Entry, Members, RoleName
+from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+    EventKind,
+)
 
 Name: TypeAlias = int | str
 """The name of a server in a trace."""
@@ -74,7 +85,7 @@ class NamedEntry(ProtocolPart, frozen=True, kw_only=True):
 class LogPart(ProtocolPart, frozen=True, kw_only=True, rename={"start": "from"}):
     """A log: unchanged before this index, and from there on exactly these entries."""
 
-    start: Annotated[int, Meta(ge=1, le=2**53 - 1)]
+    start: Annotated[int, Meta(ge=1, le=MOST)]
     entries: list[NamedEntry]
 
 
@@ -127,22 +138,8 @@ class StartLine(StepLine, frozen=True, kw_only=True, tag="start"):
     """The server starts for the first time, or its lines in the trace begin."""
 
 
-class RestartLine(StepLine, frozen=True, kw_only=True, tag="restart"):
-    """The server has crashed and restarted."""
-
-
-class ElectionTimeoutLine(StepLine, frozen=True, kw_only=True, tag="election_timeout"):
-    """The election timer of the server fires."""
-
-
 class HeartbeatTimeoutLine(StepLine, frozen=True, kw_only=True, tag="heartbeat_timeout"):
     """The server does something spontaneously, other than starting an election."""
-
-
-class ProposeLine(StepLine, frozen=True, kw_only=True, tag="propose"):
-    """A client sends the server a command."""
-
-    command: str
 
 
 class ReceiveLine(StepLine, frozen=True, kw_only=True, tag="receive"):
@@ -151,45 +148,8 @@ class ReceiveLine(StepLine, frozen=True, kw_only=True, tag="receive"):
     message: ObservedMessagePart
 
 
-class ContactLostLine(StepLine, frozen=True, kw_only=True, tag="contact_lost"):
-    """The minimum election timeout has passed since the server heard from its leader."""
-
-
-class QuorumCheckLine(StepLine, frozen=True, kw_only=True, tag="quorum_check"):
-    """The leader checks whether a quorum has answered it."""
-
-
-class TransferLine(StepLine, frozen=True, kw_only=True, tag="transfer"):
-    """The leader is asked to hand over to another server."""
-
-    target: Name
-
-
-class TransferTimeoutLine(StepLine, frozen=True, kw_only=True, tag="transfer_timeout"):
-    """The leader abandons its transfer."""
-
-
 class CompactLine(StepLine, frozen=True, kw_only=True, tag="compact"):
     """The server replaces entries of its log by a snapshot of its own."""
-
-
-class ReadLine(StepLine, frozen=True, kw_only=True, tag="read"):
-    """A client asks the server for a linearizable read."""
-
-    read: Natural
-    """Identifies it among the server's pending reads."""
-
-
-class LeaseExpiredLine(StepLine, frozen=True, kw_only=True, tag="lease_expired"):
-    """The leases of the leader's rounds up to this one have expired."""
-
-    round: Natural
-
-
-class ChangeLine(StepLine, frozen=True, kw_only=True, tag="change"):
-    """The server is asked to append a configuration."""
-
-    members: NamedMembers
 
 
 class UnmodelledLine(StepLine, frozen=True, kw_only=True, tag="beyond"):
@@ -215,7 +175,7 @@ class SendLine(TraceLine, frozen=True, kw_only=True, tag="send"):
 class ApplyLine(TraceLine, frozen=True, kw_only=True, tag="apply"):
     """The last step of the server hands an entry to its state machine."""
 
-    index: Annotated[int, Meta(ge=1, le=2**53 - 1)]
+    index: Annotated[int, Meta(ge=1, le=MOST)]
     entry: NamedEntry | UnsetType = UNSET
 
 
@@ -241,26 +201,25 @@ class ReadLostLine(TraceLine, frozen=True, kw_only=True, tag="read_lost"):
 
 OutputLine: TypeAlias = SendLine | ApplyLine | RedirectLine | ReadReadyLine | ReadLostLine
 """A line that belongs to the last step of the server."""
-FeatureLine: TypeAlias = (
-    ContactLostLine
-    | QuorumCheckLine
-    | TransferLine
-    | TransferTimeoutLine
-    | CompactLine
-    | ReadLine
-    | LeaseExpiredLine
-    | ChangeLine
+
+_FORMAT = Format(
+    ProtocolPart, ProtocolPart, {Entry: NamedEntry, Members: NamedMembers}, server=Name
 )
-AnyStepLine: TypeAlias = (
-    StartLine
-    | RestartLine
-    | ElectionTimeoutLine
-    | HeartbeatTimeoutLine
-    | ProposeLine
-    | ReceiveLine
-    | FeatureLine
-    | UnmodelledLine
-)
+_UNLIKE_THEIR_EVENTS = {"heartbeat_timeout": HeartbeatTimeoutLine, "compact": CompactLine}
+"""The first stands for more than its timer. The index of the second is the base in its state."""
+
+EVENT_LINES: Mapping[type[StepLine], EventKind] = {
+    _UNLIKE_THEIR_EVENTS.get(name)
+    or event_type(StepLine, f"{regular_stem(kind)}Line", kind, _FORMAT): kind
+    for name, kind in EVENT_KINDS.items()
+    if kind.type is not WriteCompleted  # no step of the core: see `PersistLine`
+}
+"""By the type of a line: the event that it shows."""
+
+if TYPE_CHECKING:
+    AnyStepLine: TypeAlias = StepLine
+else:
+    AnyStepLine = union_of(StartLine, *EVENT_LINES, ReceiveLine, UnmodelledLine)
 AnyTraceLine: TypeAlias = AnyStepLine | PersistLine | OutputLine
 
 
@@ -291,7 +250,5 @@ class NamedSnapshotFields(ProtocolPart, frozen=True, kw_only=True):
     members: NamedMembers | None = None
 
 
-NAMED_REQUEST_FIELDS = Format(ProtocolPart, ProtocolPart, {Entry: NamedEntry}).message_fields(
-    AppendEntries
-)
+NAMED_REQUEST_FIELDS = _FORMAT.message_fields(AppendEntries)
 """The fields of an ``AppendEntries`` with its entries."""

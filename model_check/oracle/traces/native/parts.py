@@ -10,16 +10,11 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from model_check.oracle.traces.native.lines import (
+    EVENT_LINES,
     NAMED_REQUEST_FIELDS,
     AnyStepLine,
-    ChangeLine,
     CompactLine,
-    ContactLostLine,
-    ElectionTimeoutLine,
     ElidedEntriesFields,
-    FeatureLine,
-    HeartbeatTimeoutLine,
-    LeaseExpiredLine,
     LogPart,
     Name,
     NamedEntry,
@@ -27,14 +22,8 @@ from model_check.oracle.traces.native.lines import (
     NamedSnapshotFields,
     ObservedFieldsPart,
     ObservedMessagePart,
-    ProposeLine,
-    QuorumCheckLine,
-    ReadLine,
     ReceiveLine,
-    RestartLine,
     StartLine,
-    TransferLine,
-    TransferTimeoutLine,
     UnmodelledLine,
 )
 from model_check.oracle.traces.steps import (
@@ -57,22 +46,12 @@ from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.oracle.wire.parts import value_of
 from raft_ref import (
     AppendEntries,
-    ChangeRequest,
-    ClientRequest,
     Compact,
-    ContactLost,
-    ElectionTimeout,
     Entry,
-    HeartbeatTimeout,
     InstallSnapshot,
-    LeaseExpired,
     NodeId,
-    QuorumCheck,
-    ReadRequest,
-    Restart,
-    TransferRequest,
-    TransferTimeout,
 )
+from raft_ref.schema import Kind
 from raft_ref.tracing import kind_name
 from raft_ref.types import Members
 
@@ -137,39 +116,23 @@ class Parts:
         match line:
             case StartLine():
                 return Start()
-            case RestartLine():
-                return Restart()
-            case ElectionTimeoutLine():
-                return ElectionTimeout()
-            case HeartbeatTimeoutLine():
-                return HeartbeatTimeout()
-            case ProposeLine(command=command):
-                return ClientRequest(command)
             case UnmodelledLine(feature=feature):
                 return UnmodelledEvent(feature)
             case ReceiveLine(message=message):
                 return self._arrival(place, server, message)
-            case _:
-                return self._feature_event(place, line)
-
-    def _feature_event(self, place: Place, line: FeatureLine) -> Cause:
-        match line:
-            case TransferLine(target=target):
-                return TransferRequest(self.address(place, target))
-            case ContactLostLine():
-                return ContactLost()
-            case QuorumCheckLine():
-                return QuorumCheck()
-            case TransferTimeoutLine():
-                return TransferTimeout()
             case CompactLine(state=state):
                 return Compact(_base(state).index)
-            case ReadLine(read=read):
-                return ReadRequest(read)
-            case LeaseExpiredLine(round=number):
-                return LeaseExpired(number)
-            case ChangeLine(members=members):
-                return ChangeRequest(self._configuration(place, members))
+            case _:
+                return self._event(place, line)
+
+    def _event(self, place: Place, line: AnyStepLine) -> Cause:
+        kind = EVENT_LINES[type(line)]
+        argument: Any = getattr(line, kind.argument_name, None)
+        if kind.argument_kind is Kind.SERVER:
+            argument = self.address(place, argument)
+        elif isinstance(argument, NamedMembers):
+            argument = self._configuration(place, argument)
+        return kind.event_with(argument)
 
     def _arrival(self, place: Place, server: NodeId, part: ObservedMessagePart) -> Cause:
         message = self.message(place, part)
