@@ -310,6 +310,7 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
+    "model_check.ladder.rungs": "model_check.ladder.plan: RUNGS",
     "model_check.raft.check": (
         "model_check.kernel.means: EngineName ENGINE_NAMES COMPILED_ENGINES ADDRESS_HELP",
         "model_check.raft.setup: NetworkName NETWORK_NAMES",

@@ -2,11 +2,75 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from functools import cache
+from typing import get_args
 
 from model_check.ladder.detection import matrix
-from model_check.ladder.rungs import DEPTHS, RUNGS, Depth, Rung, SubjectKind
+from model_check.ladder.explorations import (
+    EXPLORATIONS,
+    OF_FEATURES,
+    OF_MEMBERSHIP,
+    OF_THE_CORE,
+    covering,
+)
+from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
+from model_check.ladder.runs import PLAYS, guided
+
+
+def _at(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
+    """``rungs``, those that ``depths`` name with that depth."""
+    by_name = {name: depth for depth, names in depths.items() for name in names.split()}
+    return [replace(each, depth=by_name.get(each.name, each.depth)) for each in rungs]
+
+
+def _ordered(*rungs: Rung) -> tuple[Rung, ...]:
+    stages = get_args(Stage)
+    return tuple(sorted(rungs, key=lambda it: (DEPTHS.index(it.depth), stages.index(it.stage))))
+
+
+_FOR_CORES = _at(
+    {
+        "quick": "restarts terms votes one-server",
+        "standard": "batches order extensions conflicts four-servers five-servers elections "
+        "compaction snapshots reads lease-votes disks-of-three early-changes auto-leave "
+        "on-apply-leaders on-apply-transfer on-apply-joint",
+    },
+    (*EXPLORATIONS, *OF_FEATURES, *OF_THE_CORE, *OF_MEMBERSHIP),
+)
+
+
+_FOR_ADAPTERS = _at(
+    {
+        "quick": "known-runs known-runs-of-five known-changes-of-four",
+        "standard": "terms votes restarts order",
+    },
+    (
+        *PLAYS,
+        *(replace(each, stage="compiled") for each in EXPLORATIONS),
+        *OF_FEATURES,
+        *OF_MEMBERSHIP,
+    ),
+)
+
+
+_MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
+"""Another implementation may have far more states than the core, even infinitely many."""
+
+
+RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
+    "core": _ordered(*_FOR_CORES, *guided(), *covering(_FOR_CORES)),
+    "adapter": _ordered(
+        *(
+            replace(each, max_states=_MOST_STATES[each.depth]) if each.is_exploration else each
+            for each in _FOR_ADAPTERS
+        ),
+        *guided(),
+    ),
+}
+"""In the order in which they are run."""
+
 
 STEPS_A_SECOND = {"core": 5000, "adapter": 2500}
 UNMEASURED = 3.0

@@ -25,8 +25,8 @@ from model_check.ladder.core import CoreSubject
 from model_check.ladder.detection import MatrixCell, bug_situations, detection, matrix
 from model_check.ladder.features import ALL_FEATURES, features_in, pairs
 from model_check.ladder.measure import measure_matrix
-from model_check.ladder.plan import ladder
-from model_check.ladder.rungs import DEPTHS, RUNGS, Rung, SubjectKind
+from model_check.ladder.plan import RUNGS, ladder
+from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
 from model_check.ladder.subject import RungFault, RungResult, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.cluster import Adapter

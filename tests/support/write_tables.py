@@ -13,7 +13,7 @@ from functools import partial
 from itertools import chain
 from typing import TypeAlias
 
-from model_check.ladder.rungs import RUNGS
+from model_check.ladder.plan import RUNGS
 from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
 from model_check.liveness.step_bugs import STEP_BUGS
 from model_check.oracle.vectors.bugs import bugs_within

@@ -17,8 +17,8 @@ from model_check.ladder.core import CoreSubject
 from model_check.ladder.detection import KNOWN_BUGS, matrix
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import is_worth_trying, measure_cell, measure_matrix
-from model_check.ladder.plan import ladder
-from model_check.ladder.rungs import RUNGS, SubjectKind
+from model_check.ladder.plan import RUNGS, ladder
+from model_check.ladder.rungs import SubjectKind
 from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.mutants import MUTANTS
 from spec.monitor.profiles import FALLBACKS

@@ -16,7 +16,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.checkpoints import MANIFEST, read_manifest
-from model_check.ladder.rungs import RUNGS
+from model_check.ladder.plan import RUNGS
 from tests.integration.ray.test_ray_commands import PATIENCE, report_of, started
 from tests.support.paths import ROOT
 from tests.support.peers import Build

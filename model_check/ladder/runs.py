@@ -1,0 +1,94 @@
+"""The rungs that take single runs: those of the core that are played, and guided random ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import cycle
+
+from model_check.ladder.rungs import Depth, Rung
+from model_check.oracle.play.plan import Plan
+from model_check.raft.bounds import Bounds
+
+PLAYS = (
+    Rung(
+        "episodes",
+        "leaders that are cut off, whatever their messages",
+        "play",
+        Bounds(),
+        Plan(kinds=(), walks=60),
+    ),
+    Rung(
+        "partitions",
+        "logs that diverge over several terms",
+        "play",
+        Bounds(),
+        Plan(kinds=("partitions",), walks=200),
+    ),
+    Rung(
+        "partitions-of-five",
+        "majorities that hardly overlap",
+        "play",
+        Bounds(servers=5),
+        Plan(kinds=("partitions",), walks=100),
+    ),
+    Rung("known-runs", "the bugs of the catalogue", "play", Bounds(), Plan(kinds=("mutants",))),
+    Rung(
+        "known-runs-of-five",
+        "known bugs that need five servers",
+        "play",
+        Bounds(servers=5),
+        Plan(kinds=("mutants",)),
+    ),
+    Rung(
+        "known-changes-of-four",
+        "the bug of 2015, and others that need four voters",
+        "play",
+        Bounds(servers=4, membership="single"),
+        Plan(kinds=("mutants",)),
+    ),
+    Rung(
+        "walks",
+        "rare orders of events",
+        "play",
+        Bounds(),
+        Plan(kinds=("random",), walks=100),
+    ),
+    Rung(
+        "more-walks",
+        "anything in many random runs",
+        "play",
+        Bounds(),
+        Plan(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
+    ),
+)
+
+
+_SHAPES = (
+    *((3, None), (5, 3), (2, None), (4, None), (1, None), (3, 2), (5, None), (3, None)),
+    *((4, 3), (7, 5), (3, None), (3, 1), (5, None), (4, 2), (3, None), (6, None)),
+)
+"""Servers and initial voters. If the members cannot change, all servers vote."""
+
+
+_BATCHES: Mapping[Depth, tuple[int, int]] = {
+    "quick": (6, 10_000),
+    "standard": (10, 16_000),
+    "deep": (96, 40_000),
+}
+"""The batches of guided runs that each depth adds, and their steps."""
+
+
+def guided() -> Iterator[Rung]:
+    """The batches of guided runs, each with the next of `_SHAPES`."""
+    batches = ((depth, steps) for depth, (count, steps) in _BATCHES.items() for _ in range(count))
+    for number, ((depth, steps), (servers, voters)) in enumerate(
+        zip(batches, cycle(_SHAPES)), start=1
+    ):
+        yield Rung(
+            f"random-{number}",
+            "anything, in guided random runs",
+            "guided",
+            Bounds(servers=servers, voters=voters),
+            steps=steps // 5 if servers == 1 else steps,
+            depth=depth,
+        )
