@@ -35,7 +35,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.traces.files import read_trace
 from model_check.pages.environment import environment
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from model_check.raft.runs.kept import kept_actions
+from model_check.raft.runs.stored import kept_actions
 from spec.monitor.profiles import PAPER
 from spec.rules import RULES_BY_ID
 

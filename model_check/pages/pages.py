@@ -19,9 +19,9 @@ from model_check.raft.most_general import most_general_steps
 from model_check.raft.mutant_run import MutantRun, MutantVerdict
 from model_check.raft.mutants.catalogue import MUTANTS, breaking
 from model_check.raft.mutants.mutant import Mutant
-from model_check.raft.runs.fixed import FIXED_RUNS
-from model_check.raft.runs.kept import run_of_mutant, run_without
+from model_check.raft.runs.replays import FIXED_RUNS, run_of_mutant
 from model_check.rules.necessity import NECESSITY
+from model_check.rules.runs import run_without
 from model_check.rules.text import describe_need
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations

@@ -10,8 +10,7 @@ from model_check.present.pytest_file import as_pytest
 from model_check.raft.check import Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.runs.fixed import FIXED_RUNS
-from model_check.raft.runs.kept import run_of_mutant
+from model_check.raft.runs.replays import FIXED_RUNS, run_of_mutant
 from raft_ref import ChangeRefused, election, role_name
 from raft_ref.members import members
 from spec.monitor.run import rule_violations

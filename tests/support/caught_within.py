@@ -20,7 +20,7 @@ from model_check.kernel.explore import Beam, Budget
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
-from model_check.raft.runs.kept import kept_actions
+from model_check.raft.runs.stored import kept_actions
 from model_check.raft.scripts import scripted
 from model_check.raft.system import AnyDiskAction
 

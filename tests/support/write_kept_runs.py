@@ -1,7 +1,8 @@
-"""Searches for runs of `model_check.raft.runs.kept` again.
+"""Searches for runs of `model_check.raft.runs` again.
 
 ``python -m tests.support.write_kept_runs ID...`` does so for these mutants and rules, and leaves
 the others as they are. Without an id, it searches for those that are missing or violate nothing.
+For a mutant with a fix, it also writes the run of the core, from `EXCHANGES`.
 """
 
 from __future__ import annotations
@@ -10,15 +11,61 @@ import json
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import cast
+from typing import NamedTuple, cast
 
+from model_check.kernel.actions import Deliver, Occur
+from model_check.kernel.counterexample import replay
+from model_check.raft.check import Setup
 from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.runs import kept as kept_runs
-from model_check.raft.runs import stored as known_runs
-from model_check.raft.runs.kept import KeptAction, encode_kept, run_of_mutant, run_without
+from model_check.raft.runs import stored
+from model_check.raft.runs.replays import FIXED_RUNS, run_of_mutant
+from model_check.raft.runs.stored import KeptAction, encode_kept
 from model_check.rules.necessity import NECESSITY, find_need
+from model_check.rules.runs import run_without
+from raft_ref import ChangeRequest, ClientRequest, ElectionTimeout, Event, Members, NodeId
 from spec.rules import RULES_BY_ID
+
+
+class Exchange(NamedTuple):
+    """An event at a server. Its latest request then reaches each of ``peers``, which answers."""
+
+    server: NodeId
+    event: Event
+    peers: tuple[NodeId, ...] = ()
+
+    def links(self) -> Iterator[tuple[NodeId, NodeId]]:
+        """The source and the destination of each message."""
+        for peer in self.peers:
+            yield from ((self.server, peer), (peer, self.server))
+
+
+_WITHOUT_3, _WITHOUT_4 = (ChangeRequest(Members.all_voting({1, 2, kept})) for kept in (4, 3))
+
+EXCHANGES = {
+    "change-before-own-term-commit": (
+        Exchange(1, ElectionTimeout(), (2, 3)),
+        Exchange(1, ClientRequest("v1"), (2, 3, 4)),
+        Exchange(1, _WITHOUT_3),
+        Exchange(2, ElectionTimeout(), (3, 4, 1)),
+        Exchange(2, _WITHOUT_4),
+        Exchange(2, ClientRequest("v2"), (3, 4)),
+        Exchange(2, _WITHOUT_4, (3,)),
+        Exchange(1, ElectionTimeout(), (4,)),
+    ),
+}
+
+
+def with_fix(name: str) -> list[KeptAction]:
+    system = Setup(bounds=FIXED_RUNS[name].bounds).system()
+    actions: list[KeptAction] = []
+    for each in EXCHANGES[name]:
+        actions.append(Occur(each.server, each.event))
+        for link in each.links():
+            outcomes = (moment.outcome for moment in replay(system, actions).moments)
+            sent = [message for outcome in outcomes if outcome for message in outcome.messages]
+            actions.append(Deliver([m for m in sent if (m.source, m.destination) == link][-1]))
+    return actions
 
 
 def stale() -> Iterator[str]:
@@ -42,14 +89,12 @@ def search(name: str) -> list[KeptAction]:
 
 
 def keep(name: str, actions: Iterable[KeptAction]) -> None:
-    """Write one run into the file that it belongs to, an action a line."""
-    path = Path(kept_runs.__file__).with_name(kept_runs.KEPT)
-    if name in MUTANTS and MUTANTS[name].kind == "bug" and not MUTANTS[name].is_of_disk:
-        path = Path(known_runs.__file__).with_name(known_runs.RUNS)
+    """Write one run into the file, an action a line."""
+    path = Path(stored.__file__).with_name(stored.RUNS)
     runs = json.loads(path.read_text("utf-8")) | {name: [*map(encode_kept, actions)]}
     lines = (
         f"{json.dumps(each)}: [\n" + ",\n".join(map(json.dumps, runs[each])) + "\n]"
-        for each in (*MUTANTS, *RULES_BY_ID)
+        for each in (*MUTANTS, *RULES_BY_ID, *map(stored.fixed_name, FIXED_RUNS))
         if each in runs
     )
     path.write_text("{\n" + ",\n".join(lines) + "\n}\n", "utf-8")
@@ -60,6 +105,8 @@ def main(names: list[str]) -> None:
         sys.exit(f"{unknown[0]} is neither a mutant nor a rule")
     for name in names or list(stale()):
         keep(name, search(name))
+        if name in FIXED_RUNS:
+            keep(stored.fixed_name(name), with_fix(name))
         print(name)
 
 

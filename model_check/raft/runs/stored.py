@@ -1,46 +1,71 @@
-"""A run to the violation of each bug in the catalogue, stored because finding them takes minutes.
-
-``python -m tests.support.write_kept_runs ID...`` searches for some again, and rewrites the file.
-A test replays each on its mutant and checks that it still leads to the violation.
-"""
+"""The file of stored runs, and their actions."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Mapping
+from dataclasses import replace
 from functools import cache
 from importlib.resources import files
+from typing import Any, TypeAlias, cast
 
-from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.raft.json_actions import decode_action
+from model_check.kernel.actions import Action, Deliver, Lose
+from model_check.raft.json_actions import decode_action, encode_action
+from model_check.raft.most_general import Forged, SentMessage
 from model_check.raft.mutants.catalogue import MUTANTS
 from model_check.raft.system import AnyDiskAction, RaftAction
-from raft_ref.disk import WriteCompleted
+from raft_ref.disk import ServerEvent
 
-RUNS = "known_runs.json"
+KeptAction: TypeAlias = Action[ServerEvent, SentMessage]
+
+RUNS = "runs.json"
+"""The actions by the id of a mutant or a rule, and by the `fixed_name` of a mutant."""
+
+
+@cache
+def _stored() -> Mapping[str, list[dict[str, Any]]]:
+    return dict(json.loads(files(__package__).joinpath(RUNS).read_text("utf-8")))
+
+
+def fixed_name(mutant: str) -> str:
+    """The name of the run in which the unchanged core meets the failures of a mutant's run."""
+    return f"{mutant} fixed"
+
+
+def kept_actions(name: str) -> tuple[KeptAction, ...]:
+    """The actions that are stored under a name; none if the mutant or rule violates nothing."""
+    actions = enumerate(_stored().get(name, ()))
+    return tuple(_decode(action, f"$.{name}[{position}]") for position, action in actions)
 
 
 @cache
 def recorded_runs() -> Mapping[str, tuple[RaftAction, ...]]:
-    """The actions that lead to the violation of each bug, by the id of the mutant."""
-    data = json.loads(files(__package__).joinpath(RUNS).read_text("utf-8"))
+    """The runs that can be played on other implementations, by the id of the bug.
+
+    Those of the bugs of the disk cannot: an implementation decides when its writes complete.
+    """
     return {
-        name: tuple(
-            _without_disks(
-                decode_action(action, f"$.{name}[{position}]", MUTANTS[name].bounds.servers)
-                for position, action in enumerate(actions)
-            )
-        )
-        for name, actions in data.items()
+        name: cast("tuple[RaftAction, ...]", kept_actions(name))
+        for name in _stored()
+        if name in MUTANTS and MUTANTS[name].kind == "bug" and not MUTANTS[name].is_of_disk
     }
 
 
-def _without_disks(run: Iterable[AnyDiskAction]) -> Iterator[RaftAction]:
-    """The actions of a run but for completed writes, which other implementations decide."""
-    for action in run:
-        match action:
-            case Occur(node, event):
-                if not isinstance(event, WriteCompleted):
-                    yield Occur(node, event)
-            case Deliver() | Lose():
-                yield action
+def encode_kept(action: KeptAction) -> dict[str, Any]:
+    """An action as in reports, with the step that a most general server chose, and a forger."""
+    more = {"choice": action.choice} if not isinstance(action, Lose) and action.choice else {}
+    if isinstance(action, Deliver) and isinstance(action.message, Forged):
+        more["forged_by"] = action.message.sender
+        action = Deliver(action.message.message)
+    return cast("dict[str, Any]", encode_action(cast("AnyDiskAction", action))) | more
+
+
+def _decode(data: dict[str, Any], path: str) -> KeptAction:
+    # Unlike a report, the file is no input: any number of a server is accepted.
+    action, choice = decode_action(data, path, data.get("node", 0)), data.get("choice", 0)
+    if isinstance(action, Lose):
+        return Lose(action.message)
+    if isinstance(action, Deliver):
+        forger = data.get("forged_by")
+        return Deliver(action.message if forger is None else Forged(forger, action.message), choice)
+    return replace(action, choice=choice)

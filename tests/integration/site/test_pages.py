@@ -18,7 +18,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.runs.kept import run_of_mutant
+from model_check.raft.runs.replays import run_of_mutant
 from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction
 from raft_ref import (

@@ -8,10 +8,10 @@ from itertools import product
 import pytest
 
 from model_check.cli.main import run
-from model_check.raft.runs.kept import run_without
 from model_check.rules.necessity import (
     find_need,
 )
+from model_check.rules.runs import run_without
 from raft_ref import (
     ElectionTimeout,
     Event,

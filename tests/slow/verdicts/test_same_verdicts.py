@@ -12,7 +12,7 @@ from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.system import System
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.runs.kept import kept_actions
+from model_check.raft.runs.stored import kept_actions
 from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftSystem
 from tests.kernel.test_same_verdicts import EXPLICIT, compare_worlds
