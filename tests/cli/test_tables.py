@@ -16,18 +16,19 @@ import model_check
 from model_check.bench.cluster import TIMES, ClusterMeasurement
 from model_check.bench.cluster_text import cluster_table
 from model_check.bench.engines import Comparison, Measurement
-from model_check.cli import bench, mutants, rules
+from model_check.bench.text import engines_table, tlc_table
 from model_check.cli.main import run
 from model_check.cluster.status import COLUMNS, table_of
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Exploration
+from model_check.present.text.mutants import catalogue_table
 from model_check.present.text.runs import as_table
 from model_check.present.text.tables import fitted
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.rules.necessity import SUFFICIENT, Explored, RuleRun
-from model_check.rules.text import necessity_table, sufficiency_table
+from model_check.rules.text import necessity_table, profiles_table, rules_table, sufficiency_table
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from spec.rules import RULES
 
@@ -117,14 +118,14 @@ CLUSTER = ClusterMeasurement(
 TABLES: dict[str, Callable[[], Table]] = {
     "strange": strange,
     "counterexample": counterexample,
-    "mutants list": lambda: mutants._list(MUTANTS.values()),
-    "some mutants": lambda: mutants._list([*MUTANTS.values()][::10]),
-    "rules": lambda: rules._table(list(RULES)),
-    "rules profiles": rules._profiles_table,
+    "mutants list": lambda: catalogue_table(MUTANTS.values()),
+    "some mutants": lambda: catalogue_table([*MUTANTS.values()][::10]),
+    "rules": lambda: rules_table(list(RULES)),
+    "rules profiles": profiles_table,
     "rules sufficient": lambda: sufficiency_table([EXPLORED]),
     "rules necessary": lambda: necessity_table([RuleRun(each, (EXPLORED,)) for each in RULES]),
-    "bench": lambda: bench._table([MEASURED]),
-    "bench --against-tlc": lambda: bench._table_of_tlc(
+    "bench": lambda: engines_table([MEASURED]),
+    "bench --against-tlc": lambda: tlc_table(
         [
             Comparison(
                 configuration="1 term, 1 entry, 2 values, restarts",

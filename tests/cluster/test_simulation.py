@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from model_check.cli.cluster.commands import simulate as cluster_simulate
+from model_check.cli.cluster import simulate as cluster_simulate
 from model_check.cli.main import run
 from model_check.cluster import simulated
 from model_check.cluster.simulated import judgements

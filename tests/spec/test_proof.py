@@ -22,6 +22,7 @@ from model_check.proof.prove import (
     prove,
 )
 from model_check.proof.solvers import Attempt, is_proved
+from model_check.proof.text import proof_lines
 from spec import formats
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
@@ -180,7 +181,7 @@ def test_what_is_proved_of_which_rules_is_told(capsys: pytest.CaptureFixture[str
 
 def test_the_verdict_names_the_fixed_membership() -> None:
     proved = ProofQuestion("a", "lemma", "", "a", "", "").result("z3", "proved", attempts=1)
-    lines = command._summary(ProofResult((proved,), 1, 0.1), (), ("z3",), Theory())
+    lines = proof_lines(ProofResult((proved,), 1, 0.1), (), ("z3",), Theory())
     assert next(lines).endswith("log length, with a fixed membership")
 
 

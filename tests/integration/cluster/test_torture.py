@@ -214,7 +214,7 @@ import sys, time
 from pathlib import Path
 import click
 from model_check.cluster.checks import ClusterJudgement
-from model_check.cli.cluster.commands import torture as cluster_torture
+from model_check.cli.cluster import torture as cluster_torture
 from raft_ref.cluster.torture.run import TortureScale
 
 def slowly(_outcome, _traces):
