@@ -51,6 +51,7 @@ RELEASES = (
         "d06e224", "0.1.0", "82b1e69ba5f64f80", frozenset({"request-overwrites-uncommitted"})
     ),
     SuiteRelease("2b9d725", "0.1.0", "fcb4a5842dd11a6e"),
+    SuiteRelease("7bd660d", "0.3.0", "d41dee44fdb29fca"),  # a commit before that release
 )
 
 
