@@ -45,7 +45,7 @@ to the violation:
 ('violated', 'two nodes work', 10)
 
 `model_check.kernel.node` describes nodes, `spec.property_forms` the forms of properties, and
-`model_check.kernel.engine.explorer.explore` is a compiled explorer for large systems.
+`model_check.kernel.engine.explorer.explore` is a compiled engine for large systems.
 
 *A step of a Raft server.* Check it against the rules of `spec.rules`. Server 1 has voted for server
 2 and now votes for server 3 in the same term:

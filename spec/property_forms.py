@@ -10,7 +10,7 @@ depending on how much of the system it needs to see:
 - `GlobalProperty`: the states of all nodes at the same time. It is the slowest form, and Raft does
   not need it.
 
-The less a property sees, the less often an explorer has to evaluate it: a step property once for
+The less a property sees, the less often an engine has to evaluate it: a step property once for
 each distinct step, a pair property once for each distinct pair of views.
 
 A violation is reported as a sentence that says what is wrong, and at which nodes.

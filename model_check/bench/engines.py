@@ -1,8 +1,8 @@
-"""Speed and memory of the explorers on this machine: the same systems, explored in several ways.
+"""Speed and memory of the engines on this machine: the same systems, explored in several ways.
 
 Machines differ, and the same machine differs from minute to minute. So only ratios within one run
 are meaningful, such as `Measurement.speedup`: transitions per second, relative to the reference
-explorer on the same configuration.
+engine on the same configuration.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ Size: TypeAlias = Literal["small", "medium", "large"]
 SIZES: tuple[Size, ...] = get_args(Size)
 
 REFERENCE_STATES = 200_000
-"""The reference explorer stops after so many states where a complete exploration would take
+"""The reference engine stops after so many states where a complete exploration would take
 minutes."""
 
 
@@ -36,7 +36,7 @@ class BenchConfiguration:
     size: Size
     """The smallest benchmark that contains it."""
     complete_reference: Size | None
-    """The smallest benchmark in which the reference explorer explores it completely."""
+    """The smallest benchmark in which the reference engine explores it completely."""
     network: NetworkName = "replayable"
 
     @property
@@ -49,7 +49,7 @@ class BenchConfiguration:
         return SIZES.index(self.size) <= SIZES.index(size)
 
     def has_complete_reference_in(self, size: Size) -> bool:
-        """Whether the reference explorer explores it completely in a benchmark of ``size``."""
+        """Whether the reference engine explores it completely in a benchmark of ``size``."""
         smallest = self.complete_reference
         return smallest is not None and SIZES.index(smallest) <= SIZES.index(size)
 
@@ -107,10 +107,10 @@ class Measurement:
     state_bytes: int | None
     core_calls: int
     speedup: float | None
-    """Transitions per second, relative to the reference explorer on the same configuration.
+    """Transitions per second, relative to the reference engine on the same configuration.
 
     If both explored everything, this is also the ratio of states per second. If the reference
-    explorer saw only the beginning, states per second cannot be compared: early states have fewer
+    engine saw only the beginning, states per second cannot be compared: early states have fewer
     transitions than most. None for a reduced space.
     """
     reduction: float | None
@@ -135,7 +135,7 @@ def measure(size: Size, on_progress: Callable[[Figures], None] = ignore) -> Iter
     transitions or depth, or a reduced one in the verdict. KeyboardInterrupt: if it is interrupted:
     a partial exploration is no measurement.
     """
-    check(Setup(bounds=Bounds(servers=1)), means=WAYS[0])  # so that the explorer is compiled
+    check(Setup(bounds=Bounds(servers=1)), means=WAYS[0])  # so that the engine is compiled
     for configuration in CONFIGURATIONS:
         if configuration.is_in(size):
             yield from _measure(configuration, size, on_progress)
@@ -235,7 +235,7 @@ def _require_equal(one: Measurement, other: Measurement) -> None:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """The same space explored by TLC and by the compiled explorer, each in a process of its own."""
+    """The same space explored by TLC and by the compiled engine, each in a process of its own."""
 
     configuration: str
     states: int
@@ -243,7 +243,7 @@ class Comparison:
     tlc_seconds: float
     """From the start of the Java process to its end."""
     seconds: float
-    """The compiled explorer, without symmetry, with the same number of workers."""
+    """The compiled engine, without symmetry, with the same number of workers."""
     ratio: float
     """How many times longer TLC took."""
 

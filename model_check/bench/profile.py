@@ -1,4 +1,4 @@
-"""Where the compiled explorer spends its time, and what checkpoints and files cost.
+"""Where the compiled engine spends its time, and what checkpoints and files cost.
 
 Everything is measured in processor time and with one worker, so that other load matters little.
 """

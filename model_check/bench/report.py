@@ -42,7 +42,7 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
 
 
 class BenchReport(MeasuredReport, frozen=True, kw_only=True):
-    """The explorers, measured on one machine."""
+    """The engines, measured on one machine."""
 
     command: Literal["bench"] = "bench"
     size: Size

@@ -1,4 +1,4 @@
-"""``raft-ref bench``: how fast the explorers are on this machine."""
+"""``raft-ref bench``: how fast the engines are on this machine."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def bench_command(
     json_path: Path | None,
     against_tlc: bool,
 ) -> int:
-    """Measure the explorers on this machine, in one run.
+    """Measure the engines on this machine, in one run.
 
     The reference engine and the compiled one, the latter with and without symmetry, with one worker
     and with two, explore the same configurations of three servers one after the other; their

@@ -81,7 +81,7 @@ def _cannot_write(path: Path, error: OSError) -> str:
 
 
 def prepare_explorer() -> None:
-    """Compile the explorer unless it is compiled, and announce it."""
+    """Compile the engine unless it is compiled, and announce it."""
     # Imported here, since it takes a second that most commands need not spend.
     from model_check.kernel.engine.prepared import prepare
 

@@ -52,13 +52,13 @@ The modules, in the order in which to read them:
 
 - `node`, `actions`, `network`, `monitor`: the parts of a system;
 - `system`: how they form one transition system;
-- `contracts`: what an explorer relies on, and how that is checked;
-- `explore`: the reference explorer, which defines what the figures mean;
-- `interning`: the same system over numbers, which makes the reference explorer faster;
+- `contracts`: what an engine relies on, and how that is checked;
+- `explore`: the reference engine, which defines what the figures mean;
+- `interning`: the same system over numbers, which makes the reference engine faster;
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
 - `state_graph`: all states and transitions of a small system, as a graph of networkx;
-- `engine`: the compiled explorer, and `checkpoints`: the files from which it resumes;
-- `symbolic`: the explorer that keeps what is in flight in decision diagrams, for FIFO links;
+- `engine`: the compiled engine, and `checkpoints`: the files from which it resumes;
+- `symbolic`: the engine that keeps what is in flight in decision diagrams, for FIFO links;
 - `means`: the engines behind one interface, and `option`: how its fields become options;
 - `graphs`: fair cycles and backward search, for liveness;
 - `relaxation`: the local steps that nodes could take if messages and states never vanished;

@@ -1,6 +1,6 @@
 """The contracts that a system must keep for its exploration to be correct, and their checks.
 
-An explorer calls each function of a system once for the same arguments, stores the result, and
+An engine calls each function of a system once for the same arguments, stores the result, and
 identifies equal values. That is only sound under the contracts below. A system that breaks one is
 refused with a `ContractError`, unless stated otherwise.
 
@@ -28,13 +28,13 @@ refused with a `ContractError`, unless stated otherwise.
 - States, events, outputs, messages, facts and memories are hashable and never change. It is checked
   that they have a hash, and that a step leaves the hashes of its arguments unchanged.
 - Equal values are interchangeable. This is not checked: only one of them is kept.
-- Different messages have different `repr`s, which order them in sets. The reference explorer
+- Different messages have different `repr`s, which order them in sets. The reference engine
   refuses others; the compiled one does not need this.
 
 *Claims of a node that allow reductions*
 
 - `Node.renamings` and `Node.rename` are verified wherever they are used. If they are wrong, the
-  compiled explorer explores without symmetry and says so, or raises an `AsymmetryError` if symmetry
+  compiled engine explores without symmetry and says so, or raises an `AsymmetryError` if symmetry
   was requested.
 - `Node.is_dead_message` is verified wherever dead messages are dropped (`UnsoundReductionError`).
 - `Node.simulates` is believed. To verify it, one would have to compare everything that can happen
@@ -44,7 +44,7 @@ refused with a `ContractError`, unless stated otherwise.
 
 *The network*
 
-- It never inspects a message, since explorers pass it numbers instead. This cannot be checked.
+- It never inspects a message, since engines pass it numbers instead. This cannot be checked.
 - `Network.keeps_delivered` and `Network.keeps_order` are true to its behaviour. This is checked by
   what remains after a delivery, and by sending in reverse order.
 - If `Network.breaks_on_restart` is false, `Network.restart` is never called.

@@ -1,6 +1,6 @@
 """Counterexamples: a run is replayed on the system itself, and shortened.
 
-An explorer's result is never shown as it is. Its actions are taken again here, one by one, with the
+An engine's result is never shown as it is. Its actions are taken again here, one by one, with the
 node's own step function and the properties, without numbers, tables or caches.
 """
 
@@ -115,14 +115,14 @@ def replayed(
     A run that may not be the shortest is shortened until the deadline, and ``found`` is updated.
 
     Raises:
-        AssertionError: if it does not lead to that violation: a defect of the explorer.
+        AssertionError: if it does not lead to that violation: a defect of the engine.
     """
     assert found.violation is not None
     deadline = deadline or Deadline()
     with deadline.finishing():
         run = replay(system, found.actions)
     assert run.violation == found.violation, (
-        f"the explorer found {found.violation}, but its run leads to {run.violation}"
+        f"the engine found {found.violation}, but its run leads to {run.violation}"
     )
     if not found.is_shortest:
         run = minimal_replay(system, found.actions, found.violation.property, deadline)

@@ -1,4 +1,4 @@
-"""The reference explorer: plain breadth-first search. It defines what the figures mean.
+"""The reference engine: plain breadth-first search. It defines what the figures mean.
 
 - ``states``: the reachable states. The monitor's memory is part of a state.
 - ``transitions``: the actions enabled in these states, including those that lead back to the same
@@ -54,9 +54,9 @@ class Budget:
     """The number of states that may be stored."""
     max_memory: int | None = None
     """Bytes of memory that the process may use; if None, three quarters of what the machine has
-    free. The reference explorer ignores this limit."""
+    free. The reference engine ignores this limit."""
     spill: Path | None = None
-    """A directory in which the compiled explorer keeps its states, so that they may exceed the
+    """A directory in which the compiled engine keeps its states, so that they may exceed the
     memory: see `model_check.kernel.engine.storage`."""
     deadline: Deadline | None = None
     """Shared by everything that is done with this budget, such as several explorations."""
@@ -93,7 +93,7 @@ class Beam:
 
 @dataclass(slots=True, kw_only=True)
 class KernelCounters:
-    """The work of the compiled explorer's kernels since the search was started or resumed."""
+    """The work of the compiled engine's kernels since the search was started or resumed."""
 
     probes: int = 0
     """The successors that were looked up among the stored states."""
@@ -117,10 +117,10 @@ class Figures:
     """States that are stored but not yet expanded; 0 after a complete exploration."""
     seconds: float = 0.0
     orbits: int = 0
-    """States stored: with symmetry reduction, one for each orbit. The symbolic explorer stores
+    """States stored: with symmetry reduction, one for each orbit. The symbolic engine stores
     control states and vertices of decision diagrams."""
     control_states: int | None = None
-    """The number of control states, if the explorer was the symbolic one."""
+    """The number of control states, if the engine was the symbolic one."""
     renamings: int = 1
     """The size of the symmetry group that was used; 1 without symmetry reduction."""
     workers: int = 1
@@ -162,7 +162,7 @@ Recorder: TypeAlias = Callable[["State[S, Q, H]", "Action[E, M]", "State[S, Q, H
 """Called for every transition: state, action, next state."""
 
 
-COMPILING = "compiling the explorer (only once, about half a minute)"
+COMPILING = "compiling the engine (only once, about half a minute)"
 """The name of a phase that takes long and reports no progress."""
 RESUMING = "reading the checkpoint"
 """Likewise."""

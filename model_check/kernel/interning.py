@@ -3,7 +3,7 @@
 A node's step depends on its own state and the event alone. There are few distinct pairs of these: a
 few thousand may produce millions of global states. So each local state, event, message, set of
 messages in flight and memory gets a number, and each function of them becomes a table that is
-filled on demand. `InternedSystem` has the same runs as the system it wraps; explorers need not
+filled on demand. `InternedSystem` has the same runs as the system it wraps; engines need not
 treat it differently.
 """
 

@@ -123,7 +123,7 @@ def explore_system(
     budget, deadline = budget.begun()
     try:
         return _explore_system(system, budget, means, on_progress)
-    except KeyboardInterrupt as interrupt:  # before the explorer had started to handle it
+    except KeyboardInterrupt as interrupt:  # before the engine had started to handle it
         return Exploration(stopped_by=deadline.interrupted(interrupt))
 
 

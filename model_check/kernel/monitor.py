@@ -1,6 +1,6 @@
 """The monitor: all properties and milestones of a system, evaluated together.
 
-`Monitor` is the interface that explorers use. `PropertyMonitor` implements it for properties of the
+`Monitor` is the interface that engines use. `PropertyMonitor` implements it for properties of the
 forms of `spec.property_forms`; there should be no need for another implementation.
 
 A property of the history of a run needs memory. The monitor derives a *fact* from a step, adds it

@@ -42,7 +42,7 @@ class Network(ABC, Generic[M, Q]):
     """How messages are kept, delivered and lost. All methods are pure functions.
 
     Messages in flight belong to their sender: those of one node do not depend on those of others. A
-    network must never inspect a message, since an explorer may pass it numbers instead.
+    network must never inspect a message, since an engine may pass it numbers instead.
     """
 
     keeps_delivered: bool
@@ -53,7 +53,7 @@ class Network(ABC, Generic[M, Q]):
     """Whether a restart of a node loses messages that it sent, or that were sent to it."""
     has_independent_links = False
     """Whether the messages from one node to another are kept, delivered and lost regardless of all
-    other messages. The symbolic explorer believes this."""
+    other messages. The symbolic engine believes this."""
 
     @property
     def is_monotonic(self) -> bool:

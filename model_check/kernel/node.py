@@ -90,7 +90,7 @@ class Node(ABC, Generic[S, E, O, M]):
         """Whether ``message`` can no longer affect its receiver, which is in ``state``.
 
         That is: in ``state`` and in every state that the receiver can reach from there, its arrival
-        changes nothing, sends nothing and leaves no fact for the properties. An explorer that
+        changes nothing, sends nothing and leaves no fact for the properties. An engine that
         relies on this claim checks it.
         """
         return False
@@ -99,7 +99,7 @@ class Node(ABC, Generic[S, E, O, M]):
         """Whether a node in ``state`` can do all that one in ``other`` can, now and ever after.
 
         Properties must not distinguish the two. The relation must be reflexive and transitive. An
-        explorer that relies on this claim believes it: it only detects a cycle of three or more
+        engine that relies on this claim believes it: it only detects a cycle of three or more
         states that do not all simulate each other.
         """
         return state == other

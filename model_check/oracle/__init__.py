@@ -8,7 +8,7 @@ the first.
 **A server is a table.** The servers of a cluster interact only through messages. So what a server
 does on an event depends on nothing but its own state, and its whole behaviour is a table of local
 steps: state and event, then new state and messages sent. `learn` fills such a table by asking the
-adapter for each step once. The explorer then combines the steps with a model of the network, as it
+adapter for each step once. The engine then combines the steps with a model of the network, as it
 does with our own core. A cluster with millions of global states often has only some thousand local
 steps, so a slow implementation can be explored exhaustively. Two assumptions are needed: a server
 is deterministic, and the adapter's fingerprint identifies its state. Both are checked whenever a

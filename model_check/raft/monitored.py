@@ -1,6 +1,6 @@
 """Servers with a monitor beside each, which checks every step against the rules of `spec.rules`.
 
-The monitor's evidence is part of a server's state. So an explorer visits every step with all
+The monitor's evidence is part of a server's state. So an engine visits every step with all
 evidence that may have arrived before it, and a rule becomes a property of single steps, evaluated
 once for each distinct step.
 

@@ -1,7 +1,7 @@
 """Clusters of most general servers (`spec.most_general.server`), as closed systems to explore.
 
 The monitor's evidence is part of a server's state, as in `model_check.raft.monitored`. More
-evidence never forbids anything, so a server with more evidence simulates one with less. Explorers
+evidence never forbids anything, so a server with more evidence simulates one with less. Engines
 can use that to deliver evidence at once (`model_check.kernel.engine.layout.EAGER`).
 """
 

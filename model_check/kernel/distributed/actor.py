@@ -63,7 +63,7 @@ class PartitionActor:
         self._expanding = 0.0
 
     def identify(self) -> tuple[str, str]:
-        """The name of this machine, and the version of the explorer on it."""
+        """The name of this machine, and the version of the engine on it."""
         return socket.gethostname(), source_stamp()
 
     def compile(self) -> None:

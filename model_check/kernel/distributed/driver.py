@@ -66,7 +66,7 @@ class ActorWorkers:
     """`SearchWorkers` that are actors of the connected cluster.
 
     Raises:
-        ClusterUnavailable: if a machine has another version of the explorer.
+        ClusterUnavailable: if a machine has another version of the engine.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""The compiled explorer on Ray, which goes on from its checkpoint when a worker is lost."""
+"""The compiled engine on Ray, which goes on from its checkpoint when a worker is lost."""
 
 from __future__ import annotations
 

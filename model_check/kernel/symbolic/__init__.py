@@ -1,4 +1,4 @@
-"""The symbolic explorer: explicit in the nodes, symbolic in the links.
+"""The symbolic engine: explicit in the nodes, symbolic in the links.
 
 On FIFO links, nearly all states differ only in what is in flight. So a state is split in two. Its
 *control state* is all that properties see: the local states and the memory of the monitor. The rest
@@ -17,7 +17,7 @@ actions, for three reasons:
 3. A loss changes one link and nothing else. Each change of a link includes all losses that may
    follow it. So every set is closed under losses, which need no steps of their own.
 
-Hence a complete search counts the same states and transitions as the reference explorer, and calls
+Hence a complete search counts the same states and transitions as the reference engine, and calls
 the node on the same steps. Only distances are lost: depths count the steps that change the control
 state, on the way by which that was first found.
 

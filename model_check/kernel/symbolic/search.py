@@ -77,7 +77,7 @@ def explore(
         ValueError: if the links of its network are not independent.
     """
     if not system.network.has_independent_links:
-        raise ValueError("the symbolic explorer needs a network whose links are independent")
+        raise ValueError("the symbolic engine needs a network whose links are independent")
     if system.node.count > MOST_SYMBOLIC_NODES:
         raise ContractError(f"at most {MOST_SYMBOLIC_NODES} nodes, not {system.node.count}")
     budget, deadline = budget.begun()

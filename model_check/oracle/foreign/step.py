@@ -60,7 +60,7 @@ class ForeignStep:
 
 
 def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
-    """The learnt step that an explorer sees as ``outcome``."""
+    """The learnt step that an engine sees as ``outcome``."""
     outputs = outcome.outputs
     named = (output.leader for output in outputs if isinstance(output, NotLeader))
     return ForeignStep(

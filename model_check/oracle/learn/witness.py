@@ -81,7 +81,7 @@ def find_witness(
 
 
 class _StepNotTaken(StepProperty[NodeState, Event, Output]):
-    """Violated by the step of a potential violation, so that an explorer finds a run to it."""
+    """Violated by the step of a potential violation, so that an engine finds a run to it."""
 
     def __init__(self, potential: PotentialViolation) -> None:
         self._wanted = potential

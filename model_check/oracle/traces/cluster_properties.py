@@ -1,6 +1,6 @@
 """The properties of Figure 3 that are about all servers together, checked over a whole trace.
 
-They are those of `spec.properties`. An explorer stores what they remember with every state, so it
+They are those of `spec.properties`. An engine stores what they remember with every state, so it
 has to be small. Here there is one history, but a long one: each step must take time that depends on
 what it changes, not on the length of the logs.
 

@@ -63,7 +63,7 @@ class _BasicBoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True
     restarts: bool
 
     def as_bounds(self) -> Bounds:
-        """The bounds for an explorer."""
+        """The bounds for an engine."""
         return Bounds(**{name: getattr(self, name) for name in self.__struct_fields__})
 
 
