@@ -72,6 +72,8 @@ def advance_commit(state: NodeState, commit_index: Index) -> Transition:
 def apply_committed(state: NodeState) -> Transition:
     """Figure 2, All servers: while ``commitIndex > lastApplied``, apply the next entry (§5.3)."""
     entries = state.log.between(state.last_applied, state.commit_index)
+    if not entries:  # as in most steps, which then need no copy of the state
+        return Transition(state)
     first = state.last_applied + 1
     return Transition(
         replace(state, last_applied=state.last_applied + len(entries)),

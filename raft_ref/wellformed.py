@@ -54,19 +54,12 @@ def check_message(message: Message, *, receiver: NodeId, known: AbstractSet[Node
     Raises:
         MalformedEvent: if it is malformed.
     """
-    others = known - {receiver}
-    _require(
-        message.source in others,
-        "source",
-        f"one of the other servers {sorted(others)}",
-        message.source,
-    )
-    _require(
-        message.destination == receiver,
-        "destination",
-        f"this server, {receiver}",
-        message.destination,
-    )
+    # Every message of every search comes by here, so these texts are made only for an error.
+    if message.source == receiver or message.source not in known:
+        allowed = f"one of the other servers {sorted(known - {receiver})}"
+        raise MalformedEvent("source", allowed, str(message.source))
+    if message.destination != receiver:
+        raise MalformedEvent("destination", f"this server, {receiver}", str(message.destination))
     check_contents(message)
     for named in filter(None, _configurations_in(message)):
         allowed = f"among the servers {sorted(known)}"
