@@ -6,7 +6,7 @@
 >>> transition.state.current_term, transition.state.voted_for
 (1, 1)
 
-Start reading at `raft_ref.node`. References such as §5.2 and Figure 2 are to D. Ongaro and
+Start reading at `raft_ref.figure_2`. References such as §5.2 and Figure 2 are to D. Ongaro and
 J. Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", 2014.
 """
 

@@ -110,6 +110,7 @@ def become_leader(config: Config, state: NodeState) -> Transition:
         match_index=IndexMap.uniform(peers, 0),
     )
     elected = Transition(replace(state, role=leader))
+    # The no-op comes after ``nextIndex`` is set and before the heartbeats, so that they carry it.
     if config.noop:  # In a cluster of one, the no-op is committed at once.
         state = noop.append(elected.state)
         elected = commit.advance_commit(state, commit.leader_commit_index(config, state, leader))

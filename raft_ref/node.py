@@ -1,47 +1,14 @@
-"""A Raft server as a pure function: from a state and an event to the next state and outputs.
+"""A Raft server as a pure function: Figure 2, with the extensions around it.
 
 `step` is the only way in which a server changes. It uses no clock, no randomness and no I/O: the
-same arguments give the same result. The rules of Figure 2 and the functions that implement them:
+same arguments give the same result.
 
-==============================================  ===================================================
-All servers: apply what is committed            `commit.apply_committed`
-All servers: adopt a higher term                `election.adopt_term`
-Followers, Candidates: election timeout         `election.handle_election_timeout`
-Candidates: start an election, become leader    `election.start_election`, `election.count_votes`
-Candidates: return to follower                  `replication.follow`
-Leaders: reinitialized indexes                  `election.become_leader`
-Leaders: heartbeats                             `replication.handle_heartbeat_timeout`
-Leaders: client commands                        `replication.handle_client_request`
-Leaders: nextIndex, matchIndex                  `replication.record_match`, `replication.back_off`
-Leaders: commit entries of the current term     `commit.may_commit_by_counting`
-RequestVote receiver, rule 1                    `election.may_grant_vote`
-RequestVote receiver, rule 2                    `election.may_grant_vote`, `election.is_up_to_date`
-AppendEntries receiver, rule 1                  `replication.handle_append_entries`
-AppendEntries receiver, rule 2                  `replication.is_consistent`
-AppendEntries receiver, rules 3 and 4           `replication.merge`
-AppendEntries receiver, rule 5                  `commit.follower_commit_index`
-Persistent state                                `types.PersistentState`, `restart`
-==============================================  ===================================================
+Read `raft_ref.figure_2` first. Here an extension acts in one of two phases:
 
-Differences from Figure 2, and decisions that Figure 2 leaves open:
+- *Instead* of Figure 2: it takes an event or a message from Figure 2, or has one of its own.
+- *After* Figure 2: it adds to the transition that Figure 2 has made.
 
-1. RPCs are messages with a ``source`` and a ``destination``. A reply to AppendEntries carries
-   ``match_index``, which the caller of an RPC would know from its request.
-2. ``commit_index`` never decreases. Read literally, receiver rule 5 would let a delayed request,
-   which has fewer entries than an earlier one, lower it.
-3. ``next_index`` never backs off below ``match_index + 1``: a rejection that would require it is
-   stale.
-4. Heartbeats carry the entries that the follower has not acknowledged. Raft retries an RPC until it
-   is answered (§5.3); since messages can be lost, heartbeats are that retry. RequestVote is not
-   sent again in the same term: the next election timeout sends it in a new term (§5.2).
-5. A client's request is answered twice: at once with `Appended`, which tells the driver which entry
-   to wait for, and after `Apply`, once the entry is committed (§5.3). The driver sends the second
-   answer.
-6. A new leader does not append a no-op entry (§8), so entries of older terms stay uncommitted until
-   the next client request, unless `extensions.noop` is on.
-7. `NotLeader` names only a leader of the current term, never one of an earlier term (§8).
-8. A leader ignores AppendEntries of its own term, and acknowledgements of entries that it does not
-   have. Neither occurs if all servers obey Raft.
+One call comes before Figure 2: a leader notes the round of a reply (see `receive`).
 
 The modules of `raft_ref.extensions` each describe what they add. All are off by default.
 """
@@ -50,7 +17,7 @@ from __future__ import annotations
 
 from typing import assert_never
 
-from raft_ref import election, reconfiguration, replication
+from raft_ref import election, figure_2, reconfiguration, replication
 from raft_ref.config import Config
 from raft_ref.events import (
     ChangeRequest,
@@ -99,8 +66,11 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
         MalformedEvent: if the event holds a message that contradicts itself or the configuration.
     """
     transition = handle_event(config, state, event)
+    # After: any step of a leader may append, commit or apply a configuration.
     if config.changes_members and isinstance(transition.state.role, Leader):
         transition = reconfiguration.follow_up(config, state, transition)
+    # After that: new members may confirm a round, or make the leader step down and drop its reads.
+    # A crash drops them without an answer.
     if (config.read_index or config.lease_reads) and not isinstance(event, Restart):
         return reads.answer_reads(state, transition)
     return transition
@@ -109,23 +79,28 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
 def handle_event(config: Config, state: NodeState, event: Event) -> Transition:
     """Handle an event, without answering the reads that have waited for it."""
     match event:
-        case ElectionTimeout() if not membership.may_lead(config, state):
-            return contact.handle_contact_lost(state).then(ResetElectionTimer())
-        case ElectionTimeout() if config.pre_vote:
-            return after_pre_votes(config, prevote.start_pre_vote(config, state))
-        case ElectionTimeout():
-            return election.handle_election_timeout(config, state)
-        case HeartbeatTimeout():
-            heartbeats = replication.handle_heartbeat_timeout(config, state)
-            return reads.number_heartbeats(config, heartbeats)
-        case ClientRequest() if transfer.is_in_progress(state):
-            return Transition(state, (NotLeader(None),))
-        case ClientRequest():
-            return replication.handle_client_request(config, state, event)
         case Receive(message):
             check_message(message, receiver=config.id, known=config.known)
             return handle_message(config, state, message)
+        case ElectionTimeout() if not membership.may_lead(config, state):
+            # Instead: a server without a vote neither stands nor asks for pre-votes. Its contact
+            # has ended all the same, and it may get a vote before the next timeout.
+            return contact.handle_contact_lost(state).then(ResetElectionTimer())
+        case ElectionTimeout() if config.pre_vote:
+            # Instead: the term rises only once a quorum would vote. One voter alone is a quorum.
+            return after_pre_votes(config, prevote.start_pre_vote(config, state))
+        case ClientRequest() if transfer.is_in_progress(state):
+            # Instead: the target of a transfer may never catch up with a log that keeps growing.
+            return Transition(state, (NotLeader(None),))
+        case ElectionTimeout() | ClientRequest():
+            return figure_2.step(config, state, event)
+        case HeartbeatTimeout():
+            # After: heartbeats are also the retry of a round, and they extend a lease.
+            return reads.number_heartbeats(config, figure_2.step(config, state, event))
         case Restart():
+            # Instead: three extensions cannot forget as much as Figure 2 does. A snapshot is
+            # committed, a lease may rely on this server, and the members may depend on the commit
+            # index.
             state = leases.wait_after_restart(config, restart(state))
             return membership.recover_commit_index(config, state)
         case _:
@@ -157,12 +132,16 @@ def handle_extension_event(config: Config, state: NodeState, event: ExtensionEve
 
 def handle_message(config: Config, state: NodeState, message: Message) -> Transition:
     """Figure 2, All servers: adopt the sender's term if it is higher, then handle the message."""
+    # Instead: a server in contact drops the message whole. To adopt its term would be enough to
+    # depose the leader, or to free this server to vote while the lease lasts.
     if contact.ignores(config, state, message) or leases.protects_lease(config, state, message):
         return Transition(state)
+    # Instead: to adopt the term of a pre-vote would cause the disruption that pre-vote prevents.
     if proposes_term(message):
         return receive(config, state, message)
     adopted = election.adopt_term(state, message.term)
     received = receive(config, adopted.state, message)
+    # After: Figure 2 makes a new `Follower` for each request of the leader, out of contact.
     state = contact.record(config, received.state, message)
     return Transition(state, adopted.outputs + received.outputs)
 
@@ -170,17 +149,15 @@ def handle_message(config: Config, state: NodeState, message: Message) -> Transi
 def receive(config: Config, state: NodeState, message: Message) -> Transition:
     """Handle a message. The server has already adopted the sender's term, if it must (§5.1)."""
     match message:
-        case RequestVote():
-            return election.handle_request_vote(config, state, message)
-        case RequestVoteReply():
-            return election.handle_request_vote_reply(config, state, message)
-        case AppendEntries():
-            return replication.handle_append_entries(config, state, message)
+        case RequestVote() | RequestVoteReply() | AppendEntries():
+            return figure_2.receive(config, state, message)
         case AppendEntriesReply():
+            # Before: the reply may commit other members, but it answers a round of the old ones.
             state = reads.record_answer(config, state, message)
-            answered = replication.handle_append_entries_reply(config, state, message)
-            return transfer.hand_over(config, state, answered)
+            # After: the target of a transfer may have acknowledged the last entry that it lacked.
+            return transfer.hand_over(config, state, figure_2.receive(config, state, message))
         case PreVote(last_log_index=index, last_log_term=term):
+            # A pre-vote predicts a vote, so the same function compares the logs for both.
             is_up_to_date = election.is_up_to_date(state.log, index, term)
             return prevote.handle_pre_vote(config, state, message, is_up_to_date)
         case PreVoteReply():

@@ -71,7 +71,7 @@ def send(
     config: Config, state: NodeState, leader: Leader, requests: Sequence[LeaderRequest]
 ) -> Transition:
     """Send ``requests`` in this order, and record in ``leader`` that they were sent."""
-    for request in requests:
+    for request in requests:  # In Figure 2, only a reply changes ``nextIndex``.
         leader = pipelining.after_sending(config, leader, as_append_entries(request))
     return Transition(replace(state, role=leader), tuple(map(Send, requests)))
 
@@ -107,6 +107,7 @@ def append_entries_for(
     prev_log_term = log.term_at(prev_log_index)
     assert prev_log_term is not None, "a leader's log never shrinks, so it reaches next_index - 1"
     entries = log.between(prev_log_index, prev_log_index + config.max_entries_per_append)
+    # Any prefix of the entries is a valid request, so limits on size and window only shorten them.
     if config.max_size_per_append is not None:
         entries = pipelining.of_size(entries, config.max_size_per_append)
     return AppendEntries(
@@ -175,7 +176,7 @@ def send_what_it_lacks(
     sender = leader
     while has_entries(request := message_for(config, state, sender, peer)):
         requests.append(request)
-        if config.pipelining is None:
+        if config.pipelining is None:  # ``nextIndex`` stays, so the next request would be the same
             break
         sender = pipelining.after_sending(config, sender, as_append_entries(request))
     return send(config, state, leader, requests)
@@ -192,8 +193,9 @@ def back_off(
     leader sends its snapshot.
     """
     peer, log = reply.source, state.log
-    hint = reply.hint if config.conflict_hints else None
-    lowered = conflict_hints.lowered(log, leader.next_index[peer], hint)
+    lowered = leader.next_index[peer] - 1
+    if config.conflict_hints:
+        lowered = conflict_hints.lowered(log, leader.next_index[peer], reply.hint)
     next_index = max(
         lowered, leader.match_index[peer] + 1, snapshots.lowest_next_index(config, log)
     )
@@ -295,6 +297,6 @@ def reply_to(
             success=success,
             match_index=confirmed,
             hint=hint,
-            round=reads.echoed_round(state, request),
+            round=reads.echoed_round(state, request),  # even if only the leader has reads on
         )
     )

@@ -47,7 +47,7 @@ from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.mutants.mutant import OF_THE_CORE, mutant
 from model_check.raft.system import StepFunction
-from raft_ref import disk, node, schema
+from raft_ref import disk, features, figure_2, node, schema
 from spec.rule_forms import CoreFunction
 
 
@@ -56,7 +56,7 @@ def _modules(found: list[ModuleType]) -> list[ModuleType]:
     for module in found:
         for value in vars(module).values():
             home = value if ismodule(value) else getmodule(value)
-            if home and OF_THE_CORE.fullmatch(home.__name__) and home not in (*found, schema):
+            if home and OF_THE_CORE.fullmatch(home.__name__) and home not in found:
                 found.append(home)
     return found
 
@@ -71,7 +71,10 @@ def _functions(module: ModuleType) -> Iterator[CoreFunction]:
 
 
 def _by_name() -> dict[str, CoreFunction]:
-    every = [each for module in _modules([node, disk]) for each in _functions(module)]
+    # The names of `figure_2` are also those of the functions of `node` around them, and mean these.
+    modules = _modules([node, disk])
+    modules = [each for each in modules if each not in (figure_2, features, schema)]
+    every = [each for module in modules for each in _functions(module)]
     methods = {each.__qualname__: each for each in every if each.__qualname__ != each.__name__}
     plain = {each.__name__: each for each in every if each.__qualname__ == each.__name__}
     return {each.__name__: each for each in methods.values()} | methods | plain
