@@ -79,6 +79,7 @@ from model_check import compat  # noqa: F401 - for programs of earlier releases
 
 if TYPE_CHECKING:
     from model_check.kernel.explore import explore as explore
+    from model_check.kernel.means import Means as Means
     from model_check.kernel.monitor import PropertyMonitor as PropertyMonitor
     from model_check.kernel.network import Fifo as Fifo
     from model_check.kernel.network import Once as Once
@@ -89,9 +90,8 @@ if TYPE_CHECKING:
     from model_check.kernel.state_graph import state_graph as state_graph
     from model_check.kernel.system import System as System
     from model_check.raft.bounds import Bounds as Bounds
-    from model_check.raft.check import Means as Means
-    from model_check.raft.check import Setup as Setup
     from model_check.raft.check import check as check
+    from model_check.raft.setup import Setup as Setup
     from spec.monitor.run import rule_violations as rule_violations
     from spec.property_forms import GlobalProperty as GlobalProperty
     from spec.property_forms import HistoryProperty as HistoryProperty
@@ -106,7 +106,9 @@ else:
         "model_check.kernel.state_graph": "GraphTooLarge state_graph",
         "model_check.kernel.system": "Node Outcome System",
         "model_check.raft.bounds": "Bounds",
-        "model_check.raft.check": "Means Setup check",
+        "model_check.kernel.means": "Means",
+        "model_check.raft.check": "check",
+        "model_check.raft.setup": "Setup",
         "spec.monitor.run": "rule_violations",
         "spec.property_forms": "GlobalProperty HistoryProperty PairProperty Step StepProperty",
     }

@@ -361,7 +361,7 @@ MOVED: dict[str, Homes] = {
         "model_check.rules.runs",
     ),
     "model_check.studies.fixed_runs": "model_check.raft.runs.replays",
-    "model_check.cli.cluster": "model_check.cli.cluster.commands",
+    "model_check.cli.cluster": "model_check.cli.cluster.commands: * cluster_command",
     "model_check.cli.cluster_demo": "model_check.cli.cluster.demo",
     "model_check.cli.cluster_run": "model_check.cli.cluster.run",
     "model_check.cli.cluster_simulate": "model_check.cli.cluster.simulate",
