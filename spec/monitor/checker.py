@@ -91,11 +91,19 @@ class RuleChecker:
 
     def verdicts(self, step: ObservedStep) -> Iterator[tuple[Rule, Mismatch | NotDecidable]]:
         """The rules that a step breaks, and those that cannot be decided, in their order."""
-        steps = tuple(atomic_steps(step))
-        always = self.profile.promised
-        for rule in _concerned(self.features, aspects_of(steps), self.unobserved, always):
-            verdict = None if rule.id in self.ignored else self._verdict(rule, steps)
-            if verdict is not None:
+        before, after = step.before, step.after
+        is_single = (
+            before.state is after.state
+            and before.evidence.effective_index == after.evidence.effective_index
+        )
+        steps = (step,) if is_single else tuple(atomic_steps(step))
+        aspects, promised = aspects_of(steps), self.profile.promised
+        for rule, is_plain in _concerned(
+            self.features, self.ignored, aspects, self.unobserved, promised
+        ):
+            if is_plain and not any(map(rule.predicate, steps)):
+                continue
+            if (verdict := self._verdict(rule, steps)) is not None:
                 yield rule, verdict
 
     def is_concerned(self, rule: Rule, aspects: frozenset[str]) -> bool:
@@ -112,12 +120,18 @@ def _is_concerned(
 @lru_cache(maxsize=1 << 14)
 def _concerned(
     features: frozenset[str],
+    ignored: frozenset[str],
     aspects: frozenset[str],
     unobserved: frozenset[str],
     promised: frozenset[str],
-) -> tuple[Rule, ...]:
-    rules = rules_of(features)
-    return tuple(each for each in rules if _is_concerned(each, aspects, unobserved, promised))
+) -> tuple[tuple[Rule, bool], ...]:
+    """The rules that a step with these aspects concerns. With each, whether it is *plain*: a step
+    that its predicate allows has no verdict, whatever the profile."""
+    return tuple(
+        (rule, rule.id not in promised and unobserved.isdisjoint(rule.observes))
+        for rule in rules_of(features)
+        if rule.id not in ignored and _is_concerned(rule, aspects, unobserved, promised)
+    )
 
 
 STRICT = RuleChecker()

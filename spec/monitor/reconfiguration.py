@@ -10,13 +10,15 @@ from dataclasses import replace
 
 from raft_ref.events import ClientRequest, Output, Send
 from raft_ref.messages import TimeoutNow
-from raft_ref.types import Index, Log, NodeState
+from raft_ref.types import Index, Leader, Log, NodeState
 from spec.observation.observed_step import ObservedStep, observe
 
 
 def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     """The first part of a leader's step, and the rest; nothing if it is a single step."""
     before, after = step.before.state, step.after.state
+    if not isinstance(before.role, Leader):
+        return ()
     has_committed = after.commit_index > before.commit_index
     if step.steps_down and not step.is_restart and not step.after.members.is_voter(step.after.id):
         has_acted = has_committed or any(step.applied)

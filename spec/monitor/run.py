@@ -29,6 +29,8 @@ from spec.rule_forms import Mismatch, Rule
 
 MonitoredStep: TypeAlias = Step[NodeState, ObservedEvent, Output | Released]
 
+_REPORTABLE = frozenset({RequestVoteReply.__name__, AppendEntriesReply.__name__})
+
 
 class RuleViolation(NamedTuple):
     """A step of a run breaks a rule."""
@@ -73,7 +75,8 @@ class RunMonitor:
         server, disk = self._servers[step.node], disk_of(step.after)
         observed = observe(server, step.event, step.after, step.outputs, disk)
         self._servers[step.node] = observed.after
-        self._note_reported_kinds(step.outputs)
+        if step.outputs and not self._checker.reported >= _REPORTABLE:
+            self._note_reported_kinds(step.outputs)
         broken = []
         for rule, verdict in self._checker.verdicts(observed):
             if isinstance(verdict, Mismatch):
@@ -85,13 +88,13 @@ class RunMonitor:
     def _note_reported_kinds(self, outputs: Iterable[Output | Released]) -> None:
         """Remember the kinds of messages in which votes and acknowledgements are reported."""
         for output in outputs:
-            match output:
-                case Send(RequestVoteReply(vote_granted=True) as reply):
-                    kind = type(reply).__name__
-                case Send(AppendEntriesReply(success=True, match_index=index) as reply) if index:
-                    kind = type(reply).__name__
-                case _:
-                    continue
+            reply = output.message if isinstance(output, Send) else None
+            if not (
+                (isinstance(reply, RequestVoteReply) and reply.vote_granted)
+                or (isinstance(reply, AppendEntriesReply) and reply.success and reply.match_index)
+            ):
+                continue
+            kind = type(reply).__name__
             if kind not in self._checker.reported:
                 reported = self._checker.reported | {kind}
                 self._checker = replace(self._checker, reported=reported)

@@ -14,12 +14,11 @@ aspect is one of these words:
 from __future__ import annotations
 
 from collections.abc import Iterable
-from itertools import chain
 from typing import get_args
 
 from raft_ref.events import Event, Output, Receive, Send
 from raft_ref.messages import Message
-from raft_ref.types import Candidate
+from raft_ref.types import Candidate, NodeState
 from spec.extensions.disk.evidence import reported_members
 from spec.observation.observed_step import ObservedStep
 
@@ -51,7 +50,10 @@ ASPECTS = frozenset({*_PERSISTENT, "role", "commit_index", "candidate", "disk", 
 
 def aspects_of(steps: Iterable[ObservedStep]) -> frozenset[str]:
     """The aspects that any of ``steps`` has."""
-    return frozenset(chain.from_iterable(map(_aspects, steps)))
+    found: list[str] = []
+    for step in steps:
+        found += _aspects(step)
+    return frozenset(found)
 
 
 def _aspects(step: ObservedStep) -> list[str]:
@@ -63,13 +65,8 @@ def _aspects(step: ObservedStep) -> list[str]:
         found += _CLASSES[type(output)]
         if isinstance(output, Send):
             found += _SENT[type(output.message)]
-    old, new = before.persistent, after.persistent
-    if old is not new:
-        found += (name for name in _PERSISTENT if getattr(old, name) != getattr(new, name))
-    if type(before.role) is not type(after.role):
-        found.append("role")
-    if before.commit_index != after.commit_index:
-        found.append("commit_index")
+    if before is not after:
+        found += changed_fields(before, after)
     if isinstance(after.role, Candidate):
         found.append("candidate")
     if step.after.disk is not None and (
@@ -78,4 +75,21 @@ def _aspects(step: ObservedStep) -> list[str]:
         found.append("disk")
     if reported_members(after) is not None:
         found.append("members")
+    return found
+
+
+def changed_fields(before: NodeState, after: NodeState) -> list[str]:
+    """Those of the fields named above that differ."""
+    found = []
+    old, new = before.persistent, after.persistent
+    if old.current_term != new.current_term:
+        found.append("current_term")
+    if old.voted_for != new.voted_for:
+        found.append("voted_for")
+    if old.log is not new.log and old.log != new.log:
+        found.append("log")
+    if type(before.role) is not type(after.role):
+        found.append("role")
+    if before.commit_index != after.commit_index:
+        found.append("commit_index")
     return found

@@ -2,16 +2,33 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-from typing import Any, TypeVar
+from collections.abc import Callable
+from dataclasses import fields
+from functools import cache
+from operator import attrgetter
+from typing import Any, TypeVar, cast
 
-_R = TypeVar("_R", bound=Any)
-"""An instance of a dataclass."""
+_R = TypeVar("_R")
+"""An instance of a dataclass with several fields, all of them positional."""
 
 
 def changed(record: _R, /, **values: object) -> _R:
     """As `dataclasses.replace`, but ``record`` itself if it already has these values."""
     for name, value in values.items():
         if getattr(record, name) != value:
-            return replace(record, **values)
-    return record
+            break
+    else:
+        return record
+    kind: Callable[..., Any] = type(record)
+    places, values_of = _layout(kind)
+    arguments = [*values_of(record)]
+    for name, value in values.items():
+        arguments[places[name]] = value
+    return cast("_R", kind(*arguments))
+
+
+@cache
+def _layout(kind: Any) -> tuple[dict[str, int], Callable[[object], tuple[object, ...]]]:
+    """The place of each field, and a function that gives the values of all."""
+    names = [each.name for each in fields(kind)]
+    return {name: place for place, name in enumerate(names)}, attrgetter(*names)

@@ -4,26 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Any, assert_never, get_args
+from typing import Any, get_args
 
-from raft_ref.disk import AsyncDisk, WriteCompleted
+from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
     Apply,
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    LeaseExpired,
     Output,
     QuorumCheck,
-    ReadRequest,
     Receive,
     Restart,
     Restore,
-    TransferRequest,
-    TransferTimeout,
+    Send,
 )
 from raft_ref.messages import (
     AppendEntries,
@@ -85,15 +76,12 @@ class MonitorState:
     def members(self) -> Members:
         """The members in force, read from the log (§6). Evidence from other servers is recorded,
         and does not count."""
-        is_on_append = self.evidence.effective_index is None
-        return self.members_at(self.state.log.last_index if is_on_append else self.settled_index)
+        return _members(self.state, self.evidence, self.default_members)
 
     @property
     def settled_index(self) -> Index:
         """The index up to which configurations are both known to be committed and in effect."""
-        applied, committed = self.evidence.effective_index, self.state.commit_index
-        settled = committed if applied is None else min(applied, committed)
-        return max(settled, self.state.log.snapshot_index)
+        return _settled_index(self.state, self.evidence)
 
     @property
     def never_votes(self) -> bool:
@@ -158,6 +146,20 @@ class MonitorState:
         )
 
 
+def _members(state: NodeState, evidence: Evidence, default: Members) -> Members:
+    log, is_on_append = state.log, evidence.effective_index is None
+    return (
+        log.members_at(log.last_index if is_on_append else _settled_index(state, evidence))
+        or default
+    )
+
+
+def _settled_index(state: NodeState, evidence: Evidence) -> Index:
+    applied, committed = evidence.effective_index, state.commit_index
+    settled = committed if applied is None else min(applied, committed)
+    return max(settled, state.log.snapshot_index)
+
+
 def updated_evidence(
     before: MonitorState, event: ObservedEvent, after: NodeState, outputs: tuple[Output, ...] = ()
 ) -> Evidence:
@@ -168,51 +170,59 @@ def updated_evidence(
     its new term, so it brings no evidence of that term.
     """
     before = before.after_crash() if isinstance(event, Restart) else before
-    is_same_term = before.state.current_term == after.current_term
+    state, log = before.state, after.log
+    is_same_term = state is after or state.current_term == after.current_term
     evidence = before.evidence if is_same_term else before.evidence.in_next_term()
-    evidence = _with_applied(evidence, before.state.log, event, after.log, outputs)
+    sent, applied = _sent_and_applied(outputs)
+    if applied or evidence.applied_unseen or isinstance(event, Restart):
+        step = ApplyStep(isinstance(event, Restart), applied, state.log, log)
+        evidence = _with_applied(evidence, step)
     if evidence.effective_index is not None:
-        applied = [each.index for each in outputs if isinstance(each, Apply | Restore)]
         effective = min(max([before.settled_index, *applied]), after.commit_index)
-        evidence = changed(evidence, effective_index=max(effective, after.log.snapshot_index))
+        evidence = changed(evidence, effective_index=max(effective, log.snapshot_index))
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
-        evidence = replace(evidence, leaders=evidence.leaders | {before.id})
+        evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
-        evidence = _with_replaced_log(evidence, before, after.log)
+        evidence = _with_replaced_log(evidence, before, log)
     if evidence.reads or evidence.lease:
-        members = MonitorState(before.id, before.default_members, after, evidence).members
-        step = ReadStep(before.id, before.members, members, before.state, event, after, outputs)
-        lease = evidence.lease and evidence.lease.updated(step)
-        reads = evidence.reads and evidence.reads.updated(step, lease)
-        evidence = changed(evidence, lease=lease, reads=reads)
+        members = before.members
+        keeps_members = log is state.log and evidence.effective_index is None
+        later = members if keeps_members else _members(after, evidence, before.default_members)
+        read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
+        lease = evidence.lease and evidence.lease.updated(read_step)
+        reads = evidence.reads and evidence.reads.updated(read_step, lease)
+        if lease is not evidence.lease or reads is not evidence.reads:
+            evidence = changed(evidence, lease=lease, reads=reads)
     if isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
         event = Receive(as_append_entries(event.message))
-    if evidence.expiring:
-        peers = frozenset(before.members.peers(before.id))
-        evidence = _with_expiring(evidence, elections.ElectionStep(peers, event, after, outputs))
-    return _with_event(evidence, taken_part(event, after.log), after, is_same_term=is_same_term)
+    message = event.message if isinstance(event, Receive) else None
+    asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
+    evidence = _with_expiring(evidence, elections.ElectionStep(event, message, after, sent, asked))
+    return _with_event(evidence, event, after, is_same_term=is_same_term)
+
+
+def _sent_and_applied(outputs: tuple[Output, ...]) -> tuple[list[Message], tuple[Index, ...]]:
+    """The messages that a step sends, and the indexes that it applies or restores."""
+    sent, applied = [], []
+    for output in outputs:
+        if isinstance(output, Send):
+            sent.append(output.message)
+        elif isinstance(output, (Apply, Restore)):
+            applied.append(output.index)
+    return sent, tuple(applied)
 
 
 def _with_event(
     evidence: Evidence, event: ObservedEvent, after: NodeState, *, is_same_term: bool
 ) -> Evidence:
-    match event:
-        case Receive(message):
-            return _with_message(evidence, message, after)
-        case UnknownMessage() if is_same_term or not isinstance(after.role, Candidate):
-            return replace(evidence, unknown_messages=evidence.unknown_messages | {event})
-        case UnknownMessage():
-            return evidence
-        case (
-            ElectionTimeout() | HeartbeatTimeout() | ClientRequest() | Restart() | WriteCompleted()
-        ):
-            return evidence
-        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
-            return evidence
-        case Compact() | ReadRequest() | LeaseExpired() | ChangeRequest():
-            return evidence
-        case _:
-            assert_never(event)
+    """No other event than the arrival of a message changes the variables of messages."""
+    if isinstance(event, Receive):
+        return _with_message(evidence, _taken_part(event.message, after.log), after)
+    if isinstance(event, UnknownMessage) and (
+        is_same_term or not isinstance(after.role, Candidate)
+    ):
+        return changed(evidence, unknown_messages=evidence.unknown_messages | {event})
+    return evidence
 
 
 def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
@@ -221,31 +231,30 @@ def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
 
     A leader may send any part of its log at any time. So this is as if it had sent no more.
     """
-    match event:
-        case Receive(AppendEntries() as request):
-            taken = log.last_index - request.prev_log_index
-            if 0 < taken < len(request.entries):
-                return Receive(replace(request, entries=request.entries[:taken]))
-        case _:
-            pass
-    return event
+    if not isinstance(event, Receive):
+        return event
+    taken = _taken_part(event.message, log)
+    return event if taken is event.message else Receive(taken)
+
+
+def _taken_part(message: Message, log: Log) -> Message:
+    if isinstance(message, AppendEntries):
+        taken = log.last_index - message.prev_log_index
+        if 0 < taken < len(message.entries):
+            return replace(message, entries=message.entries[:taken])
+    return message
 
 
 def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evidence:
     if type(message) not in _CHANGED_BY:
         raise TypeError(f"{type(message).__name__} is no kind of message")
-    changes = {
-        name: variable.updated(getattr(evidence, name), message, after.log)
-        for name, variable in _CHANGED_BY[type(message)]
-        if message.term == after.current_term
-    }
-    known = evidence.highest_commit
-    if (
-        known is not None
-        and isinstance(message, AppendEntries)
-        and message.term == after.current_term
-    ):
-        changes["highest_commit"] = max(known, message.leader_commit)
+    if message.term != after.current_term:
+        return evidence
+    changes, log = {}, after.log
+    for name, variable in _CHANGED_BY[type(message)]:
+        changes[name] = variable.updated(getattr(evidence, name), message, log)
+    if evidence.highest_commit is not None and isinstance(message, AppendEntries):
+        changes["highest_commit"] = max(evidence.highest_commit, message.leader_commit)
     return changed(evidence, **changes)
 
 
@@ -260,23 +269,17 @@ def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> 
 
 
 def _with_expiring(evidence: Evidence, step: elections.ElectionStep) -> Evidence:
-    changes = {
-        name: EXPIRING_VARIABLES[name].updated(getattr(evidence, name), step)
-        for name in evidence.expiring
-    }
-    return changed(evidence, **changes)
+    changes = {}
+    for name, variable in EXPIRING_VARIABLES.items():
+        value = getattr(evidence, name)
+        if value is not None and (new := variable.updated(value, step)) != value:
+            changes[name] = new
+    return changed(evidence, **changes) if changes else evidence
 
 
-def _with_applied(
-    evidence: Evidence, before: Log, event: ObservedEvent, after: Log, outputs: tuple[Output, ...]
-) -> Evidence:
-    is_restart = isinstance(event, Restart)
-    applied = tuple(output.index for output in outputs if isinstance(output, Apply | Restore))
-    if not (is_restart or applied or evidence.applied_unseen):
-        return evidence
-    changes = ApplyStep(is_restart, applied, before, after)
+def _with_applied(evidence: Evidence, step: ApplyStep) -> Evidence:
     values = {
-        name: variable.updated(getattr(evidence, name), changes)
+        name: variable.updated(getattr(evidence, name), step)
         for name, variable in APPLY_VARIABLES.items()
     }
     return changed(evidence, **values)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
@@ -71,10 +71,12 @@ class ObservedStep:
 
     def received(self, kind: type[M]) -> M | None:
         """The message whose arrival is the event, if it is of this kind."""
-        match self.event:
-            case Receive(message) if isinstance(message, kind):
-                return message
-        return None
+        event = self.event
+        return (
+            event.message
+            if isinstance(event, Receive) and isinstance(event.message, kind)
+            else None
+        )
 
     def sent(self, kind: type[M]) -> Iterator[M]:
         """The messages of this kind that the step sends."""
@@ -87,7 +89,6 @@ class ObservedStep:
         each with the persistent state in which it was made."""
         if self.after.disk is None:
             return
-        waiting = {message for write in self.after.disk.writes for message in write.messages}
         before = None if self.is_restart else self.before.disk
         earlier = () if before is None else before.writes
         made = [(message, write.persistent) for write in earlier for message in write.messages]
@@ -96,11 +97,13 @@ class ObservedStep:
             for output in self.outputs
             if isinstance(output, Send)
         ]
+        writes, released = self.after.disk.writes, self.released
         for message, persistent in made:
-            has_left = (
-                message in self.released.messages if self.released else message not in waiting
-            )
-            if isinstance(message, kind) and has_left:
+            if isinstance(message, kind) and (
+                message in released.messages
+                if released
+                else all(message not in write.messages for write in writes)
+            ):
                 yield message, persistent
 
     @property
@@ -109,9 +112,9 @@ class ObservedStep:
         without having been asked: each after the state that it replaces on the disk."""
         if self.after.disk is None:
             return
-        known = {self.before.durable}
+        known = [self.before.durable]
         if self.before.disk is not None:
-            known |= {write.persistent for write in self.before.disk.writes}
+            known += [write.persistent for write in self.before.disk.writes]
         earlier = self.before.durable
         for state in (self.after.durable, *(each.persistent for each in self.after.disk.writes)):
             if state not in known:
@@ -202,7 +205,7 @@ class ObservedStep:
     def changes_log(self) -> bool:
         """Whether the log of a non-leader changes, other than by a restart or a snapshot."""
         is_same = self.before.state.log == self.after.state.log
-        return not (self.leads or is_same or self.is_restart or self.moves_base)
+        return not (is_same or self.leads or self.is_restart or self.moves_base)
 
     @property
     def appended_by(self) -> AppendEntries | None:
@@ -306,9 +309,11 @@ class ObservedStep:
 
 def stays_leader(before: NodeState, after: NodeState) -> bool:
     """Whether a server leads the same term before and after a step."""
-    was_leader = isinstance(before.role, Leader)
-    keeps_term = before.current_term == after.current_term
-    return was_leader and keeps_term and isinstance(after.role, Leader)
+    return (
+        isinstance(before.role, Leader)
+        and isinstance(after.role, Leader)
+        and before.current_term == after.current_term
+    )
 
 
 def becomes_leader(before: NodeState, after: NodeState) -> bool:
@@ -332,35 +337,35 @@ def observe(
     do not forbid that a crash loses what was not durable.
     """
     before = before.after_crash() if isinstance(event, Restart) else before
-    made = tuple(each for each in outputs if not isinstance(each, Released))
-    released = next((each for each in outputs if isinstance(each, Released)), None)
+    made, released = cast("tuple[Output, ...]", outputs), None
+    if Released in map(type, outputs):
+        made = tuple(each for each in outputs if not isinstance(each, Released))
+        released = next(each for each in outputs if isinstance(each, Released))
     evidence = updated_evidence(before, event, state, made)
+    if state is before.state and evidence is before.evidence and disk is before.disk:
+        return ObservedStep(before, event, before, made, released)
     after = MonitorState(before.id, before.default_members, state, evidence, disk)
-    event = _with_conflict(event, before.state.log, state.log)
+    if isinstance(event, Receive) and isinstance(event.message, AppendEntries):
+        event = _with_conflict(event.message, before.state.log, state.log) or event
     return ObservedStep(before, event, after, made, released)
 
 
-def _with_conflict(event: ObservedEvent, before: Log, after: Log) -> ObservedEvent:
-    """The event, with the entry at ``prevLogIndex`` among those of the request if the receiver has
-    removed its own entry there, because that is of another term.
+def _with_conflict(request: AppendEntries, before: Log, after: Log) -> Receive | None:
+    """The arrival of the request with the entry at ``prevLogIndex`` among its entries, if the
+    receiver has removed its own entry there, because that is of another term.
 
     The leader may also have sent that entry, which conflicts with the receiver's (§5.3). Nothing is
     added to the log, so its contents do not matter, nor does the entry before it.
     """
-    match event:
-        case Receive(AppendEntries(prev_log_index=index) as request):
-            held = before.term_at(index) if after.last_index == index - 1 else None
-            if held not in (None, request.prev_log_term):
-                entries = (Entry(request.prev_log_term, ""), *request.entries)
-                earlier = before.term_at(index - 1) or 0
-                return Receive(
-                    replace(
-                        request, prev_log_index=index - 1, prev_log_term=earlier, entries=entries
-                    )
-                )
-        case _:
-            pass
-    return event
+    index = request.prev_log_index
+    held = before.term_at(index) if after.last_index == index - 1 else None
+    if held in (None, request.prev_log_term):
+        return None
+    entries = (Entry(request.prev_log_term, ""), *request.entries)
+    earlier = before.term_at(index - 1) or 0
+    return Receive(
+        replace(request, prev_log_index=index - 1, prev_log_term=earlier, entries=entries)
+    )
 
 
 def additions(before: Log, after: Log) -> Iterator[Index]:

@@ -6,7 +6,7 @@ observed of every implementation, and of the monitor's evidence.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 
 from model_check.oracle.guided.situations import end_of, unmatched
 from raft_ref import (
@@ -98,24 +98,24 @@ def of_event(
 
 
 def _of_message(message: Message, state: NodeState, evidence: Evidence) -> Hashable:
-    log = state.log
-    match message:
-        case AppendEntries(prev_log_index=first, leader_commit=claimed):
-            end = first + len(message.entries)
-            is_tail_older = (log.term_at(end + 1) or message.term) < message.term
-            commits = claimed > state.commit_index, claimed > end
-            return "entries", commits, is_tail_older, first == 0, end > first + 1
-        case AppendEntriesReply(round=number, hint=hint):
-            reads = evidence.reads
-            is_open = reads and (reads.confirmed < number <= reads.sent, bool(reads.pending))
-            hints = hint and (hint.term is None, hint.index > state.commit_index + 1)
-            return "reply", number and is_open, hints
-        case InstallSnapshot(last_included_index=index):
-            return "snapshot", end_of(index, log), message.members == log.members_at(index)
-        case RequestVote(by_transfer=is_transfer):
-            return "transfer", is_transfer
-        case _:
-            return None
+    log, committed = state.persistent.log, state.commit_index
+    if isinstance(message, AppendEntries):
+        first, claimed = message.prev_log_index, message.leader_commit
+        end = first + len(message.entries)
+        is_tail_older = (log.term_at(end + 1) or message.term) < message.term
+        commits = claimed > committed, claimed > end
+        return "entries", commits, is_tail_older, first == 0, end > first + 1
+    if isinstance(message, AppendEntriesReply):
+        reads, number, hint = evidence.reads, message.round, message.hint
+        is_open = reads and (reads.confirmed < number <= reads.sent, bool(reads.pending))
+        hints = hint and (hint.term is None, hint.index > committed + 1)
+        return "reply", number and is_open, hints
+    if isinstance(message, RequestVote):
+        return "transfer", message.by_transfer
+    if isinstance(message, InstallSnapshot):
+        index = message.last_included_index
+        return "snapshot", end_of(index, log), message.members == log.members_at(index)
+    return None
 
 
 def of_followers(node: NodeId, states: Sequence[NodeState], evidence: Evidence) -> list[Hashable]:
@@ -124,16 +124,17 @@ def of_followers(node: NodeId, states: Sequence[NodeState], evidence: Evidence) 
     leader, acknowledged = states[node - 1], dict(evidence.match_index.pairs)
     log, committed = leader.log, leader.commit_index
     term = log.term_at(committed) or 0
-    found: Iterable[Hashable] = (
-        (
-            "follower",
-            unmatched(committed, term, each.log),
-            each.log.last_index > committed,
-            (each.commit_index < committed) + (each.commit_index < log.snapshot_index),
-            acknowledged.get(other, 0) < committed,
-            each.current_term > leader.current_term,
-        )
-        for other, each in enumerate(states, start=1)
-        if other != node
-    )
-    return [*dict.fromkeys(found)]
+    found: dict[Hashable, None] = {}
+    for other, each in enumerate(states, start=1):
+        if other != node:
+            stored = each.persistent
+            detail = (
+                "follower",
+                unmatched(committed, term, stored.log),
+                stored.log.last_index > committed,
+                (each.commit_index < committed) + (each.commit_index < log.snapshot_index),
+                acknowledged.get(other, 0) < committed,
+                stored.current_term > leader.persistent.current_term,
+            )
+            found[detail] = None
+    return [*found]

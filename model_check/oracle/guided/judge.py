@@ -2,64 +2,86 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Sequence
 from copy import copy
-from typing import Any, cast
+from functools import lru_cache
+from typing import Any, NamedTuple, cast
 
 from model_check.oracle.guided.servers import Checks
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.properties import RaftStep
-from spec.property_forms import HistoryProperty, PairProperty, StepProperty
+from spec.properties.changes import Changes, changes_in, is_affected
+from spec.property_forms import HistoryProperty, PairProperty, Property, StepProperty
 
 
 class Judge:
     """The monitors of one run. Unlike `model_check.kernel.monitor.PropertyMonitor`, it evaluates a
-    property again only if the step has changed what the property reads."""
+    property only if the step has changed something that the property observes."""
 
     def __init__(self, checks: Checks, initial: tuple[NodeState, ...]) -> None:
-        self._of_steps: list[StepProperty[Any, Any, Any]] = []
-        self._of_pairs: list[PairProperty[Any, Hashable]] = []
-        self._of_histories: list[HistoryProperty[Any, Any, Any, Hashable, Hashable]] = []
-        for item in checks.properties:
-            if isinstance(item, StepProperty):
-                self._of_steps.append(item)
-            elif isinstance(item, PairProperty):
-                self._of_pairs.append(item)
-            else:
-                assert isinstance(item, HistoryProperty), "Raft has no global property"
-                self._of_histories.append(item)
-        self._memories = [item.initial() for item in self._of_histories]
+        self._properties = checks.properties
+        self._memories = {
+            each: each.initial() for each in checks.properties if isinstance(each, HistoryProperty)
+        }
         self.rules = RunMonitor(initial, checks.checker)
 
     def copy(self) -> Judge:
         """A judge that knows the same, for another continuation of the run."""
         other = copy(self)
-        other._memories, other.rules = [*self._memories], self.rules.copy()
+        other._memories, other.rules = {**self._memories}, self.rules.copy()
         return other
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """The name of a property or rule that the next step violates; ``states`` are those of all
         servers after it."""
-        visible = cast(RaftStep, from_durable_state(step))
-        for name in self._properties(visible, states):
+        changes = changes_in(cast("RaftStep", step))
+        if changes and (name := self._violated_property(step, changes, states)):
             return name
-        return next((rule.id for rule, _ in self.rules.observe(step)), None)
+        broken = self.rules.observe(step)
+        return broken[0][0].id if broken else None
 
-    def _properties(self, step: RaftStep, states: Sequence[NodeState]) -> Iterator[str]:
-        for place, item in enumerate(self._of_histories):
-            if (fact := item.fact(step)) is not None:
-                known = self._memories[place]
-                memory = self._memories[place] = item.remember(known, fact)
-                if memory != known and item.violation(memory):
-                    yield item.name
-        yield from (item.name for item in self._of_steps if item.violation(step))
-        for pair in self._of_pairs:
+    def _violated_property(
+        self, taken: MonitoredStep, changes: Changes, states: Sequence[NodeState]
+    ) -> str | None:
+        step = cast("RaftStep", from_durable_state(taken))
+        of_histories, of_steps, of_pairs = _affected(self._properties, changes)
+        for history in of_histories:
+            if (fact := history.fact(step)) is not None:
+                known = self._memories[history]
+                memory = self._memories[history] = history.remember(known, fact)
+                if memory != known and history.violation(memory):
+                    return history.name
+        for item in of_steps:
+            if item.violation(step):
+                return item.name
+        for pair in of_pairs:
             view = pair.view(step.after)
             if view != pair.view(step.before) and any(
                 pair.violation(step.node, view, other, pair.view(state))
                 for other, state in enumerate(states, start=1)
                 if other != step.node
             ):
-                yield pair.name
+                return pair.name
+        return None
+
+
+class _ByForm(NamedTuple):
+    of_histories: list[HistoryProperty[Any, Any, Any, Hashable, Hashable]]
+    of_steps: list[StepProperty[Any, Any, Any]]
+    of_pairs: list[PairProperty[Any, Hashable]]
+
+
+@lru_cache(maxsize=1 << 12)
+def _affected(properties: tuple[Property, ...], changes: Changes) -> _ByForm:
+    found = _ByForm([], [], [])
+    for item in (each for each in properties if is_affected(each, changes)):
+        if isinstance(item, StepProperty):
+            found.of_steps.append(item)
+        elif isinstance(item, PairProperty):
+            found.of_pairs.append(item)
+        else:
+            assert isinstance(item, HistoryProperty), "Raft has no global property"
+            found.of_histories.append(item)
+    return found

@@ -3,9 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
+from itertools import count
 
 from model_check.oracle.guided.situations import Detailed
+
+_NUMBERS = defaultdict[Hashable, int](count().__next__)
+
+
+def numbered(details: Iterable[Hashable]) -> tuple[int, ...]:
+    """A number for each detail. That is worth it for those which are looked up many times."""
+    return tuple(map(_NUMBERS.__getitem__, details))
 
 
 class Rarity:

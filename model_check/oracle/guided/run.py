@@ -12,6 +12,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.configurations import is_requestable
 from model_check.oracle.guided import details
 from model_check.oracle.guided.judge import Judge
+from model_check.oracle.guided.rarity import numbered
 from model_check.oracle.guided.servers import M, Servers, Stepped
 from model_check.oracle.guided.situations import Detailed, Stance, situation_of, stance_of
 from raft_ref import (
@@ -94,6 +95,8 @@ class Run(Generic[M]):
         """The log with which each server has last stepped down as leader."""
         self._details: dict[NodeId, tuple[Members | None, tuple[Hashable, ...]]] = {}
         """The members in the log of a server, and its details, once they have been needed."""
+        self._of_followers: dict[NodeId, tuple[Hashable, ...]] = {}
+        """Likewise for a leader, the details of its followers; they last until the next step."""
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
 
     @property
@@ -108,6 +111,7 @@ class Run(Generic[M]):
         other.pending, other.delayed = [*self.pending], [*self.delayed]
         other.delivered, other.judge = [*self.delivered], self.judge.copy()
         other._led_with, other._details = {**self._led_with}, {**self._details}
+        other._of_followers = {}
         return other
 
     def resume(self) -> Run[M]:
@@ -167,20 +171,24 @@ class Run(Generic[M]):
 
     def situation(self, move: RunMove[M]) -> Detailed:
         """The situation of the step that ``move`` would cause."""
-        event = move.event if move.sending is None else move.sending.arrival
+        node, event, sending, _ = move
+        if sending is not None:
+            return self.situation_at(node, sending.arrival)
         assert event is not None
-        situation, own = self.situation_at(move.node, event)
-        if move.sending is None and situation.role == "leader":
-            evidence = self.judge.rules.evidence(move.node)
-            return situation, (*own, *details.of_followers(move.node, self.states, evidence))
-        return situation, own
+        situation, own = self.situation_at(node, event)
+        if situation.role != "leader":
+            return situation, own
+        if node not in self._of_followers:
+            found = details.of_followers(node, self.states, self.judge.rules.evidence(node))
+            self._of_followers[node] = numbered(found)
+        return situation, own + self._of_followers[node]
 
     def situation_at(self, node: NodeId, event: ObservedEvent) -> Detailed:
         """The situation of ``event`` at a server."""
         state, evidence = self.states[node - 1], self.judge.rules.evidence(node)
         if node not in self._details:
             own = details.of_server(node, state, evidence, self._led_with.get(node))
-            self._details[node] = details.members_in(state.log), tuple(own)
+            self._details[node] = details.members_in(state.log), numbered(own)
         members, of_server = self._details[node]
         of_event = details.of_event(state, evidence, members, event)
         return situation_of(self.stances[node - 1], state, event), of_server + of_event
@@ -207,10 +215,11 @@ class Run(Generic[M]):
             if self.network == "fifo" and isinstance(event, Restart):
                 self.pending = [each for each in self.pending if node not in each.link]
             return self._record(self.servers.occur(node, state, event))
-        for undelivered in (self.pending, self.delayed):
-            if sending in undelivered:
-                undelivered.remove(sending)
-                self.delivered += [sending] * (self.network == "replayable")
+        undelivered = self.pending if sending in self.pending else self.delayed
+        if sending in undelivered:
+            undelivered.remove(sending)
+            if self.network == "replayable":
+                self.delivered.append(sending)
         return None if is_loss else self._record(self.servers.deliver(state, sending.message))
 
     def _record(self, stepped: Stepped[M]) -> MonitoredStep | None:
@@ -218,6 +227,7 @@ class Run(Generic[M]):
         if stepped.has_failed:
             self.violated = TOTALITY
             return None
+        self._of_followers.clear()
         if step.after is not step.before:
             self.states[step.node - 1] = step.after
             self.stances[step.node - 1] = self._stance(step.node)

@@ -128,9 +128,9 @@ class GuidedSearch(Generic[M]):
                 environment.notice(step, count)
                 if self._is_discovery(step, situation, count, last):
                     discovery = situation
-                for each in [item for item in milestones if item.reached_by(cast(RaftStep, step))]:
-                    reach.milestones[each.name] = len(run.moves)
-                    milestones.remove(each)
+                for each in milestones:
+                    if each.name not in reach.milestones and each.reached_by(cast(RaftStep, step)):
+                        reach.milestones[each.name] = len(run.moves)
             idle = idle + 1 if len(run.moves) == taken else 0
             if idle == MOST_IDLE:
                 reach.skipped += until - reach.steps
@@ -147,8 +147,11 @@ class GuidedSearch(Generic[M]):
         self.reach.situations[situation] += 1
         self._rarity.add(key)
         has_changed = step.after is not step.before and step.after != step.before
-        if has_changed or any(not isinstance(each, _NO_EFFECT) for each in step.outputs):
-            self.reach.effective.add(type(step.event))
+        kind, effective = type(step.event), self.reach.effective
+        if kind not in effective and (
+            has_changed or any(not isinstance(each, _NO_EFFECT) for each in step.outputs)
+        ):
+            effective.add(kind)
         if not has_changed:
             return False
         pair = last.get(step.node), situation[:4]

@@ -7,6 +7,7 @@ is taken, and means the same for every implementation.
 from __future__ import annotations
 
 from collections.abc import Hashable
+from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
 from raft_ref import (
@@ -85,42 +86,42 @@ def stance_of(state: NodeState, *, has_reads: bool) -> Stance:
 
 def situation_of(stance: Stance, state: NodeState, event: ObservedEvent) -> Situation:
     """The situation of ``event`` at a server in ``state``."""
-    name, term, index = type(event).__name__, "", ""
+    term = entry = ""
     if isinstance(event, Receive):
-        name, index = _of_message(event.message, state)
-        own = state.current_term
-        term = "same" if event.message.term == own else "later"
-        term = "earlier" if event.message.term < own else term
-    elif isinstance(event, UnknownMessage):
-        name = event.kind
-    elif isinstance(event, Compact):
-        index = (
-            "uncommitted" if event.index > state.commit_index else end_of(event.index, state.log)
-        )
-    elif isinstance(event, ChangeRequest) and not isinstance(state.role, Follower | Candidate):
-        index = _of_change(state.log.members_at(state.log.last_index), event.members)
-    return Situation(stance.role, name, term, index, stance.pending)
+        message, own = event.message, state.persistent.current_term
+        name, entry = _of_message(message, state)
+        term = "same" if message.term == own else "later" if message.term > own else "earlier"
+    else:
+        name = event.kind if isinstance(event, UnknownMessage) else type(event).__name__
+        if isinstance(event, Compact):
+            is_committed = event.index <= state.commit_index
+            entry = end_of(event.index, state.log) if is_committed else "uncommitted"
+        elif isinstance(event, ChangeRequest) and not isinstance(state.role, (Follower, Candidate)):
+            entry = _of_change(state.log.members_at(state.log.last_index), event.members)
+    return _situation(stance.role, name, term, entry, stance.pending)
+
+
+_situation = lru_cache(maxsize=1 << 14)(Situation)
 
 
 def _of_message(message: Message, state: NodeState) -> tuple[str, str]:
-    name, log = type(message).__name__, state.log
-    match message:
-        case AppendEntries():
-            return name if message.entries else "heartbeat", _of_entries(message, log)
-        case AppendEntriesReply(success=False):
+    name, log = type(message).__name__, state.persistent.log
+    if isinstance(message, AppendEntries):
+        return name if message.entries else "heartbeat", _of_entries(message, log)
+    if isinstance(message, AppendEntriesReply):
+        if not message.success:
             return "rejection", ""
-        case AppendEntriesReply(match_index=index):
-            return "acknowledgement", _of_acknowledged(index, state)
-        case RequestVote() | PreVote():
-            return name, _of_candidate(message.last_log_term, message.last_log_index, log)
-        case RequestVoteReply() | PreVoteReply():
-            return name, "granted" if message.vote_granted else "refused"
-        case InstallSnapshot(last_included_index=index):
-            why = unmatched(index, message.last_included_term, log)
-            is_known = log.snapshot_index <= index <= state.commit_index
-            return name, "committed" if is_known else why or end_of(index, log)
-        case _:
-            return name, ""
+        return "acknowledgement", _of_acknowledged(message.match_index, state)
+    if isinstance(message, (RequestVote, PreVote)):
+        return name, _of_candidate(message.last_log_term, message.last_log_index, log)
+    if isinstance(message, (RequestVoteReply, PreVoteReply)):
+        return name, "granted" if message.vote_granted else "refused"
+    if isinstance(message, InstallSnapshot):
+        index = message.last_included_index
+        if log.snapshot_index <= index <= state.commit_index:
+            return name, "committed"
+        return name, unmatched(index, message.last_included_term, log) or end_of(index, log)
+    return name, ""
 
 
 def unmatched(index: Index, term: Term, log: Log) -> str:
@@ -134,15 +135,15 @@ def unmatched(index: Index, term: Term, log: Log) -> str:
 
 def end_of(index: Index, log: Log) -> str:
     """How ``index`` relates to the end of ``log``."""
-    if index == log.last_index:
+    if index == (last := log.last_index):
         return "end of the log"
-    return "within the log" if index < log.last_index else "extends the log"
+    return "within the log" if index < last else "extends the log"
 
 
 def _of_entries(request: AppendEntries, log: Log) -> str:
     if why := unmatched(request.prev_log_index, request.prev_log_term, log):
         return why
-    if first_conflict(log, request) is not None:
+    if request.entries and first_conflict(log, request) is not None:
         return "conflict"
     return end_of(request.prev_log_index + len(request.entries), log)
 
@@ -160,11 +161,12 @@ def _of_acknowledged(index: Index, state: NodeState) -> str:
 
 
 def _of_candidate(term: Term, index: Index, log: Log) -> str:
-    if (term, index) == (log.last_term, log.last_index):
+    last_term, last_index = log.last_term, log.last_index
+    if (term, index) == (last_term, last_index):
         return "equal log"
-    if (term, index) > (log.last_term, log.last_index):
-        return "newer log" if index >= log.last_index else "newer but shorter log"
-    return "older log" if index <= log.last_index else "older but longer log"
+    if (term, index) > (last_term, last_index):
+        return "newer log" if index >= last_index else "newer but shorter log"
+    return "older log" if index <= last_index else "older but longer log"
 
 
 def _of_change(old: Members | None, new: Members) -> str:

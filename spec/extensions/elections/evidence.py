@@ -6,57 +6,49 @@ value of one field of `spec.observation.evidence.Evidence`, and returns its valu
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from raft_ref.events import (
     ContactLost,
     ElectionTimeout,
-    Output,
     QuorumCheck,
-    Receive,
     Restart,
-    Send,
     TransferRequest,
     TransferTimeout,
 )
-from raft_ref.messages import AppendEntries, PreVoteReply, TimeoutNow
+from raft_ref.messages import AppendEntries, Message, PreVoteReply, TimeoutNow
 from raft_ref.types import Follower, Leader, NodeId, NodeState
 from spec.observation.events import ObservedEvent, UnknownMessage
 
 
-@dataclass(frozen=True, slots=True)
-class ElectionStep:
+class ElectionStep(NamedTuple):
     """The part of a step on which this evidence depends."""
 
-    peers: frozenset[NodeId]
     event: ObservedEvent
+    received: Message | None
     after: NodeState
-    outputs: tuple[Output, ...]
+    sent: Sequence[Message]
+    checked: Sequence[NodeId]
+    """The peers, if the event is a quorum check."""
 
 
 def pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
     """A timeout begins a new attempt. A grant counts unless it is stale: etcd and canonical raft
     also count a late one for the term that the server has entered since."""
-    match step.event:
-        case ElectionTimeout() | Restart():
-            return frozenset()
-        case Receive(PreVoteReply(vote_granted=True, term=term, source=source)):
-            return value | {source} if term >= step.after.current_term else value
-        case _:
-            return value
+    reply = step.received
+    if isinstance(reply, PreVoteReply) and reply.vote_granted:
+        return value | {reply.source} if reply.term >= step.after.current_term else value
+    return frozenset() if isinstance(step.event, (ElectionTimeout, Restart)) else value
 
 
 def in_contact(value: bool, step: ElectionStep) -> bool:
     """A request of the current leader begins the contact; a timeout or a restart ends it."""
     if not isinstance(step.after.role, Follower):
         return False
-    match step.event:
-        case ContactLost() | ElectionTimeout() | Restart():
-            return False
-        case Receive(AppendEntries(term=term)):
-            return value or term == step.after.current_term
-        case _:
-            return value
+    if isinstance(step.received, AppendEntries):
+        return value or step.received.term == step.after.current_term
+    return value and not isinstance(step.event, (ContactLost, ElectionTimeout, Restart))
 
 
 def silent_peers(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
@@ -64,31 +56,27 @@ def silent_peers(value: frozenset[NodeId], step: ElectionStep) -> frozenset[Node
     check none is: the votes of the election may count as answers."""
     if not isinstance(step.after.role, Leader):
         return frozenset()
-    match step.event:
-        case QuorumCheck():
-            return step.peers
-        case Receive(message) if message.term == step.after.current_term:
-            return value - {message.source}
-        case UnknownMessage(source):
-            return frozenset() if source is None else value - {source}
-        case _:
-            return value
+    if step.received is not None:
+        is_current = step.received.term == step.after.current_term
+        return value - {step.received.source} if is_current else value
+    if isinstance(step.event, UnknownMessage):
+        return frozenset() if step.event.source is None else value - {step.event.source}
+    return frozenset(step.checked) if isinstance(step.event, QuorumCheck) else value
 
 
 def transfer_abandoned(value: bool, step: ElectionStep) -> bool:
     """From a leader's transfer timeout to the next request, which another server may forward."""
-    is_request = isinstance(step.event, TransferRequest | UnknownMessage)
-    if is_request or not isinstance(step.after.role, Leader):
+    if not isinstance(step.after.role, Leader):
         return False
-    return value or isinstance(step.event, TransferTimeout)
+    is_request = isinstance(step.event, (TransferRequest, UnknownMessage))
+    return not is_request and (value or isinstance(step.event, TransferTimeout))
 
 
 def sent_timeout_now(value: bool, step: ElectionStep) -> bool:
     """From a leader's TimeoutNow until any timer that may end the transfer, or another request."""
     if not isinstance(step.after.role, Leader):
         return False
-    sent = (each.message for each in step.outputs if isinstance(each, Send))
-    if any(isinstance(message, TimeoutNow) for message in sent):
+    if any(isinstance(message, TimeoutNow) for message in step.sent):
         return True
-    ends = TransferTimeout | QuorumCheck | ElectionTimeout | TransferRequest
+    ends = TransferTimeout, QuorumCheck, ElectionTimeout, TransferRequest
     return value and not isinstance(step.event, ends)

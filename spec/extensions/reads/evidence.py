@@ -6,7 +6,9 @@ So the monitor notes for each pending read what has happened since it began.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
@@ -19,7 +21,6 @@ from raft_ref.events import (
     ReadRequest,
     Receive,
     Restart,
-    Send,
 )
 from raft_ref.messages import (
     AppendEntries,
@@ -37,8 +38,7 @@ ALL_ROUNDS: Round = 2**53
 """Above every round that a message can name."""
 
 
-@dataclass(frozen=True, slots=True)
-class ReadStep:
+class ReadStep(NamedTuple):
     """The part of a step on which this evidence depends."""
 
     id: NodeId
@@ -48,11 +48,7 @@ class ReadStep:
     event: ObservedEvent
     after: NodeState
     outputs: tuple[Output, ...]
-
-    @property
-    def sent(self) -> list[Message]:
-        """The messages that the step sends."""
-        return [each.message for each in self.outputs if isinstance(each, Send)]
+    sent: Sequence[Message]
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +94,13 @@ class LeaseEvidence:
             expired = ALL_ROUNDS
         transfers = any(isinstance(each, TimeoutNow) for each in step.sent)
         promised = self._promised_after(step)
-        return LeaseEvidence(expired, self.has_transferred or transfers, is_transferee, promised)
+        return changed(
+            self,
+            expired=expired,
+            has_transferred=self.has_transferred or transfers,
+            is_transferee=is_transferee,
+            promised_term=promised,
+        )
 
     def is_released_by(self, message: Message) -> bool:
         """Whether a message ends the promise, because it shows a transfer or a later leader."""
@@ -177,16 +179,21 @@ class ReadEvidence:
         if step.before.current_term == step.after.current_term:  # it may be first seen as leader
             evidence = evidence._as_leader(step.before)
         evidence = evidence._with_event(step)._as_leader(step.after)
-        if step.members.halves != step.members_before.halves:
+        members, earlier = step.members, step.members_before
+        if members is not earlier and members.halves != earlier.halves:
             evidence = evidence._with_new_voters(step, lease)
-        rounds = [each.round for each in step.sent if isinstance(each, AppendEntries)]
+        for message in step.sent:
+            if isinstance(message, AppendEntries) and message.round > evidence.sent:
+                evidence = changed(evidence, sent=message.round)
+        if not evidence.pending:
+            return evidence
         ended = {each.id for each in step.outputs if isinstance(each, ReadReady | ReadLost)}
         pending = (
             evidence._advanced(each, step, lease)
             for each in evidence.pending
             if each.id not in ended
         )
-        return changed(evidence, sent=max([self.sent, *rounds]), pending=tuple(pending))
+        return changed(evidence, pending=tuple(pending))
 
     def _as_leader(self, state: NodeState) -> ReadEvidence:
         if not isinstance(state.role, Leader):
@@ -194,24 +201,29 @@ class ReadEvidence:
         inherited = self.inherited_index
         if inherited is None:
             inherited = state.log.last_index_of(state.current_term - 1)
+        elif state.commit_index <= self.commit_index:
+            return self
         committed = max(self.commit_index, state.commit_index)
         return changed(self, commit_index=committed, inherited_index=inherited)
 
     def _with_event(self, step: ReadStep) -> ReadEvidence:
-        term = step.after.current_term
-        match step.event:
-            case ReadRequest(new) if all(each.id != new for each in self.pending):
-                read = PendingRead(new, self.sent, self.commit_index)
-                return replace(self, pending=(*self.pending, read))
-            case Restart():
-                return replace(self, pending=())
-            case Receive(AppendEntries() as request) if request.term == term:
-                return changed(self, received=max(self.received, request.round))
-            case Receive(AppendEntriesReply() as reply) if reply.term == term and reply.round:
-                answered = self.answered.raised(reply.source, reply.round)
-                return replace(self, answered=answered)._counted(step.id, step.members_before)
-            case _:
-                return self
+        event = step.event
+        if isinstance(event, Receive):
+            return self._with_message(event.message, step)
+        if isinstance(event, ReadRequest) and all(each.id != event.id for each in self.pending):
+            read = PendingRead(event.id, self.sent, self.commit_index)
+            return changed(self, pending=(*self.pending, read))
+        return changed(self, pending=()) if isinstance(event, Restart) else self
+
+    def _with_message(self, message: Message, step: ReadStep) -> ReadEvidence:
+        if not isinstance(message, (AppendEntries, AppendEntriesReply)):
+            return self
+        if not message.round or message.term != step.after.current_term:
+            return self
+        if isinstance(message, AppendEntries):
+            return changed(self, received=max(self.received, message.round))
+        answered = self.answered.raised(message.source, message.round)
+        return changed(self, answered=answered)._counted(step.id, step.members_before)
 
     def _with_new_voters(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
         aged = replace(self, confirmed_at_change=self.confirmed, revoked=self.confirmed_at_change)
@@ -221,7 +233,7 @@ class ReadEvidence:
         last = max([self.sent, *self.answered.values()])
         confirmed = max(self.confirmed, members.reached_by_quorum({**self.answered, own: last}))
         later = tuple(pair for pair in self.answered.pairs if pair[1] > confirmed)
-        return replace(self, answered=IndexMap(later), confirmed=confirmed)
+        return changed(self, answered=IndexMap(later), confirmed=confirmed)
 
     def _holds(self, lease: LeaseEvidence) -> bool:
         return self.confirmed > max(lease.expired, self.revoked) and not lease.has_transferred
