@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
@@ -113,8 +113,11 @@ class ForeignSubject(Subject[Finding]):
         if self.failure is not None and rung.is_exploration:
             return RungResult.skipped(rung, "the adapter has failed")
         try:
+            if rung.steps and self.tested.failure is None:
+                with suppress(AdapterFailed):  # its fingerprints may omit something
+                    return self._guided(rung, ignored, deadline, shortcuts=True)
             if rung.steps:
-                return self._guided(rung, ignored, deadline)
+                return self._guided(rung, ignored, deadline, shortcuts=False)
             setup = self._setup_for(rung.bounds if rung.plan else self._adapted(rung), ignored)
             if not self._starts(setup):
                 why = f"the adapter does not start with {setup.adapter.servers} servers"
@@ -143,7 +146,7 @@ class ForeignSubject(Subject[Finding]):
         return True
 
     def _guided(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, shortcuts: bool
     ) -> RungResult[Finding]:
         """With the servers of the self-test, if the adapter cannot have those of ``rung``."""
         voters = rung.bounds.voters if self.features & MEMBERSHIP else None
@@ -152,10 +155,10 @@ class ForeignSubject(Subject[Finding]):
         if self._has_disk and len(setup.adapter.initial_voters) == 1:
             setup = usual  # one voter alone may commit in memory
         try:
-            servers = AdapterServers(setup)
+            servers = AdapterServers(setup, shortcuts=shortcuts)
         except AdapterFailed:
             remark = f"{usual.adapter.servers} servers, since the adapter does not start otherwise"
-            servers = AdapterServers(setup := usual)
+            servers = AdapterServers(setup := usual, shortcuts=shortcuts)
 
         def fault_of(run: Run[ForeignMessage]) -> RungFault[Finding]:
             return _fault(confirmed(setup, run))

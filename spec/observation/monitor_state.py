@@ -197,8 +197,21 @@ def updated_evidence(
         event = Receive(as_append_entries(event.message))
     message = event.message if isinstance(event, Receive) else None
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
-    evidence = _with_expiring(evidence, elections.ElectionStep(event, message, after, sent, asked))
+    removes = evidence.sent_timeout_now is not None and _removes_voter(before, after, evidence)
+    election_step = elections.ElectionStep(event, message, after, sent, asked, removes)
+    evidence = _with_expiring(evidence, election_step)
     return _with_event(evidence, event, after, is_same_term=is_same_term)
+
+
+def _removes_voter(before: MonitorState, after: NodeState, evidence: Evidence) -> bool:
+    """Whether a configuration is settled in a leader's step, in which a voter has no vote."""
+    if not isinstance(after.role, Leader):
+        return False
+    first, last = before.settled_index, _settled_index(after, evidence)
+    if first == last:
+        return False
+    old, new = before.members_at(first), after.log.members_at(last) or before.default_members
+    return not all(map(new.is_voter, old.voters | old.outgoing))
 
 
 def _sent_and_applied(outputs: tuple[Output, ...]) -> tuple[list[Message], tuple[Index, ...]]:
@@ -218,6 +231,8 @@ def _with_event(
     """No other event than the arrival of a message changes the variables of messages."""
     if isinstance(event, Receive):
         return _with_message(evidence, _taken_part(event.message, after.log), after)
+    if not isinstance(event, ObservedEvent):
+        raise TypeError(f"{type(event).__name__} is no kind of event")
     if isinstance(event, UnknownMessage) and (
         is_same_term or not isinstance(after.role, Candidate)
     ):

@@ -12,7 +12,7 @@ import pytest
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
-from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
 from model_check.oracle.guided.core import MEMBERSHIP, CoreServers, Swarm, bounds_with
@@ -23,6 +23,7 @@ from model_check.oracle.guided.requests import random_event
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.search import MOST_IDLE, GuidedSearch
 from model_check.oracle.guided.servers import Servers
+from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.guided.situations import Situation, situation_of, stance_of
 from model_check.oracle.setup import ForeignSetup
@@ -378,3 +379,30 @@ def test_servers_that_do_not_repeat_a_run_are_the_adapters_fault(toy):
         run.moves.append(run.moves[0])
         with pytest.raises(AdapterFailed, match="same events, server 2 is in another state"):
             run.resume()
+
+
+def test_shortcuts_give_the_same_runs_with_fewer_requests(toy, monkeypatch):
+    def searched(shortcuts):
+        requests.clear()
+        with closing(AdapterServers(toy(), shortcuts=shortcuts)) as servers:
+            search = GuidedSearch(servers, "0")
+            assert search.violating_run(500) is None
+        return search.reach, sum(requests)
+
+    def counting(cluster, servers, events):
+        requests.append(len(events))
+        return repeat(cluster, servers, events)
+
+    requests, repeat = [], Cluster.repeat
+    monkeypatch.setattr(Cluster, "repeat", counting)
+    (exact, many), (abridged, few) = searched(False), searched(True)
+    assert exact == abridged
+    assert 0 < few < 0.7 * many
+
+
+def test_a_shortcut_is_the_shortest_way_that_was_seen():
+    shortcuts = Shortcuts(["a", "a"])
+    for before, event, after in ("a1b", "b2b", "b3c", "c4a", "c5d", "a6d", "d7e"):
+        shortcuts.add(2, before, event, after)
+    assert ["".join(shortcuts.to(2, each)) for each in "abcde"] == ["", "1", "13", "6", "67"]
+    assert shortcuts.to(1, "a") == []

@@ -13,11 +13,14 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.vacuity import unexercised
 from raft_ref import (
+    Apply,
     ClientRequest,
     ContactLost,
     ElectionTimeout,
+    Entry,
     Event,
     HeartbeatTimeout,
+    Members,
     Message,
     NodeState,
     NotLeader,
@@ -184,6 +187,26 @@ LEGAL: dict[str, History] = {
         [NotLeader(None)],
     ),
 }
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+@pytest.mark.parametrize(
+    ("voters", "broken"), [({1, 3}, []), ({1, 2, 3}, ["TRANSFER-TARGET"])], ids=["removed", "kept"]
+)
+def test_a_leader_may_abandon_a_transfer_once_a_voter_is_removed(voters, broken, is_late):
+    change = Entry(1, None, Members(frozenset(voters)))
+    changing = server(vote=1, role=LEADER, log=(change,))
+    settled = replace(changing, commit_index=1)
+    applied = Apply(1, change)
+    if is_late:
+        handing = success(1), TransferRequest(2), [ORDER], success(1, source=3), settled, [applied]
+    else:
+        handing = TransferRequest(2), success(1), settled, [ORDER, applied]
+    history = (changing, *handing, ClientRequest("b"), settled.with_log(settled.log.append(A)))
+    on_apply = replace(ALL, membership="single", effective="apply").checker
+    others = frozenset(each.id for each in on_apply.rules) - {"TRANSFER-TARGET"}
+    found = violations(history, replace(on_apply, ignored=others))
+    assert [each.rule.id for each in found] == broken
 
 
 def test_every_rule_has_a_breach_here() -> None:

@@ -21,6 +21,7 @@ from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
+from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.play.player import Played, Player
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
@@ -65,17 +66,22 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
 class AdapterServers(Servers[ForeignMessage]):
     """The servers of one adapter process, whose features are fixed. Call `close` at the end.
 
+    With ``shortcuts``, runs are restored by `Shortcuts`. A failure may then be due to fingerprints
+    that omit something, so try again without.
+
     Raises:
         AdapterFailed: here or later, if the adapter is at fault.
     """
 
-    def __init__(self, setup: ForeignSetup) -> None:
+    def __init__(self, setup: ForeignSetup, *, shortcuts: bool = False) -> None:
         self._adapter = setup.adapter
         self._cluster = self._adapter.start()
         self._reader = reader = StepReader.of(self._adapter, self._cluster)
         self._is_damaged = False
         """Whether a server has failed, and so may have damaged the process."""
         self.setup, self.initial = setup.space, reader.initial
+        fingerprints = [each.fingerprint for each in reader.initial]
+        self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
         self.checks = Checks(
             checker=setup.checker(reader.hidden),
             properties=judgeable(setup.space.chosen_properties, reader.hidden)[0],
@@ -96,7 +102,14 @@ class AdapterServers(Servers[ForeignMessage]):
         if self._is_damaged:
             self._cluster.close()
             self._cluster, self._is_damaged = self._adapter.start(), False
-        events = [each for each in map(local_event, actions) if each is not None]
+        if self._shortcuts is None:
+            events = [each for each in map(local_event, actions) if each is not None]
+        else:
+            events = [
+                (node, each)
+                for node, state in enumerate(cast("Sequence[ObservedState]", states), start=1)
+                for each in self._shortcuts.to(node, state.fingerprint)
+            ]
         try:
             last = self._cluster.repeat(len(states), events)
         except StepFailed as failed:
@@ -104,8 +117,8 @@ class AdapterServers(Servers[ForeignMessage]):
         for node, reply in last.items():
             expected = cast(ObservedState, states[node - 1])
             found = self._reader.read_from(self._cluster, node, reply).state
-            # Nothing is learnt here, so fingerprints need not be exact.
-            found = replace(found, fingerprint=expected.fingerprint)
+            if self._shortcuts is None:  # nothing else here depends on fingerprints
+                found = replace(found, fingerprint=expected.fingerprint)
             if found != expected:
                 raise self._cluster.failed(
                     f"the servers are not deterministic: after a reset and the same events, server "
@@ -131,6 +144,8 @@ class AdapterServers(Servers[ForeignMessage]):
             self._is_damaged = True
             return Stepped(Step(node, state, observed_event(event), state, ()), (), has_failed=True)
         learnt = self._reader.read_from(self._cluster, node, reply)
+        if self._shortcuts is not None:
+            self._shortcuts.add(node, state.fingerprint, event, learnt.state.fingerprint)
         outcome = outcome_of(state, event, learnt, len(self.initial))
         step = Step(node, state, event, outcome.state, outcome.outputs)
         return Stepped(in_core_terms(step), outcome.messages)

@@ -31,6 +31,8 @@ class ElectionStep(NamedTuple):
     sent: Sequence[Message]
     checked: Sequence[NodeId]
     """The peers, if the event is a quorum check."""
+    removes_voter: bool
+    """Whether a leader commits, and puts into effect, a change that takes a server's vote."""
 
 
 def pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
@@ -73,8 +75,9 @@ def transfer_abandoned(value: bool, step: ElectionStep) -> bool:
 
 
 def sent_timeout_now(value: bool, step: ElectionStep) -> bool:
-    """From a leader's TimeoutNow until any timer that may end the transfer, or another request."""
-    if not isinstance(step.after.role, Leader):
+    """From a leader's TimeoutNow until any timer that may end the transfer, another request, or a
+    change that may have taken the target's vote: etcd then abandons the transfer."""
+    if not isinstance(step.after.role, Leader) or step.removes_voter:
         return False
     if any(isinstance(message, TimeoutNow) for message in step.sent):
         return True
