@@ -10,88 +10,41 @@ The role is a sum type: only a `Candidate` has votes, and only a `Leader` has ``
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from itertools import pairwise
 from typing import Annotated, Final, Literal, Self, TypeAlias, assert_never
 
-from raft_ref.schema import EXTENSION, JsonName, Kind
+from raft_ref.basic_types import Command, Index, IndexMap, NodeId, Term
+from raft_ref.extension_types import PreCandidate, ReadId, Reads, Round, WaitingRead
+from raft_ref.schema import EXTENSION, JsonName
 
-NodeId: TypeAlias = Annotated[int, Kind.SERVER]
-"""Identifies one server of the cluster."""
+__all__ = [
+    "NOOP",
+    "Candidate",
+    "Command",
+    "Entry",
+    "Follower",
+    "Index",
+    "IndexMap",
+    "Leader",
+    "Log",
+    "Members",
+    "NodeId",
+    "NodeState",
+    "Payload",
+    "PersistentState",
+    "PreCandidate",
+    "ReadId",
+    "Reads",
+    "Role",
+    "RoleName",
+    "Round",
+    "Term",
+    "WaitingRead",
+    "role_name",
+]
 
-Term: TypeAlias = Annotated[int, Kind.TERM]
-"""A logical clock (§5.1). 0 before the first election."""
-
-Index: TypeAlias = Annotated[int, Kind.INDEX]
-"""A position in the log. The first entry has index 1, as in the paper; 0 means "before the log"."""
-
-Command: TypeAlias = Annotated[str, Kind.COMMAND]
-"""A command that a client wants applied to the state machine. Raft never interprets it."""
-
-ReadId: TypeAlias = int
-"""Identifies a read among those that are pending at one server."""
-
-Round: TypeAlias = int
-"""Numbers the rounds of heartbeats of one term, from 1; 0 means none (dissertation §6.4)."""
-
-
-@dataclass(frozen=True, slots=True)
-class Members:
-    """A configuration: the servers of a cluster, and which of them have a vote (§6).
-
-    Only this class decides what a quorum is; nothing else computes a majority.
-    """
-
-    voters: frozenset[NodeId]
-    """The servers whose votes and acknowledgements count."""
-    outgoing: frozenset[NodeId] = frozenset()
-    """In a joint configuration, the voters of the old configuration; otherwise empty (§6)."""
-    learners: frozenset[NodeId] = frozenset()
-    """Servers that receive the log but count towards no quorum (dissertation §4.2.1). One that is
-    also among ``outgoing`` keeps its vote until the joint configuration is left."""
-
-    @classmethod
-    def all_voting(cls, servers: Iterable[NodeId]) -> Members:
-        """Members that all have a vote."""
-        return cls(frozenset(servers))
-
-    @property
-    def servers(self) -> frozenset[NodeId]:
-        """All members, with or without a vote."""
-        return self.voters | self.outgoing | self.learners
-
-    @property
-    def halves(self) -> tuple[frozenset[NodeId], frozenset[NodeId]]:
-        """The new and the old voters: all that a quorum depends on."""
-        return self.voters, self.outgoing
-
-    def is_quorum(self, servers: frozenset[NodeId]) -> bool:
-        """Whether ``servers`` include more than half of the voters; in a joint configuration, more
-        than half of the old voters and more than half of the new ones (§5.2, §6)."""
-        return _is_majority(servers, self.voters) and (
-            not self.outgoing or _is_majority(servers, self.outgoing)
-        )
-
-    def reached_by_quorum(self, numbers: Mapping[NodeId, int]) -> int:
-        """The highest number that all servers of some quorum have reached; 0 if there is none."""
-        for number in sorted(numbers.values(), reverse=True):
-            if self.is_quorum(frozenset(each for each in numbers if numbers[each] >= number)):
-                return number
-        return 0
-
-    def is_voter(self, server: NodeId) -> bool:
-        """Whether the votes and acknowledgements of ``server`` count."""
-        return server in self.voters or server in self.outgoing
-
-    def peers(self, server: NodeId) -> tuple[NodeId, ...]:
-        """All members but ``server``, in ascending order."""
-        return tuple(sorted(self.servers - {server}))
-
-
-def _is_majority(some: frozenset[NodeId], servers: frozenset[NodeId]) -> bool:
-    return 2 * len(some & servers) > len(servers)
-
+# --- the log -----------------------------------------------------------------------------------
 
 Payload: TypeAlias = Command | None
 """The content of an entry: a command, or `NOOP`."""
@@ -220,49 +173,17 @@ def _term_of(entry: Entry) -> Term:
     return entry.term
 
 
+# --- Figure 2, State ---------------------------------------------------------------------------
+
+
 @dataclass(frozen=True, slots=True)
-class IndexMap(Mapping[NodeId, Index]):
-    """An index for each of some servers, as in Figure 2's ``nextIndex[]`` and ``matchIndex[]``.
+class PersistentState:
+    """Figure 2, "Persistent state on all servers": updated on stable storage before any output of a
+    step is carried out."""
 
-    Raises:
-        ValueError: if the servers are negative, not distinct, or not in ascending order.
-    """
-
-    pairs: tuple[tuple[NodeId, Index], ...] = ()
-
-    def __post_init__(self) -> None:
-        servers = [server for server, _ in self.pairs]
-        if any(low >= high for low, high in pairwise([-1, *servers])):
-            raise ValueError(f"servers must ascend from 0, each once, not {servers}")
-
-    @classmethod
-    def uniform(cls, servers: tuple[NodeId, ...], index: Index) -> IndexMap:
-        """The same ``index`` for each of ``servers``."""
-        return cls(tuple((server, index) for server in sorted(servers)))
-
-    def with_index(self, server: NodeId, index: Index) -> IndexMap:
-        """This map with ``index`` for ``server``, which must be in it."""
-        return IndexMap(
-            tuple((other, index if other == server else old) for other, old in self.pairs)
-        )
-
-    def raised(self, server: NodeId, index: Index) -> IndexMap:
-        """This map with at least ``index`` for ``server``, which has 0 if it is not in it."""
-        known = dict(self.pairs)
-        known[server] = max(known.get(server, 0), index)
-        return IndexMap(tuple(sorted(known.items())))
-
-    def __getitem__(self, server: NodeId) -> Index:
-        for other, index in self.pairs:
-            if other == server:
-                return index
-        raise KeyError(server)
-
-    def __iter__(self) -> Iterator[NodeId]:
-        return (server for server, _ in self.pairs)
-
-    def __len__(self) -> int:
-        return len(self.pairs)
+    current_term: Term = 0
+    voted_for: NodeId | None = None
+    log: Log = Log()
 
 
 @dataclass(frozen=True, slots=True)
@@ -276,47 +197,11 @@ class Follower:
 
 
 @dataclass(frozen=True, slots=True)
-class PreCandidate:
-    """A server that asks whether it could win the next term; see `extensions.prevote`."""
-
-    votes_granted: frozenset[NodeId]
-    """The servers that granted it a pre-vote since its last election timeout, including itself."""
-
-
-@dataclass(frozen=True, slots=True)
 class Candidate:
     """A server that requests votes in its current term (§5.2)."""
 
     votes_granted: frozenset[NodeId]
     """The servers that granted their vote, including itself. A set, since each vote counts once."""
-
-
-@dataclass(frozen=True, slots=True)
-class WaitingRead:
-    """A read that a leader has not answered yet."""
-
-    id: ReadId
-    round: Round
-    """The round that a quorum must have answered first."""
-
-
-@dataclass(frozen=True, slots=True)
-class Reads:
-    """A leader's state for `extensions.reads` and `extensions.leases`."""
-
-    waiting: tuple[WaitingRead, ...] = ()
-    round: Round = 0
-    """The last round that it has begun."""
-    confirmed: Round = 0
-    """The last round that a quorum has answered."""
-    answered: IndexMap = IndexMap()
-    """For the peers that have answered a later round, the last one."""
-    expired: Round = 0
-    """The last round whose lease has expired."""
-    has_transferred: bool = False
-    """Whether it has given up leases, because it began a transfer."""
-    revoked: Round = field(default=0, metadata=EXTENSION)
-    """The last round that was confirmed before the voters changed; it gives no lease."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -356,16 +241,6 @@ def role_name(role: Role) -> RoleName:
 
 
 @dataclass(frozen=True, slots=True)
-class PersistentState:
-    """Figure 2, "Persistent state on all servers": updated on stable storage before any output of a
-    step is carried out."""
-
-    current_term: Term = 0
-    voted_for: NodeId | None = None
-    log: Log = Log()
-
-
-@dataclass(frozen=True, slots=True)
 class NodeState:
     """The state of one server, persistent and volatile (Figure 2)."""
 
@@ -394,3 +269,63 @@ class NodeState:
     def with_log(self, log: Log) -> Self:
         """This state with another log."""
         return replace(self, persistent=replace(self.persistent, log=log))
+
+
+# --- majorities --------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Members:
+    """A configuration: the servers of a cluster, and which of them have a vote (§6).
+
+    Only this class decides what a quorum is; nothing else computes a majority.
+    """
+
+    voters: frozenset[NodeId]
+    """The servers whose votes and acknowledgements count."""
+    outgoing: frozenset[NodeId] = frozenset()
+    """In a joint configuration, the voters of the old configuration; otherwise empty (§6)."""
+    learners: frozenset[NodeId] = frozenset()
+    """Servers that receive the log but count towards no quorum (dissertation §4.2.1). One that is
+    also among ``outgoing`` keeps its vote until the joint configuration is left."""
+
+    @classmethod
+    def all_voting(cls, servers: Iterable[NodeId]) -> Members:
+        """Members that all have a vote."""
+        return cls(frozenset(servers))
+
+    @property
+    def servers(self) -> frozenset[NodeId]:
+        """All members, with or without a vote."""
+        return self.voters | self.outgoing | self.learners
+
+    @property
+    def halves(self) -> tuple[frozenset[NodeId], frozenset[NodeId]]:
+        """The new and the old voters: all that a quorum depends on."""
+        return self.voters, self.outgoing
+
+    def is_quorum(self, servers: frozenset[NodeId]) -> bool:
+        """Whether ``servers`` include more than half of the voters; in a joint configuration, more
+        than half of the old voters and more than half of the new ones (§5.2, §6)."""
+        return _is_majority(servers, self.voters) and (
+            not self.outgoing or _is_majority(servers, self.outgoing)
+        )
+
+    def reached_by_quorum(self, numbers: Mapping[NodeId, int]) -> int:
+        """The highest number that all servers of some quorum have reached; 0 if there is none."""
+        for number in sorted(numbers.values(), reverse=True):
+            if self.is_quorum(frozenset(each for each in numbers if numbers[each] >= number)):
+                return number
+        return 0
+
+    def is_voter(self, server: NodeId) -> bool:
+        """Whether the votes and acknowledgements of ``server`` count."""
+        return server in self.voters or server in self.outgoing
+
+    def peers(self, server: NodeId) -> tuple[NodeId, ...]:
+        """All members but ``server``, in ascending order."""
+        return tuple(sorted(self.servers - {server}))
+
+
+def _is_majority(some: frozenset[NodeId], servers: frozenset[NodeId]) -> bool:
+    return 2 * len(some & servers) > len(servers)
