@@ -20,7 +20,9 @@ class PreCandidate:
     """A server that asks whether it could win the next term; see `extensions.prevote`."""
 
     votes_granted: frozenset[NodeId]
-    """The servers that granted it a pre-vote since its last election timeout, including itself."""
+    """The servers that granted it a pre-vote since its last election timeout.
+
+    Invariant: they include itself, and are no quorum; with one, it would be a candidate."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,14 +40,20 @@ class Reads:
 
     waiting: tuple[WaitingRead, ...] = ()
     round: Round = 0
-    """The last round that it has begun."""
+    """The last round that it has begun.
+
+    Invariant: no other round here is later, not even that of a waiting read."""
     confirmed: Round = 0
-    """The last round that a quorum has answered."""
+    """The last round that a quorum has answered. It never decreases."""
     answered: IndexMap = IndexMap()
-    """For the peers that have answered a later round, the last one."""
+    """For some peers, the last round that they have answered.
+
+    Invariant: each is later than ``confirmed``. Earlier answers no longer matter."""
     expired: Round = 0
     """The last round whose lease has expired."""
     has_transferred: bool = False
     """Whether it has given up leases, because it began a transfer."""
     revoked: Round = field(default=0, metadata=EXTENSION)
-    """The last round that was confirmed before the voters changed; it gives no lease."""
+    """The last round that was confirmed before the voters changed; it gives no lease.
+
+    Invariant: ``revoked <= confirmed``."""

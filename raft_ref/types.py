@@ -5,6 +5,9 @@ Python's spelling (``currentTerm`` is ``current_term``).
 
 The role is a sum type: only a `Candidate` has votes, and only a `Leader` has ``next_index`` and
 ``match_index``. So an illegal state, such as a follower that counts votes, cannot be constructed.
+
+The invariants that types cannot express stand at their fields. They hold between the steps of a
+server whose cluster obeys Raft. A field marked `EXTENSION` keeps its default in Figure 2.
 """
 
 from __future__ import annotations
@@ -85,8 +88,10 @@ class Log:
     """
 
     entries: tuple[Entry, ...] = ()
+    """Invariant: their terms are at least 1 and at least ``snapshot_term``, and never decrease."""
     snapshot_index: Index = 0
     snapshot_term: Term = 0
+    """Invariant: it is 0 exactly if ``snapshot_index`` is."""
     snapshot_members: Members | None = field(default=None, metadata=EXTENSION)
     """The members as of the base, so at first the initial ones; None if all servers vote."""
 
@@ -182,8 +187,13 @@ class PersistentState:
     step is carried out."""
 
     current_term: Term = 0
+    """Invariant: it never decreases, and is at least the term of every entry in the log."""
     voted_for: NodeId | None = None
+    """Invariant: once set, it stays until the term increases. A candidate or leader has voted for
+    itself."""
     log: Log = Log()
+    """Invariant: a leader only appends to it, and no server deletes an entry that it knows to be
+    committed. A snapshot may replace such entries."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,7 +201,9 @@ class Follower:
     """A passive server: it only responds to leaders and candidates (§5.2)."""
 
     leader: NodeId | None = None
-    """The leader of the current term, once known; clients are redirected to it (§8)."""
+    """The leader of the current term, once known; clients are redirected to it (§8).
+
+    Invariant: it is another server."""
     in_contact: bool = field(default=False, metadata=EXTENSION)
     """Whether it has heard from that leader recently; see `extensions.contact`."""
 
@@ -201,7 +213,9 @@ class Candidate:
     """A server that requests votes in its current term (§5.2)."""
 
     votes_granted: frozenset[NodeId]
-    """The servers that granted their vote, including itself. A set, since each vote counts once."""
+    """The servers that granted their vote. A set, since each vote counts once.
+
+    Invariant: they include the candidate, and are no quorum; with one, it would be leader."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,14 +224,20 @@ class Leader:
     reinitialized after election (Figure 2)."""
 
     next_index: IndexMap
-    """For each peer, index of the next entry to send it."""
+    """For each peer, index of the next entry to send it.
+
+    Invariant: ``match_index[peer] < next_index[peer] <= log.last_index + 1``."""
     match_index: IndexMap
-    """For each peer, index of the highest entry known to be replicated on it."""
+    """For each peer, index of the highest entry known to be replicated on it.
+
+    Invariant: it never decreases, however late a reply arrives. Both maps have all other servers of
+    the `Config`, members or not."""
     active: frozenset[NodeId] = field(default=frozenset(), metadata=EXTENSION)
     """The peers that have answered since the last quorum check; see `extensions.contact`."""
     transferee: NodeId | None = field(default=None, metadata=EXTENSION)
-    """The server to which it is handing over; see `extensions.transfer`."""
+    """The server to which it is handing over; see `extensions.transfer`. Never itself."""
     reads: Reads = field(default=Reads(), metadata=EXTENSION)
+    """Its waiting reads, and its rounds of heartbeats; see `extensions.reads`."""
 
 
 Role: TypeAlias = Follower | Candidate | Leader | PreCandidate
@@ -247,9 +267,14 @@ class NodeState:
     persistent: PersistentState = PersistentState()
     role: Role = Follower()
     commit_index: Index = 0
-    """Highest index known to be committed."""
+    """Highest index known to be committed.
+
+    Invariant: ``log.snapshot_index <= commit_index <= log.last_index``. Only a restart lowers it.
+    """
     last_applied: Index = 0
-    """Highest index applied to the state machine. Equals ``commit_index`` between steps."""
+    """Highest index applied to the state machine.
+
+    Invariant: it equals ``commit_index``, since a step applies all that it commits."""
 
     @property
     def current_term(self) -> Term:
