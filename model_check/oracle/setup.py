@@ -17,8 +17,9 @@ from model_check.raft.vacuity import unexercised
 from raft_ref import NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED
+from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
-from spec.milestones import LOST_WRITE, OUTSTANDING_WRITE, RaftMilestone, milestones_of
+from spec.milestones import RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
 from spec.property_forms import Property

@@ -28,14 +28,9 @@ from raft_ref import (
     Send,
 )
 from raft_ref.types import NOOP
+from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
-from spec.milestones import (
-    FEATURE_MILESTONES,
-    LOST_WRITE,
-    MILESTONES,
-    OUTSTANDING_WRITE,
-    milestones_of,
-)
+from spec.milestones import FEATURE_MILESTONES, MILESTONES, milestones_of
 from spec.properties import RaftStep
 from spec.property_forms import Step
 from tests.spec.test_feature_rules import (

@@ -146,6 +146,10 @@ OF_JOINT_CONSENSUS = (
     Milestone("joint_entered", "a joint configuration was committed", _joint_entered),
     Milestone("joint_left", "the configuration after a joint one was committed", _joint_left),
 )
+BY_FEATURE = {
+    "single_server_changes": OF_CHANGES,
+    "joint_consensus": (*OF_CHANGES, *OF_JOINT_CONSENSUS),
+}
 LEARNER_PROMOTED = Milestone("learner_promoted", "a learner became a voter", _promoted)
 
 _READ = Milestone("read_after_change", "a read was answered after a change", _read_after_change)

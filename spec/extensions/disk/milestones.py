@@ -1,0 +1,27 @@
+"""The milestones of runs with asynchronous disks (`raft_ref.disk`)."""
+
+from __future__ import annotations
+
+from raft_ref.events import Event, Output, Restart
+from raft_ref.types import NodeState
+from spec.extensions.disk.evidence import disk_of
+from spec.properties.figure_3 import RaftStep
+from spec.property_forms import Milestone
+
+
+def _outstanding_write(step: RaftStep) -> bool:
+    disk = disk_of(step.after)
+    return disk is not None and bool(disk.writes)
+
+
+def _lost_write(step: RaftStep) -> bool:
+    disk = disk_of(step.before)
+    return isinstance(step.event, Restart) and disk is not None and bool(disk.writes)
+
+
+OUTSTANDING_WRITE: Milestone[NodeState, Event, Output] = Milestone(
+    "outstanding_write", "a server went on while its disk was writing", _outstanding_write
+)
+LOST_WRITE: Milestone[NodeState, Event, Output] = Milestone(
+    "lost_write", "a crash lost a write that was not completed", _lost_write
+)

@@ -1,0 +1,33 @@
+"""The milestones of runs with reads."""
+
+from __future__ import annotations
+
+from raft_ref.events import Event, Output, ReadReady, ReadRequest
+from raft_ref.types import Leader, NodeState
+from spec.properties.figure_3 import RaftStep
+from spec.property_forms import Milestone
+
+
+def answers_read(step: RaftStep) -> bool:
+    """Whether the step answers a read."""
+    return any(isinstance(each, ReadReady) for each in step.outputs)
+
+
+def _read_at_new_leader(step: RaftStep) -> bool:
+    state = step.before
+    if not (isinstance(step.event, ReadRequest) and isinstance(state.role, Leader)):
+        return False
+    return (state.log.term_at(state.commit_index + 1) or state.current_term) < state.current_term
+
+
+OF_READS: tuple[Milestone[NodeState, Event, Output], ...] = (
+    Milestone("read", "a read was answered", answers_read),
+    Milestone(
+        "read_at_new_leader",
+        "a read began at a leader with uncommitted entries of an earlier term",
+        _read_at_new_leader,
+    ),
+)
+
+
+BY_FEATURE = {"read_index": OF_READS}
