@@ -4,35 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 from dataclasses import dataclass
-from functools import partial
 from itertools import combinations
 from typing import Any, Literal, TypeAlias, get_args
 
 from model_check.kernel.option import check_least, option, options_of
+from model_check.raft.counts import count_limits
 from model_check.raft.feature_bounds import switched_on
 from model_check.raft.scripts import check_line, script_limit
-from raft_ref import (
-    ChangeRequest,
-    ClientRequest,
-    Command,
-    Compact,
-    Config,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    Log,
-    Members,
-    NodeId,
-    ReadRequest,
-    Restart,
-    Window,
-)
+from raft_ref import Command, Config, Log, Members, NodeId, Window
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import WAYS_TO_SEND, features_of
+from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
-from spec.milestones import LOST_WRITE, OUTSTANDING_WRITE, RaftMilestone, milestones_of
+from spec.milestones import RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
-from spec.property_forms import AtMost, Limit, Property
+from spec.property_forms import Limit, Property
 
 DiskKind: TypeAlias = Literal["sync", "async"]
 ReadKind: TypeAlias = Literal["none", "index", "lease"]
@@ -330,13 +317,9 @@ class Bounds:
     @property
     def limits(self) -> tuple[Limit[Hashable], ...]:
         """The limits on how often events may happen in a run, and in which order."""
-        at_most = (
-            AtMost(name, most, partial(_is_of, kind))
-            for name, kind in _LIMITED.items()
-            if (most := getattr(self, name)) is not None
-        )
+        at_most = count_limits(self)
         if not self.script:
-            return tuple(at_most)
+            return at_most
         # An implementation behind an adapter may have writes even so.
         free = frozenset({WriteCompleted} if self.disk == "sync" else ())
         return (*at_most, script_limit(self.script, free))
@@ -377,18 +360,3 @@ def following(script: str, **others: object) -> Bounds:
 
 OF_THE_CORE = tuple(name for name, each in options_of(Bounds).items() if each.is_of_core)
 """The bounds that configure the reference core."""
-
-
-_LIMITED: dict[str, type] = {
-    "max_election_timeouts": ElectionTimeout,
-    "max_heartbeats": HeartbeatTimeout,
-    "max_client_requests": ClientRequest,
-    "max_restarts": Restart,
-    "max_compactions": Compact,
-    "max_reads": ReadRequest,
-    "max_changes": ChangeRequest,
-}
-
-
-def _is_of(kind: type, event: Hashable) -> bool:
-    return isinstance(event, kind)

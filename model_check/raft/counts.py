@@ -1,0 +1,40 @@
+"""The bounds on how often each kind of event may happen in a run, such as `Bounds.max_restarts`."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from functools import partial
+
+from raft_ref import (
+    ChangeRequest,
+    ClientRequest,
+    Compact,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    ReadRequest,
+    Restart,
+)
+from spec.property_forms import AtMost, Limit
+
+_LIMITED: dict[str, type] = {
+    "max_election_timeouts": ElectionTimeout,
+    "max_heartbeats": HeartbeatTimeout,
+    "max_client_requests": ClientRequest,
+    "max_restarts": Restart,
+    "max_compactions": Compact,
+    "max_reads": ReadRequest,
+    "max_changes": ChangeRequest,
+}
+
+
+def _is_of(kind: type, event: Hashable) -> bool:
+    return isinstance(event, kind)
+
+
+def count_limits(bounds: object) -> tuple[Limit[Hashable], ...]:
+    """The limits that a `Bounds` sets by these fields."""
+    return tuple(
+        AtMost(name, most, partial(_is_of, kind))
+        for name, kind in _LIMITED.items()
+        if (most := getattr(bounds, name)) is not None
+    )
