@@ -41,7 +41,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, partial
 from itertools import product, starmap
 from typing import assert_never
 
@@ -50,21 +50,15 @@ from raft_ref.events import (
     ChangeRequest,
     ClientRequest,
     Compact,
-    ContactLost,
     ElectionTimeout,
     Event,
     ExtensionEvent,
     HeartbeatTimeout,
-    LeaseExpired,
     NotLeader,
     Output,
-    QuorumCheck,
-    ReadRequest,
     Receive,
     Restart,
     Send,
-    TransferRequest,
-    TransferTimeout,
 )
 from raft_ref.messages import (
     AppendEntries,
@@ -78,22 +72,14 @@ from raft_ref.messages import (
     TimeoutNow,
     claim_in,
 )
-from raft_ref.types import (
-    NOOP,
-    Candidate,
-    Entry,
-    Follower,
-    IndexMap,
-    Leader,
-    NodeState,
-    PersistentState,
-    Role,
-)
+from raft_ref.types import Candidate, Follower, IndexMap, Leader, NodeState, PersistentState, Role
+from spec.most_general.dead_messages import is_dead
+from spec.most_general.events import is_enabled_by, possible_events
 from spec.most_general.logs import LogCandidates
 from spec.most_general.messages import AllowedMessages
-from spec.most_general.reads import read_events, read_outputs
+from spec.most_general.reads import read_outputs
 from spec.most_general.scope import Scope
-from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
@@ -156,21 +142,7 @@ class MostGeneralServer:
 
     def events(self, server: MonitorState) -> Iterator[ServerEvent]:
         """The events that the environment may cause at a server in this state."""
-        if self.scope.asynchronous_disks:
-            yield WriteCompleted()
-        yield HeartbeatTimeout()
-        yield from map(ClientRequest, self.scope.commands)
-        if isinstance(server.state.role, Leader):
-            yield from map(ChangeRequest, self.scope.members)
-        if server.state.current_term < self.scope.max_term:
-            yield ElectionTimeout()
-        if self.scope.restarts:
-            yield Restart()
-        if self.scope.snapshots:
-            yield from map(
-                Compact, range(server.state.log.snapshot_index + 1, self.scope.max_log + 1)
-            )
-        yield from read_events(self.scope, server)
+        return possible_events(self.scope, server)
 
     def choices(self, before: MonitorState, event: ServerEvent) -> tuple[AllowedStep, ...]:
         """All steps that the server may take on ``event``, each with all messages that it may send.
@@ -232,7 +204,7 @@ class MostGeneralServer:
         steps = (self._observe(before, event, state, ()) for state in self._states(before, event))
         asks_non_leaders = self.scope.redirects
         return tuple(
-            self._with_outputs(each for each in steps if _is_enabled_by(each, asks_non_leaders))
+            self._with_outputs(each for each in steps if is_enabled_by(each, asks_non_leaders))
         )
 
     def _of_reads(self, before: MonitorState, event: Event) -> Iterator[AllowedStep]:
@@ -301,31 +273,8 @@ class MostGeneralServer:
         """Whether a message can never again allow its receiver anything, nor add to its evidence:
         it is of an old term, asks for a vote that is given, or says what is known."""
         crashed = before.after_crash()
-        return self._is_dead(before, message) and (
-            crashed is before or self._is_dead(crashed, message)
-        )
-
-    def _is_dead(self, before: MonitorState, message: Message) -> bool:
-        state = before.state
-        if not self._rules >= _RULES_ON_DEAD_MESSAGES or message.term > state.current_term:
-            return False
-        if before.evidence.lease and before.evidence.lease.is_released_by(message):
-            return False
-        if message.term < state.current_term or claim_in(message):
-            return message.term < state.current_term
-        match message:
-            case RequestVote():
-                is_final = "VOTE-ONCE" in self._rules and not self.scope.direct_replies
-                return is_final and state.voted_for is not None
-            case RequestVoteReply() | AppendEntriesReply():
-                if self.scope.asynchronous_disks:
-                    return False  # a crash may return the server to this term, without evidence
-                noted = self._observe(before, Receive(message), state, ())
-                return noted.after.evidence == before.evidence
-            case AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow() | InstallSnapshot():
-                return False
-            case _:
-                assert_never(message)
+        is_dead_at = partial(is_dead, self.scope, self._rules, self._observe)
+        return is_dead_at(before, message) and (crashed is before or is_dead_at(crashed, message))
 
     def _observe(
         self,
@@ -399,21 +348,6 @@ class MostGeneralServer:
                     yield answer
 
 
-_RULES_ON_DEAD_MESSAGES = frozenset(
-    {
-        "TERM-MONOTONIC",
-        "RESTART-TERM",
-        "RESTART-VOTE",
-        "VOTE-STORED-WITH-TERM",
-        "LOG-SOURCE",
-        "FOLLOWER-CURRENT-TERM",
-        "SNAPSHOT-SOURCE",
-        "SNAPSHOT-MEMBERS",
-    }
-)
-"""`MostGeneralServer.is_dead_message` relies on these."""
-
-
 def _matters(rule: Rule, scope: Scope) -> bool:
     """Whether a rule is to be checked within a scope."""
     if rule.group == "snapshot":
@@ -428,33 +362,3 @@ def _settled_by(rule: Rule) -> int:
 
 def _is_allowed(guards: Iterable[Rule], step: ObservedStep) -> bool:
     return all(rule.predicate(step) is None for rule in guards)
-
-
-def _is_enabled_by(step: ObservedStep, asks_non_leaders: bool) -> bool:
-    """Whether a step belongs to its event. Each spontaneous step belongs to exactly one event.
-
-    This only gives steps a name: whatever a server may do on a `ClientRequest`, or on an
-    `ElectionTimeout` that keeps its term, it may also do on a `HeartbeatTimeout`.
-    """
-    before, after = step.before.state, step.after.state
-    new = after.log.entry_at(before.log.last_index + 1)
-    has_new_term = before.current_term != after.current_term
-    match step.event:
-        case ClientRequest(command):
-            is_taken = step.leads and new is not None and new.payload == command
-            return is_taken or (asks_non_leaders and not step.leads and before == after)
-        case ElectionTimeout():
-            return has_new_term
-        case HeartbeatTimeout():
-            is_request = step.leads and new is not None and new != Entry(new.term, NOOP)
-            return not (is_request or step.advances_base)
-        case ChangeRequest(members):
-            return step.leads and new is not None and new.members == members
-        case Compact(index):
-            return step.advances_base and after.log.snapshot_index == index
-        case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
-            return False
-        case ReadRequest() | LeaseExpired():
-            return False
-        case Receive() | Restart() | WriteCompleted() | UnknownMessage():
-            return True

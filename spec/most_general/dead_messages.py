@@ -1,0 +1,67 @@
+"""The messages that can no longer affect the most general server, so that a search drops them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypeAlias, assert_never
+
+from raft_ref.events import Output, Receive
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    Message,
+    PreVote,
+    PreVoteReply,
+    RequestVote,
+    RequestVoteReply,
+    TimeoutNow,
+    claim_in,
+)
+from raft_ref.types import NodeState
+from spec.most_general.scope import Scope
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import ObservedStep
+
+Observer: TypeAlias = Callable[[MonitorState, Receive, NodeState, tuple[Output, ...]], ObservedStep]
+"""Makes a step, with only the evidence that the rules need."""
+
+_RULES_ON_DEAD_MESSAGES = frozenset(
+    {
+        "TERM-MONOTONIC",
+        "RESTART-TERM",
+        "RESTART-VOTE",
+        "VOTE-STORED-WITH-TERM",
+        "LOG-SOURCE",
+        "FOLLOWER-CURRENT-TERM",
+        "SNAPSHOT-SOURCE",
+        "SNAPSHOT-MEMBERS",
+    }
+)
+"""`is_dead` relies on these."""
+
+
+def is_dead(
+    scope: Scope, rules: frozenset[str], observed: Observer, before: MonitorState, message: Message
+) -> bool:
+    """Whether ``message`` is of no more use to a server that obeys ``rules``, unless it crashes."""
+    state = before.state
+    if not rules >= _RULES_ON_DEAD_MESSAGES or message.term > state.current_term:
+        return False
+    if before.evidence.lease and before.evidence.lease.is_released_by(message):
+        return False
+    if message.term < state.current_term or claim_in(message):
+        return message.term < state.current_term
+    match message:
+        case RequestVote():
+            is_final = "VOTE-ONCE" in rules and not scope.direct_replies
+            return is_final and state.voted_for is not None
+        case RequestVoteReply() | AppendEntriesReply():
+            if scope.asynchronous_disks:
+                return False  # a crash may return the server to this term, without evidence
+            noted = observed(before, Receive(message), state, ())
+            return noted.after.evidence == before.evidence
+        case AppendEntries() | PreVote() | PreVoteReply() | TimeoutNow() | InstallSnapshot():
+            return False
+        case _:
+            assert_never(message)
