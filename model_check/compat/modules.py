@@ -389,4 +389,10 @@ MOVED: dict[str, Homes] = {
         "model_check.oracle.foreign.step: LearntStep=ForeignStep learnt_from=step_in_outcome "
         "kind_of_failure",
     ),
+    "model_check.raft.mutants.election": "model_check.raft.mutants.voters",
+    "model_check.raft.mutants.replication": (
+        "model_check.raft.mutants.acknowledgements",
+        "model_check.raft.mutants.leaders",
+    ),
+    "model_check.raft.mutants.controls": "model_check.raft.mutants.log_controls",
 }

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 
 from model_check.raft.mutants import (
+    acknowledgements,
     apply,
     changes,
     commit,
@@ -15,8 +16,10 @@ from model_check.raft.mutants import (
     disk,
     election,
     extensions,
+    leaders,
     leases,
     liveness,
+    log_controls,
     membership_liveness,
     pairs,
     persistence,
@@ -25,6 +28,7 @@ from model_check.raft.mutants import (
     replication,
     snapshots,
     stale_members,
+    voters,
 )
 from model_check.raft.mutants.mutant import Mutant
 from spec.rule_forms import CoreFunction, Rule
@@ -33,14 +37,18 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
     {
         value.id: value
         for module in (
+            voters,
             election,
             replication,
+            acknowledgements,
+            leaders,
             commit,
             apply,
             persistence,
             disk,
             extensions,
             controls,
+            log_controls,
             commit_by_vote,
             compaction,
             snapshots,
