@@ -297,6 +297,7 @@ def reply_to(
             success=success,
             match_index=confirmed,
             hint=hint,
-            round=reads.echoed_round(state, request),  # even if only the leader has reads on
+            # A follower repeats the round even if only the leader has reads on.
+            round=reads.echoed_round(state, request),
         )
     )

@@ -219,11 +219,12 @@ def _naming(original: CoreFunction) -> tuple[ModuleType | type, ...]:
 
 
 def _body(function: CoreFunction) -> list[str]:
-    """The lines of a function after its signature and its docstring."""
+    """The lines of a function after its signature and its docstring, except lines of comment."""
     source = _definition(function, function.__name__)
     (definition,) = ast.parse(source).body
     assert isinstance(definition, ast.FunctionDef)
-    return source.splitlines()[definition.body[0].lineno - 1 :]
+    lines = source.splitlines()[definition.body[0].lineno - 1 :]
+    return [line for line in lines if not line.lstrip().startswith("#")]
 
 
 def _definition(function: CoreFunction, name: str) -> str:
