@@ -15,9 +15,7 @@ from raft_ref import (
     NOOP,
     Candidate,
     ChangeRefused,
-    ChangeRequest,
     Command,
-    Compact,
     Config,
     ContactLost,
     Entry,
@@ -26,7 +24,6 @@ from raft_ref import (
     IndexMap,
     InstallSnapshot,
     Leader,
-    LeaseExpired,
     Log,
     NodeId,
     NodeState,
@@ -34,7 +31,6 @@ from raft_ref import (
     PreCandidate,
     PreVote,
     PreVoteReply,
-    QuorumCheck,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -42,10 +38,9 @@ from raft_ref import (
     Role,
     Term,
     TimeoutNow,
-    TransferRequest,
-    TransferTimeout,
 )
-from raft_ref.features import NEEDS, WITH_RULES
+from raft_ref.event_kinds import KINDS_BY_TYPE
+from raft_ref.features import NEEDS, WITH_RULES, features_with
 from raft_ref.types import Reads, WaitingRead
 
 MAX_TERM: Term = 5
@@ -148,19 +143,16 @@ def with_noops(config: Config, some: tuple[Entry, ...]) -> st.SearchStrategy[tup
 
 def is_used(config: Config, kind: type) -> bool:
     """Whether servers with this configuration have a kind of role, message, event or output."""
+    if kind in KINDS_BY_TYPE and (features := features_with(KINDS_BY_TYPE[kind].name)):
+        return any(getattr(config, name) for name in features)
     conditions: dict[type, object] = {
         Candidate: config.peers,
         PreCandidate: config.pre_vote and config.peers,
-        ContactLost: config.pre_vote or config.sticky or config.lease_reads,
-        LeaseExpired: config.lease_reads,
-        QuorumCheck: config.check_quorum,
         **dict.fromkeys((PreVote, PreVoteReply), config.pre_vote),
-        **dict.fromkeys((TimeoutNow, TransferRequest, TransferTimeout), config.transfer),
-        **dict.fromkeys((InstallSnapshot, Compact, Restore), config.snapshots),
-        **dict.fromkeys((ChangeRequest, ChangeRefused), config.changes_members),
-        **dict.fromkeys(
-            (ReadRequest, ReadReady, ReadLost), config.read_index or config.lease_reads
-        ),
+        TimeoutNow: config.transfer,
+        **dict.fromkeys((InstallSnapshot, Restore), config.snapshots),
+        ChangeRefused: config.changes_members,
+        **dict.fromkeys((ReadReady, ReadLost), config.read_index or config.lease_reads),
     }
     return bool(conditions.get(kind, True))
 
