@@ -116,7 +116,9 @@ def _shape(server: MonitorState) -> object:
 
 def _stage(server: MonitorState, event: ServerEvent) -> object:
     state, evidence = server.state, server.evidence
-    is_supported = evidence.match_index if isinstance(state.role, Leader) else evidence.votes_granted
+    is_supported = (
+        evidence.match_index if isinstance(state.role, Leader) else evidence.votes_granted
+    )
     progress = bool(state.log.last_index), bool(is_supported), bool(state.commit_index)
     return isinstance(state.role, Leader), progress, type(getattr(event, "message", event))
 
