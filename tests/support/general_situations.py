@@ -151,7 +151,7 @@ def all_logs(scope: Scope) -> list[Log]:
         logs += [Log((), *base) for base in bases]
     for log in logs:  # it grows meanwhile
         if log.last_index < scope.max_log:
-            logs += map(log.append, all_entries(scope))  # noqa: B909
+            logs += map(log.append, all_entries(scope))
     return logs
 
 
@@ -179,21 +179,22 @@ def all_messages(scope: Scope, server: MonitorState) -> Iterator[Message]:
                 yield AppendEntriesReply(**way, success=False, match_index=0, round=number + 1)
         if scope.election_extensions:
             yield from (PreVoteReply(**way, vote_granted=True), TimeoutNow(**way))
-        for index, last in positions:
-            log = {"last_log_index": index, "last_log_term": last}
-            if scope.may_stand(server.id, term):
-                yield from (
-                    RequestVote(**way, **log, by_transfer=b) for b in {False, scope.transfers}
-                )
-            if scope.election_extensions:
-                yield PreVote(**way, **log)
-            if scope.commit_claims and index:
-                yield RequestVoteReply(
-                    **way, vote_granted=False, committed=CommitClaim(index, last)
-                )
-            if scope.snapshots and index:
-                base = {"last_included_index": index, "last_included_term": last}
-                yield InstallSnapshot(**way, **base, members=server.state.log.members_at(index))
-            for entries, commit in product([(), *zip(all_entries(scope))], indexes):
-                previous = {"prev_log_index": index, "prev_log_term": last}
-                yield AppendEntries(**way, **previous, entries=entries, leader_commit=commit)
+        for position in positions:
+            yield from _about_position(scope, server, way, *position)
+
+
+def _about_position(scope: Scope, server: MonitorState, way: dict, index: int, last: int):
+    term, indexes = way["term"], range(scope.max_log + 1)
+    log = {"last_log_index": index, "last_log_term": last}
+    if scope.may_stand(server.id, term):
+        yield from (RequestVote(**way, **log, by_transfer=b) for b in {False, scope.transfers})
+    if scope.election_extensions:
+        yield PreVote(**way, **log)
+    if scope.commit_claims and index:
+        yield RequestVoteReply(**way, vote_granted=False, committed=CommitClaim(index, last))
+    if scope.snapshots and index:
+        base = {"last_included_index": index, "last_included_term": last}
+        yield InstallSnapshot(**way, **base, members=server.state.log.members_at(index))
+    for entries, commit in product([(), *zip(all_entries(scope))], indexes):
+        previous = {"prev_log_index": index, "prev_log_term": last}
+        yield AppendEntries(**way, **previous, entries=entries, leader_commit=commit)

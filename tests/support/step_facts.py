@@ -1,4 +1,4 @@
-"""A step as plain numbers, sets and dictionaries, for definitions that share no code with `spec`."""
+"""A step as plain numbers and dictionaries, for definitions that share no code with `spec`."""
 
 from __future__ import annotations
 
