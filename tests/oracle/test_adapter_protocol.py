@@ -12,12 +12,21 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
+from msgspec import structs
 
+from model_check.oracle.adapter.declarations import BASIC_NAMES
+from model_check.oracle.adapter.observed import foreign_message, observed_state
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
 from model_check.oracle.adapter.replies import DeliverOk, ErrorReply
-from model_check.oracle.adapter.requests import DeliverRequest, decode_reply, encode_request
+from model_check.oracle.adapter.requests import (
+    DeliverRequest,
+    ResetRequest,
+    decode_reply,
+    encode_request,
+)
 from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.messages import MessagePart
 from model_check.oracle.wire.values import EntryPart
 from model_check.raft.bounds import Bounds
@@ -185,3 +194,53 @@ def test_a_reply_may_be_longer_than_a_pipe_holds() -> None:
         (answer,) = process.exchange([DELIVER])
     assert isinstance(answer, ErrorReply)
     assert answer.text == "x" * 200_000
+
+
+# --- replies that have been read before ----------------------------------------------------------
+
+
+def decoded(reply: dict[str, Any], msg_id: int, in_reply_to: int | None = None) -> Any:
+    line = json.dumps(reply | {"in_reply_to": in_reply_to or msg_id}).encode()
+    return decode_reply(line, structs.replace(DELIVER, msg_id=msg_id))
+
+
+def test_a_repeated_reply_is_decoded_once_and_still_checked_against_its_request() -> None:
+    first, second = decoded(REPLY, 7), decoded(REPLY, 123)
+    assert second == structs.replace(first, in_reply_to=123)
+    assert second.state is first.state
+    with pytest.raises(AdapterProtocolError, match="reply to request 8, got a reply to request 7"):
+        decoded(REPLY, 8, in_reply_to=7)
+    with pytest.raises(AdapterProtocolError, match="deliver_ok is not a reply to reset"):
+        decode_reply(json.dumps(REPLY).encode(), ResetRequest(msg_id=7, node=2))
+
+
+def test_a_field_of_a_message_is_not_taken_for_the_number_of_the_request() -> None:
+    def nested(number: int) -> dict[str, Any]:
+        messages = [MESSAGE | {"fields": {"in_reply_to": number}}]
+        return {"messages": messages} | REPLY | {"messages": messages}
+
+    decoded(nested(7), 7)
+    with pytest.raises(AdapterProtocolError, match="got a reply to request 7"):
+        decoded(nested(8), 8, in_reply_to=7)
+
+
+def test_a_known_payload_or_fingerprint_does_not_hide_a_difference() -> None:
+    replies = [REPLY, changed("messages.0.fields.a", 2), changed("state.commit_index", 1)]
+    parts = [decoded(each, 7) for each in replies]
+    assert [foreign_message(each.messages[0], 2).fields for each in parts[:2]] == [
+        '{"a":[1]}',
+        '{"a":2}',
+    ]
+    states = [observed_state(each.state, "f", BASIC_NAMES) for each in parts]
+    assert [each.commit_index for each in states] == [0, 0, 1]
+    assert states[0] is states[1]
+    with pytest.raises(AdapterProtocolError, match="has the field 'role'"):
+        observed_state(parts[2].state, "f", BASIC_NAMES - {"role"})
+
+
+def test_a_memo_keeps_no_more_than_its_size() -> None:
+    memo = Memo[int, str](most=10)
+    for key in range(7):
+        memo.add(key, "value", size=3)
+        assert memo.get(key) == "value"
+        assert sum(memo.get(each) is not None for each in range(7)) == key % 3 + 1

@@ -169,7 +169,7 @@ class Cluster(AdapterProcess):
             AdapterFailed: if the adapter violates the protocol.
             StepFailed: if the server fails on one of the events, or on the reset.
         """
-        return self._perform([node] if from_start else [], [(node, each) for each in events])
+        return self._perform((node,) if from_start else (), [(node, each) for each in events])
 
     def repeat(
         self, servers: int, events: Sequence[tuple[NodeId, ForeignEvent]]
@@ -186,14 +186,7 @@ class Cluster(AdapterProcess):
     def _perform(
         self, reset: Sequence[NodeId], events: Sequence[tuple[NodeId, ForeignEvent]]
     ) -> list[EventReply]:
-        requests: list[NodeRequest] = [
-            ResetRequest(msg_id=next(self._msg_ids), node=node) for node in reset
-        ]
-        positions = [RESET] * len(reset)
-        for position, (node, event) in enumerate(events):
-            needed = self._requests_for(node, event)
-            requests += needed
-            positions += [position] * len(needed)
+        requests, positions = self._requests_for(reset, events)
         try:
             replies = self.exchange(requests)
         except Unanswered as unanswered:
@@ -214,24 +207,34 @@ class Cluster(AdapterProcess):
     ) -> list[EventReply]:
         """The replies but for those to ``crash``, which is half of a restart."""
         wanted: list[EventReply] = []
-        for request, position, reply in zip(requests, positions, replies, strict=True):
-            if isinstance(reply, ErrorReply):
-                if reply.code == ErrorReply.CRASH and position != RESET:
-                    is_last = position == positions[-1]
-                    raise StepFailed(
-                        position, request.node, reply.text, is_last=is_last, is_alive=True
-                    )
-                raise self.failed(f"error {reply.code}: {reply.text}", reply)
+        for number, reply in enumerate(replies):
             if isinstance(reply, EventReply):
                 wanted.append(reply)
+            elif isinstance(reply, ErrorReply):
+                position, node = positions[number], requests[number].node
+                if reply.code != ErrorReply.CRASH or position == RESET:
+                    raise self.failed(f"error {reply.code}: {reply.text}", reply)
+                is_last = position == positions[-1]
+                raise StepFailed(position, node, reply.text, is_last=is_last, is_alive=True)
         return wanted
 
-    def _requests_for(self, node: NodeId, event: ForeignEvent) -> list[NodeRequest]:
-        msg_id = next(self._msg_ids)
-        if isinstance(event, Arrival):
-            source, payload = event.message.source, event.message.payload
-            return [DeliverRequest(msg_id=msg_id, node=node, source=source, payload=payload)]
-        if isinstance(event, Restart):
-            crash = CrashRequest(msg_id=msg_id, node=node)
-            return [crash, EVENT_REQUESTS.part(event, msg_id=next(self._msg_ids), node=node)]
-        return [EVENT_REQUESTS.part(event, msg_id=msg_id, node=node)]
+    def _requests_for(
+        self, reset: Sequence[NodeId], events: Sequence[tuple[NodeId, ForeignEvent]]
+    ) -> tuple[list[NodeRequest], list[int]]:
+        """The requests, and for each the position of its event."""
+        ids = self._msg_ids
+        requests: list[NodeRequest] = [ResetRequest(msg_id=next(ids), node=each) for each in reset]
+        positions = [RESET] * len(reset)
+        for position, (node, event) in enumerate(events):
+            positions.append(position)
+            if isinstance(event, Arrival):
+                source, payload = event.message.source, event.message.payload
+                requests.append(
+                    DeliverRequest(msg_id=next(ids), node=node, source=source, payload=payload)
+                )
+                continue
+            if isinstance(event, Restart):
+                positions.append(position)
+                requests.append(CrashRequest(msg_id=next(ids), node=node))
+            requests.append(EVENT_REQUESTS.part(event, msg_id=next(ids), node=node))
+        return requests, positions

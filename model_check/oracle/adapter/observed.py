@@ -6,9 +6,9 @@ run of one is displayed like a run of the other.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import lru_cache
 from typing import Literal, TypeAlias
 
 import msgspec
@@ -17,12 +17,14 @@ from msgspec import UNSET, Struct, UnsetType
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
 from model_check.oracle.adapter.declarations import BASIC_NAMES
-from model_check.oracle.adapter.replies import EventReply, ProposeOk, ResetOk
+from model_check.oracle.adapter.replies import AppliedPart, EventReply, ProposeOk, ResetOk
 from model_check.oracle.adapter.states import ReadProgress, StatePart, StoredPart
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.messages import (
     ForeignMessage,
     MessagePart,
+    message_in,
     understood,
 )
 from model_check.oracle.wire.values import EntryPart, optional_members
@@ -44,12 +46,11 @@ from raft_ref import (
     Restart,
     Restore,
     Role,
+    RoleName,
     Send,
 )
 from raft_ref.disk import AsyncDisk, Write
-from raft_ref.event_kinds import (
-    EnvironmentEvent,
-)
+from raft_ref.event_kinds import EnvironmentEvent
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -107,15 +108,29 @@ ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, Fo
 # --- states and replies --------------------------------------------------------------------------
 
 
+_STATES: Memo[str, tuple[StatePart, frozenset[str], ObservedState]] = Memo(most=1 << 22)
+"""By fingerprint, which is only a hint here: a faulty adapter gives one to several states."""
+
+
 def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) -> ObservedState:
     """The state in ``part``, from an adapter that provides these fields (`InitOk.provided`).
 
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.
     """
+    known = _STATES.get(fingerprint)
+    if known is not None and known[0] == part and (known[1] is provided or known[1] == provided):
+        return known[2]
+    state = _translated(part, fingerprint, provided)
+    size = 500 + len(fingerprint) + 50 * (len(state.log.entries) + len(state.waiting))
+    _STATES.add(fingerprint, (part, provided, state), size)
+    return state
+
+
+def _translated(part: StatePart, fingerprint: str, provided: frozenset[str]) -> ObservedState:
     state = ObservedState(
         persistent=_persistent("state", part, provided),
-        role=_role(part),
+        role=_role(part.role, part.in_contact, part.transferee),
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
         reads=_value_or(part.reads, NO_READS),
@@ -133,18 +148,21 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
     return replace(state, disk=AsyncDisk(durable, tuple(writes)), waiting=tuple(waiting))
 
 
-def _role(part: StatePart) -> Role:
-    role = BARE_ROLES[_value_or(part.role, "follower")]
-    if isinstance(role, Follower) and part.in_contact is True:
+@lru_cache(maxsize=1 << 8)
+def _role(
+    name: RoleName | UnsetType, in_contact: bool | UnsetType, transferee: NodeId | UnsetType | None
+) -> Role:
+    role = BARE_ROLES[_value_or(name, "follower")]
+    if isinstance(role, Follower) and in_contact is True:
         return replace(role, in_contact=True)
-    if isinstance(role, Leader) and isinstance(part.transferee, int):
-        return replace(role, transferee=part.transferee)
+    if isinstance(role, Leader) and isinstance(transferee, int):
+        return replace(role, transferee=transferee)
     return role
 
 
 def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
     _require_as_declared(name, part, provided)
-    entries = tuple(_entry(each) for each in _value_or(part.log, []))
+    entries = tuple(map(_entry, part.log or ()))
     return PersistentState(
         current_term=_value_or(part.current_term, 0),
         voted_for=_value_or(part.voted_for, None),
@@ -170,15 +188,15 @@ def reported_outputs(
     if isinstance(reply, ResetOk):  # a reset is not an event: nothing is reported of it
         return (), None, None, ()
     _require_as_declared("the reply", reply, provided)
-    applied = tuple(Apply(each.index, _entry(each)) for each in _value_or(reply.applied, []))
+    applied = tuple(map(_applied, reply.applied)) if reply.applied else ()
     redirect = _value_or(reply.redirect, None) if isinstance(reply, ProposeOk) else None
     restored = Restore(reply.restored.index, reply.restored.term) if reply.restored else None
-    answers = tuple(ReadReady(each.read, each.index) for each in reply.read_ready)
-    return applied, redirect, restored, answers
+    answers = [ReadReady(each.read, each.index) for each in reply.read_ready]
+    return applied, redirect, restored, tuple(answers)
 
 
 def lost_reads(
-    before: ObservedState, event: ForeignEvent, after: ObservedState, answers: Iterable[ReadReady]
+    before: ObservedState, event: ForeignEvent, after: ObservedState, answers: Sequence[ReadReady]
 ) -> tuple[ReadLost, ...]:
     """The reads that a step has dropped without an answer, other than by a crash.
 
@@ -186,6 +204,8 @@ def lost_reads(
         AdapterProtocolError: if it answers or keeps a read that was not pending. Nothing could
             check the answer to such a read.
     """
+    if not (before.reads.pending or after.reads.pending or answers):
+        return (ReadLost(event.id),) if isinstance(event, ReadRequest) else ()
     left = set() if isinstance(event, Restart) else {*before.reads.pending}
     if isinstance(event, ReadRequest):
         left.add(event.id)
@@ -205,7 +225,9 @@ def require_begun_rounds(state: ObservedState, sent: Iterable[ForeignMessage]) -
     Raises:
         AdapterProtocolError: if it does not. The lease of such a round could never expire.
     """
-    for request in map(understood, sent if isinstance(state.role, Leader) else ()):
+    if not isinstance(state.role, Leader):
+        return
+    for request in map(understood, sent):
         if (
             isinstance(request, AppendEntries)
             and request.term == state.current_term
@@ -223,10 +245,8 @@ def _require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> N
     Raises:
         AdapterProtocolError: if it does not.
     """
-    for field in _declarable_fields(type(part)):
-        is_given = getattr(part, field) is not UNSET
-        declared = "read" if field == "reads" else field
-        if is_given != (declared in provided):
+    for field, declared, is_provided in _declarable_fields(type(part), provided):
+        if (is_given := getattr(part, field) is not UNSET) is not is_provided:
             if field == "snapshot_members":
                 raise AdapterProtocolError(
                     f"{name} must have the field {field!r} if, and only if, init_ok lists "
@@ -241,19 +261,29 @@ def _require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> N
             )
 
 
-@cache
-def _declarable_fields(part_type: type[Struct]) -> tuple[str, ...]:
-    """The fields whose presence depends on what the adapter declared at ``init``."""
-    fields = msgspec.structs.fields(part_type)
-    return tuple(sorted(field.name for field in fields if field.default is UNSET))
+@lru_cache(maxsize=1 << 10)
+def _declarable_fields(
+    part_type: type[Struct], provided: frozenset[str]
+) -> tuple[tuple[str, str, bool], ...]:
+    """The fields whose presence depends on what the adapter declared at ``init``: each with the
+    name that declares it, and whether that is ``provided``."""
+    names = sorted(each.name for each in msgspec.structs.fields(part_type) if each.default is UNSET)
+    declaring = {name: "read" if name == "reads" else name for name in names}
+    return tuple((name, declared, declared in provided) for name, declared in declaring.items())
 
 
+@lru_cache(maxsize=1 << 12)
 def _entry(part: EntryPart) -> Entry:
     return Entry(part.term, part.command, optional_members(part.members))
 
 
+@lru_cache(maxsize=1 << 12)
+def _applied(part: AppliedPart) -> Apply:
+    return Apply(part.index, _entry(part))
+
+
 def _value_or(value: T | UnsetType, default: T) -> T:
-    return default if isinstance(value, UnsetType) else value
+    return default if value is UNSET else value
 
 
 # --- messages ------------------------------------------------------------------------------------
@@ -270,11 +300,7 @@ def foreign_message(part: MessagePart, sender: NodeId) -> ForeignMessage:
         raise AdapterProtocolError(f"server {sender} sent a message from server {part.source}")
     if part.destination == sender:
         raise AdapterProtocolError(f"server {sender} sent a message to itself")
-    # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
-    text = msgspec.json.format(msgspec.json.encode(part.fields), indent=-1).decode()
-    message = ForeignMessage(sender, part.destination, part.kind, text, part.payload)
-    understood(message)
-    return message
+    return message_in(part)
 
 
 def describe_undelivered(addresses: Iterable[NodeId]) -> str:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
-from model_check.oracle.adapter.replies import AdapterReply, AnyReply
+from model_check.oracle.adapter.replies import AnyReply
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (
     EventTypes,
     union_of,
 )
+from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.values import Natural, NodeNumber
 
 PROTOCOL_VERSION: Literal[1] = 1
@@ -70,6 +72,9 @@ else:
 
 _ENCODER = msgspec.json.Encoder()
 _REPLIES: msgspec.json.Decoder[AnyReply] = msgspec.json.Decoder(AnyReply)
+_NUMBER = re.compile(rb'"in_reply_to" ?: ?([1-9][0-9]{0,15})')
+_KNOWN_REPLIES: Memo[tuple[type, bytes, bytes], AnyReply] = Memo(most=1 << 23)
+"""By the type of the request, and the line before and after the number of the request."""
 
 
 def encode_request(request: AnyRequest) -> bytes:
@@ -83,17 +88,27 @@ def decode_reply(line: bytes, request: AnyRequest) -> AnyReply:
     Raises:
         AdapterProtocolError: if it is not.
     """
+    number = _NUMBER.search(line)
+    if number is None or int(number[1]) != request.msg_id:
+        return _decoded(line, request)
+    key = type(request), line[: number.start(1)], line[number.end(1) :]
+    known = _KNOWN_REPLIES.get(key)
+    if known is not None:
+        return msgspec.structs.replace(known, in_reply_to=request.msg_id)
+    reply = _decoded(line, request)
+    if line.count(b'"in_reply_to"') == 1:  # otherwise the number may be a field of a message
+        _KNOWN_REPLIES.add(key, reply, size=500 + len(line))
+    return reply
+
+
+def _decoded(line: bytes, request: AnyRequest) -> AnyReply:
     reply = decode_strictly(line, _REPLIES)
     if reply.in_reply_to != request.msg_id:
         raise AdapterProtocolError(
             f"expected the reply to request {request.msg_id}, got a reply to request "
             f"{reply.in_reply_to}"
         )
-    if _type_name(reply) not in (f"{_type_name(request)}_ok", "error"):
-        raise AdapterProtocolError(f"{_type_name(reply)} is not a reply to {_type_name(request)}")
+    asked, answered = request.__struct_config__.tag, reply.__struct_config__.tag
+    if answered not in (f"{asked}_ok", "error"):
+        raise AdapterProtocolError(f"{answered} is not a reply to {asked}")
     return reply
-
-
-def _type_name(line: AdapterRequest | AdapterReply) -> str:
-    """The ``type`` of a line."""
-    return str(line.__struct_config__.tag)

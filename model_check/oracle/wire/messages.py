@@ -10,6 +10,7 @@ import msgspec
 from msgspec import Struct
 
 from model_check.oracle.wire.decoding import decode_strictly
+from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.parts import Format, value_of
 from model_check.oracle.wire.values import ConfigurationPart, EntryPart, NodeNumber, ProtocolPart
 from raft_ref import Entry, Members, Message, NodeId
@@ -59,6 +60,30 @@ class ForeignMessage:
     """Its fields as a JSON object, for readers and for the rules."""
     payload: str
     """The message as the adapter encodes it."""
+
+
+_MESSAGES: Memo[tuple[NodeId, str], tuple[MessagePart, ForeignMessage]] = Memo(most=1 << 22)
+"""By destination and payload."""
+
+
+def message_in(part: MessagePart) -> ForeignMessage:
+    """The message in ``part``.
+
+    Raises:
+        AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
+    """
+    key = part.destination, part.payload
+    known = _MESSAGES.get(key)
+    if known is not None and known[0] == part:
+        return known[1]
+    # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
+    text = msgspec.json.format(msgspec.json.encode(part.fields), indent=-1).decode()
+    message = ForeignMessage(part.source, part.destination, part.kind, text, part.payload)
+    understood(message)
+    # A `Raw` would keep its whole line alive.
+    kept = msgspec.structs.replace(part, fields={k: v.copy() for k, v in part.fields.items()})
+    _MESSAGES.add(key, (kept, message), size=500 + len(text) + len(part.payload))
+    return message
 
 
 @lru_cache(maxsize=1 << 16)

@@ -6,10 +6,11 @@ core (`raft_ref.schema`) then needs no change there.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import cache, partial
 from inspect import cleandoc
-from typing import Annotated, Any, Union, assert_never
+from typing import Annotated, Any, TypeAlias, Union, assert_never
 
 import msgspec
 from msgspec import UNSET, Meta, Struct
@@ -126,26 +127,34 @@ class Format:
 
 def value_of(value_type: type, part: Struct, **others: object) -> Any:
     """The value that a part represents; ``others`` are fields that the part does not have."""
-    found = {
-        each.name: _value(each.shape, getattr(part, each.json_name))
-        for each in fields_of(value_type)
-        if each.name not in others and getattr(part, each.json_name) is not UNSET
-    }
-    return value_type(**found, **others)
+    for name, json_name, convert in _conversions(value_type):
+        if name not in others and (data := getattr(part, json_name)) is not UNSET:
+            others[name] = data if convert is None else convert(data)
+    return value_type(**others)
 
 
-def _value(shape: Shape, data: Any) -> object:
+_Conversion: TypeAlias = Callable[[Any], object] | None
+"""From JSON data to a value; None if they are the same."""
+
+
+@cache
+def _conversions(value_type: type) -> tuple[tuple[str, str, _Conversion], ...]:
+    declared = fields_of(value_type)
+    return tuple((each.name, each.json_name, _conversion(each.shape)) for each in declared)
+
+
+def _conversion(shape: Shape) -> _Conversion:
     match shape:
         case Scalar():
-            return data
+            return None
         case Nullable(item):
-            return None if data is None else _value(item, data)
-        case Array(item):
-            return tuple(_value(item, each) for each in data)
+            inner = _conversion(item)
+            return inner and (lambda data: None if data is None else inner(data))
+        case Array(item) | SetOf(item):
+            collect, convert = tuple if isinstance(shape, Array) else frozenset, _conversion(item)
+            return collect if convert is None else lambda data: collect(map(convert, data))
         case Record(value_type):
-            return value_of(value_type, data)
-        case SetOf(item):
-            return frozenset(_value(item, each) for each in data)
+            return partial(value_of, value_type)
         case MapOf() | Sum():
             raise TypeError(f"no message has a field of such a shape: {shape}")
         case _:

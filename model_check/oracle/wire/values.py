@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Annotated
 
 from msgspec import Meta, Struct, UnsetType
@@ -40,6 +41,7 @@ def configuration_part(members: Members) -> ConfigurationPart:
     return ConfigurationPart(voters=voters, outgoing=outgoing, learners=learners)
 
 
+@lru_cache(maxsize=1 << 12)
 def members_in(part: ConfigurationPart) -> Members:
     """The members that ``part`` names."""
     return Members(*map(frozenset, (part.voters, part.outgoing, part.learners)))

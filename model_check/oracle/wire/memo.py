@@ -1,0 +1,30 @@
+"""A cache whose memory is bounded."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import Generic, TypeVar
+
+_K = TypeVar("_K", bound=Hashable)
+_V = TypeVar("_V")
+
+
+class Memo(Generic[_K, _V]):
+    """Values by key, up to a total size. When it is full, it begins again.
+
+    Runs repeat their beginnings, so most replies, states and messages have been translated before.
+    `functools.lru_cache` does not serve: their parts cannot be hashed, and have any size.
+    """
+
+    def __init__(self, most: int) -> None:
+        self._most, self._size = most, 0
+        self._values: dict[_K, _V] = {}
+        self.get = self._values.get
+
+    def add(self, key: _K, value: _V, size: int) -> None:
+        """Remember ``value``, which counts as ``size``."""
+        self._size += size
+        if self._size > self._most:
+            self._values.clear()
+            self._size = size
+        self._values[key] = value
