@@ -17,7 +17,7 @@ from msgspec import structs
 from model_check.oracle.adapter.declarations import BASIC_NAMES
 from model_check.oracle.adapter.observed import foreign_message, observed_state
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
-from model_check.oracle.adapter.replies import DeliverOk, ErrorReply
+from model_check.oracle.adapter.replies import DeliverOk, ErrorReply, ImpossibleReply
 from model_check.oracle.adapter.requests import (
     DeliverRequest,
     ResetRequest,
@@ -107,9 +107,9 @@ def changed(path: str, value: object) -> dict[str, Any]:
         ("messages.0.payload", 1, "Expected `str`, got `int`"),
         ("messages.0.more", 1, "unknown field `more`"),
         ("state.role", "king", "Invalid enum value 'king'"),
-        ("state.voted_for", 0, "Expected `int` >= 1"),
+        ("messages.0.from", 0, "Expected `int` >= 1"),
         ("state.log.0.term", 1.5, "Expected `int`, got `float`"),
-        ("state.commit_index", 2**53, "Expected `int` <= 9007199254740991"),
+        ("in_reply_to", 2**53, "Expected `int` <= 9007199254740991"),
         ("fingerprint", None, "Expected `str`, got `null`"),
     ],
 )
@@ -139,10 +139,10 @@ def test_every_reply_that_is_decoded_is_valid_by_the_schema(path: str, value: ob
     reply = changed(path, value)
     text = json.dumps(reply, allow_nan=True)
     try:
-        decode_reply(text.encode(), DELIVER)
+        found = decode_reply(text.encode(), DELIVER)
     except AdapterProtocolError:
         return
-    VALIDATOR.validate(json.loads(text))
+    assert VALIDATOR.is_valid(json.loads(text)) != isinstance(found, ImpossibleReply)
 
 
 @given(st.binary() | st.text().map(str.encode) | JSON.map(lambda data: json.dumps(data).encode()))

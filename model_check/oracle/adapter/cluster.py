@@ -11,9 +11,21 @@ from pathlib import Path
 
 from msgspec import UNSET
 
-from model_check.oracle.adapter.observed import Arrival, ForeignEvent
+from model_check.oracle.adapter.observed import (
+    Arrival,
+    ForeignEvent,
+    foreign_message,
+    observed_state,
+    reported_outputs,
+)
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
-from model_check.oracle.adapter.replies import AnyReply, ErrorReply, EventReply, InitOk
+from model_check.oracle.adapter.replies import (
+    AnyReply,
+    ErrorReply,
+    EventReply,
+    ImpossibleReply,
+    InitOk,
+)
 from model_check.oracle.adapter.requests import (
     EVENT_REQUESTS,
     PROTOCOL_VERSION,
@@ -23,6 +35,7 @@ from model_check.oracle.adapter.requests import (
     NodeRequest,
     ResetRequest,
 )
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref import (
     NodeId,
     Restart,
@@ -79,7 +92,7 @@ RESET = -1
 
 @dataclass(eq=False)
 class StepFailed(Exception):
-    """A server failed on an event."""
+    """A server failed on an event: it crashed, hung, or produced an impossible number."""
 
     position: int
     """The index of the event in the history; `RESET` if it failed on the reset before it."""
@@ -214,9 +227,22 @@ class Cluster(AdapterProcess):
                 position, node = positions[number], requests[number].node
                 if reply.code != ErrorReply.CRASH or position == RESET:
                     raise self.failed(f"error {reply.code}: {reply.text}", reply)
+                if isinstance(reply, ImpossibleReply):
+                    self._require_shape(node, reply)
                 is_last = position == positions[-1]
                 raise StepFailed(position, node, reply.text, is_last=is_last, is_alive=True)
         return wanted
+
+    def _require_shape(self, node: NodeId, reply: ImpossibleReply) -> None:
+        """The server is blamed for a number only if the adapter got all else right."""
+        mended, provided = reply.mended, self.init.provided
+        try:
+            observed_state(mended.state, mended.fingerprint, provided)
+            for message in mended.messages:
+                foreign_message(message, node)
+            reported_outputs(mended, provided)
+        except AdapterProtocolError as error:
+            raise self.failed(str(error), reply) from None
 
     def _requests_for(
         self, reset: Sequence[NodeId], events: Sequence[tuple[NodeId, ForeignEvent]]

@@ -124,6 +124,13 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     restored: RestoredPart | None = None
     read_ready: tuple[AnsweredRead, ...] = ()
 
+    def all_messages(self) -> list[MessagePart]:
+        """The messages that have left the server, and those that wait for its disk."""
+        disk = self.state.disk
+        if disk is UNSET:
+            return self.messages
+        return [*self.messages, *(each for write in disk.writes for each in write.messages)]
+
 
 class ResetOk(EventReply, frozen=True, kw_only=True, tag="reset_ok"):
     """The server is in its state after `InitRequest`."""
@@ -152,6 +159,13 @@ class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
 
     code: Literal[10, 12, 13]
     text: str
+
+
+class ImpossibleReply(ErrorReply, frozen=True, kw_only=True):
+    """Stands for a reply with an impossible number; see `impossible`. It is no line."""
+
+    mended: EventReply
+    """The reply with possible numbers instead. Only its shape means anything."""
 
 
 def _reply_to(kind: EventKind) -> type[EventReply]:

@@ -3,18 +3,27 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
-from model_check.oracle.adapter.replies import AnyReply
+from model_check.oracle.adapter.impossible import impossible_number
+from model_check.oracle.adapter.replies import (
+    EVENT_REPLIES,
+    AnyReply,
+    DeliverOk,
+    EventReply,
+    ImpossibleReply,
+)
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (
     EventTypes,
     union_of,
 )
 from model_check.oracle.wire.memo import Memo
+from model_check.oracle.wire.messages import message_in
 from model_check.oracle.wire.values import Natural, NodeNumber
 
 PROTOCOL_VERSION: Literal[1] = 1
@@ -72,6 +81,12 @@ else:
 
 _ENCODER = msgspec.json.Encoder()
 _REPLIES: msgspec.json.Decoder[AnyReply] = msgspec.json.Decoder(AnyReply)
+_REPLY_TYPES: Mapping[type, type[EventReply]] = {
+    DeliverRequest: DeliverOk,
+    **{request: EVENT_REPLIES[name] for name, request in EVENT_REQUESTS.types.items()},
+}
+"""By the type of a request that causes an event. What a server is at its start, and so after a
+reset, is the adapter's responsibility."""
 _NUMBER = re.compile(rb'"in_reply_to" ?: ?([1-9][0-9]{0,15})')
 _KNOWN_REPLIES: Memo[tuple[type, bytes, bytes], AnyReply] = Memo(most=1 << 23)
 """By the type of the request, and the line before and after the number of the request."""
@@ -84,6 +99,8 @@ def encode_request(request: AnyRequest) -> bytes:
 
 def decode_reply(line: bytes, request: AnyRequest) -> AnyReply:
     """Decode ``line``, which must be the reply to ``request``.
+
+    The reply to an event is an `ImpossibleReply` if only the size of a number is wrong with it.
 
     Raises:
         AdapterProtocolError: if it is not.
@@ -102,6 +119,33 @@ def decode_reply(line: bytes, request: AnyRequest) -> AnyReply:
 
 
 def _decoded(line: bytes, request: AnyRequest) -> AnyReply:
+    reply_type = _REPLY_TYPES.get(type(request))
+    if reply_type is None:
+        return _strictly(line, request)
+    try:
+        reply = _strictly(line, request)
+    except AdapterProtocolError:
+        if (impossible := _impossible(line, request, reply_type)) is None:
+            raise
+        return impossible
+    try:
+        for message in reply.all_messages() if isinstance(reply, EventReply) else ():
+            message_in(message)
+    except AdapterProtocolError:  # any other fault of a message shows when it is translated
+        return _impossible(line, request, reply_type) or reply
+    return reply
+
+
+def _impossible(line: bytes, request: AnyRequest, reply_type: type) -> ImpossibleReply | None:
+    found = impossible_number(line, reply_type)
+    if found is None:
+        return None
+    text, mended = found[0], _strictly(found[1], request)
+    assert isinstance(mended, EventReply), "an error has none of the fields with such numbers"
+    return ImpossibleReply(in_reply_to=request.msg_id, code=13, text=text, mended=mended)
+
+
+def _strictly(line: bytes, request: AnyRequest) -> AnyReply:
     reply = decode_strictly(line, _REPLIES)
     if reply.in_reply_to != request.msg_id:
         raise AdapterProtocolError(
