@@ -302,7 +302,7 @@ def test_a_fault_between_two_runs_is_the_adapters(
     fault: str, reason: str, answer: str | None
 ) -> None:
     player = Player(setup((*MISBEHAVING, fault)).adapter, Setup(bounds=Bounds()), PAPER)
-    player.again([Occur(1, ElectionTimeout())])  # and no delivery
+    player.take([Occur(1, ElectionTimeout())])  # and no delivery
     with pytest.raises(AdapterFailed) as failed:
         player.play([])
     player.close()
@@ -322,11 +322,12 @@ def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
 def test_a_violation_of_one_process_alone_is_the_adapters_fault(tmp_path: Path) -> None:
     command = (*MISBEHAVING, "falls-in-the-first-process", str(tmp_path / "was"))
     player = Player(setup(command).adapter, setup(command).space, PAPER)
-    with pytest.raises(AdapterFailed, match="but not on a new process") as failed:
+    with pytest.raises(AdapterFailed, match="the servers are not deterministic") as failed:
         confirmed_finding(player, [Occur(1, ElectionTimeout()), Occur(1, ElectionTimeout())])
     player.close()
     assert failed.value.reason.endswith(
-        "a run violated MonotonicTerm, but not on a new process; action 3 (S1 times out): "
+        "a new process does not repeat a run that violated MonotonicTerm; "
+        "action 3 (S1 times out): "
         "state.current_term: 2, before: 0"
     )
 

@@ -55,6 +55,8 @@ def messages(node: int) -> list[dict[str, Any]]:
             sent["from"] = node % 3 + 1
         case "to-itself":
             sent["to"] = node
+        case "falls-and-greets-differently":
+            sent["payload"] = "x" if FIRST else "y"
         case "to-others":
             sent["to"] = 9
         case "not-its-fields":
@@ -116,7 +118,10 @@ def reply(request: dict[str, Any]) -> dict[str, Any]:
         greeted.add(node)
     sent: list[dict[str, Any]] = []
     if kind == "election_timeout":
-        falls = terms[node] == 1 and (FIRST or (FAULT == "hides-state" and node in greeted))
+        always = FAULT == "falls-and-greets-differently"
+        falls = terms[node] == 1 and (
+            FIRST or always or (FAULT == "hides-state" and node in greeted)
+        )
         terms[node] += -1 if falls else 1
         sent = messages(node)
     seen = view(node)
@@ -160,7 +165,7 @@ def main() -> None:
     global FIRST
     if FAULT == "silent":
         time.sleep(60)
-    if FAULT == "falls-in-the-first-process" and not os.path.exists(sys.argv[2]):
+    if FAULT.startswith("falls-") and not os.path.exists(sys.argv[2]):
         open(sys.argv[2], "w").close()
         FIRST = True
     sys.stdout.reconfigure(errors="surrogateescape")  # type: ignore[union-attr] # it is a file

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterator
 from itertools import zip_longest
 from typing import Any, get_args
 
 import msgspec
 
 from model_check.oracle.adapter.declarations import StateField
-from model_check.oracle.adapter.observed import ForeignMoment, ForeignOutcome, ObservedState
-from model_check.oracle.describe import describe_action
-from model_check.oracle.foreign.step import ForeignStep, kind_of_failure, step_in_outcome
+from model_check.oracle.adapter.observed import ObservedState
+from model_check.oracle.foreign.step import ForeignStep
 from raft_ref import Entry, Follower, Leader, PersistentState, role_name
 
 MOST_PATHS = 3
@@ -32,27 +30,6 @@ def difference(before: ForeignStep, now: ForeignStep) -> str:
     if len(found) > MOST_PATHS:
         shown.append(f"and {len(found) - MOST_PATHS} more fields")
     return "; ".join(shown)
-
-
-def first_difference(before: Sequence[ForeignMoment], now: Sequence[ForeignMoment]) -> str:
-    """The first action whose outcome differs between two runs, and how; empty if there is none.
-
-    Fingerprints are not compared: they need to be exact only when steps are learnt.
-    """
-    for number, (one, other) in enumerate(zip(before, now, strict=False), start=1):
-        outcomes = one.outcome, other.outcome
-        steps = [_without_fingerprint(each) for each in outcomes if each is not None]
-        if len(steps) == 2 and steps[0] != steps[1]:
-            first, second = (step.failure or "no failure" for step in steps)
-            what = difference(*steps) or f"{second}, before: {first}"
-            return f"action {number} ({describe_action(one.action)}): {what}"
-    return ""
-
-
-def _without_fingerprint(outcome: ForeignOutcome) -> ForeignStep:
-    state = replace(outcome.state, fingerprint="")
-    failure = outcome.failure and kind_of_failure(outcome.failure)
-    return replace(step_in_outcome(outcome), state=state, failure=failure)
 
 
 def _as_reply(step: ForeignStep) -> dict[str, object]:

@@ -22,7 +22,7 @@ from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
 from model_check.oracle.guided.shortcuts import Shortcuts
-from model_check.oracle.play.player import Played, Player
+from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId, NodeState
@@ -41,7 +41,7 @@ def provided_events(init: InitOk) -> frozenset[type]:
 
 
 def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
-    """The violation of ``run``, as a `Player` finds it on a new process.
+    """The violation of ``run``, as a `Player` finds and confirms it on new processes.
 
     Raises:
         AdapterFailed: if it does not.
@@ -50,16 +50,17 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
     with closing(Player(setup.adapter, space, setup.profile)) as player:
-        live = player.begin()
-        all(live.take(each.action) for each in run.moves)
-        finding = Played(live.so_far(), live.breach, live.coverage).finding
-        checker = setup.checker(player.reader.hidden)
-    if finding is None or finding.violation.property != name:
-        raise AdapterFailed(
-            f"the servers are not deterministic: a run violated {name}, but not on a new process"
-        )
+        # A guided run does not keep the outcomes of its steps, which a confirmation compares.
+        finding = player.take(each.action for each in run.moves).finding
+        if finding is None or finding.violation.property != name:
+            raise AdapterFailed(
+                f"the servers are not deterministic: a run violated {name}, but not on a new "
+                "process"
+            )
+        player.confirm(finding.run)
     if finding.is_broken_rule:
         return finding
+    checker = setup.checker(player.reader.hidden)
     return Finding(finding.run, first_rule_violation(finding.run, checker))
 
 

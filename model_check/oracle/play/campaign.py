@@ -21,7 +21,6 @@ from model_check.kernel.shortening import by_halves, omitting, shorten
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
-from model_check.oracle.foreign.difference import first_difference
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
@@ -296,22 +295,19 @@ def confirmed_finding(
     def without(longer: _ViolatingRun, places: Collection[int]) -> _ViolatingRun | None:
         rest = omitting(longer.run, places)
         found = player.play(rest, partial(deadline.check, cost), is_known=is_known).finding
-        return _ViolatingRun(rest, found, is_known) if found and _is_same(found, first) else None
+        return (
+            _ViolatingRun(rest, found, is_known)
+            if found is not None and _is_same(found, first)
+            else None
+        )
 
     whole = _ViolatingRun(tuple(run), first, is_known)
     shortest = shorten(
         whole, without, by_halves, length=lambda each: len(each.run), deadline=deadline
     )
-    before = shortest.finding.run.moments
     with deadline.finishing(REPLAY_GRACE):
-        again = player.again([moment.action for moment in before], deadline.check)
-    if again.finding is None or not _is_same(again.finding, first):
-        where = first_difference(before, again.run.moments)
-        raise AdapterFailed(
-            f"the servers are not deterministic: a run violated {first.violation.property}, but "
-            f"not on a new process" + (f"; {where}" if where else "")
-        )
-    return again.finding
+        player.confirm(shortest.finding.run, deadline.check)
+    return shortest.finding
 
 
 def _findings(
@@ -333,12 +329,10 @@ def _findings(
         return () if finding is None else (finding,)
 
 
-def _is_same(finding: Finding | None, first: Finding) -> bool:
+def _is_same(one: Finding, other: Finding) -> bool:
     """Whether two findings have the same violated property and the same first broken rule."""
-    if finding is None or finding.violation.property != first.violation.property:
-        return False
-    rules = (each.breach.rule if each.breach is not None else None for each in (finding, first))
-    return next(rules) == next(rules)
+    rule, other_rule = (None if each.breach is None else each.breach.rule for each in (one, other))
+    return (one.violation.property, rule) == (other.violation.property, other_rule)
 
 
 def _escalations(

@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
+from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.finding import Finding, cut_after
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.reader import StepReader
@@ -77,10 +78,11 @@ class Player:
         self._asks_for_leader = asks_for_leader
         self._space = space
         self._profile = profile
+        self._cluster: Cluster | None = None
         self._start()
 
     def _start(self) -> None:
-        cluster = self._cluster = self._adapter.start()
+        cluster = self._adapter.start()
         self.reader = StepReader.of(self._adapter, cluster)
         hidden = self.reader.hidden
         features = frozenset(self.reader.init.features)
@@ -90,6 +92,7 @@ class Player:
         except ProfileError:
             cluster.close()
             raise
+        self._cluster = cluster
         self._checker = checker if self._space.rules else None
         self._servers = LiveServers(cluster, self.reader)
         judged, _ = judgeable(self._space.chosen_properties, hidden)
@@ -99,11 +102,24 @@ class Player:
         self._first_term = max(state.current_term for state in self.reader.initial)
 
     def close(self) -> None:
-        """End the process."""
-        self._cluster.close()
+        """End the process. A further run would start a new one."""
+        if self._cluster is not None:
+            self._cluster.close()
+            self._cluster = None
+
+    def confirm(self, run: ForeignReplay, before_each: Callable[[], None] = lambda: None) -> None:
+        """End the process, and repeat a run that was played on a new one.
+
+        Raises:
+            AdapterFailed: if a step has another outcome there.
+        """
+        self.close()
+        confirm(self._adapter, self.reader, run, before_each)
 
     def begin(self, before_each: Callable[[], None] = lambda: None) -> LiveRun:
         """Reset the servers, and begin a run."""
+        if self._cluster is None:
+            self._start()
         return LiveRun(self._system, self._servers, self._checker, before_each)
 
     def play(
@@ -170,23 +186,16 @@ class Player:
             if not isinstance(run.nodes[node - 1].role, Leader):
                 yield Occur(node, request)
 
-    def again(
-        self, actions: Iterable[ForeignAction], before_each: Callable[[], None] = lambda: None
-    ) -> Played:
-        """Repeat exactly these actions, on a new process."""
-        self._cluster.close()
-        self._start()
-        run = self.begin(before_each)
-        for action in actions:
-            if not run.take(action):
-                break
+    def take(self, actions: Iterable[ForeignAction]) -> Played:
+        """Take exactly these actions, as far as they are enabled, up to a violation."""
+        run = self.begin()
+        all(map(run.take, actions))
         return self._result(run)
 
     def _result(self, run: LiveRun) -> Played:
         replay = run.so_far()
         if replay.violation is not None and replay.violation.property == TOTALITY:
-            self._cluster.close()  # a server that has failed may have damaged the process
-            self._start()
+            self.close()  # a server that has failed may have damaged the process
         return Played(replay, run.breach, run.coverage)
 
 

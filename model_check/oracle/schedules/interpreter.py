@@ -12,11 +12,9 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
-from model_check.oracle.foreign.difference import first_difference
 from model_check.oracle.foreign.finding import cut_after
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
@@ -76,16 +74,15 @@ class _EndOfRun(Exception):
 
 
 def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
-    """Play ``schedule``; after a finding, do so again on a new process.
+    """Play ``schedule``, and confirm a finding on a new process.
 
     Raises:
         AdapterFailed: if the adapter is at fault.
     """
-    played = play_once(setup, schedule)
-    if played.replay.findings:
-        again = play_once(setup, schedule)
-        if changed := first_difference(played.replay.run.moments, again.replay.run.moments):
-            raise AdapterFailed(f"a new process does not do the same, at {changed}")
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        played = play_on(player, setup, schedule)
+        for finding in played.replay.findings:
+            player.confirm(finding.run)
     return played
 
 
