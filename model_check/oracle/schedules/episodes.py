@@ -12,16 +12,16 @@ from contextlib import closing
 from dataclasses import replace
 from itertools import permutations, product
 from random import Random
+from typing import NamedTuple
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import by_halves, omitting, shorten
 from model_check.oracle.adapter.declarations import EVENT_TYPES
-from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.play.player import Player
-from model_check.oracle.schedules.interpreter import play_on, play_once
+from model_check.oracle.schedules.interpreter import play_on
 from model_check.oracle.schedules.parser import parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.schedules.writer import cluster_settings, members_words
@@ -121,29 +121,35 @@ def play_random_schedules(
     return coverage, None
 
 
+class _Violating(NamedTuple):
+    schedule: TextSchedule
+    finding: Finding
+
+
 def _confirmed(
     player: Player, setup: ForeignSetup, schedule: TextSchedule, found: Finding, deadline: Deadline
 ) -> Finding:
-    name, is_damaged = found.violation.property, found.is_failure
+    """``found`` with a shorter schedule, once a new process has repeated its run."""
+    is_damaged = found.is_failure
 
-    def without(longer: TextSchedule, places: Collection[int]) -> TextSchedule | None:
+    def without(longer: _Violating, places: Collection[int]) -> _Violating | None:
         nonlocal is_damaged
         if is_damaged:  # after a failed step, the process must not be used again
             return None
-        rest = replace(longer, lines=[*omitting(longer.lines, places)])
+        rest = replace(longer.schedule, lines=[*omitting(longer.schedule.lines, places)])
         for each in play_on(player, setup, rest, deadline.check).replay.findings:
             is_damaged = each.is_failure
-            if each.violation.property == name:
-                return rest
+            if each.violation.property == found.violation.property:
+                return _Violating(rest, each)
         return None
 
-    schedule = shorten(
-        schedule, without, by_halves, length=lambda each: len(each.lines), deadline=deadline
+    _, finding = shorten(
+        _Violating(schedule, found),
+        without,
+        by_halves,
+        length=lambda each: len(each.schedule.lines),
+        deadline=deadline,
     )
     with deadline.finishing():
-        again = next(iter(play_once(setup, schedule).replay.findings), None)
-    if again is None or again.violation.property != name:
-        raise AdapterFailed(
-            f"the servers are not deterministic: a run violated {name}, but not on a new process"
-        )
-    return again
+        player.confirm(finding.run)
+    return finding
