@@ -15,8 +15,8 @@ is deterministic, and the adapter's fingerprint identifies its state. Both are c
 step is repeated.
 
 **A run is confirmed on a new process.** A run that was found on the table has never happened.
-Before it counts, all its servers take it together in a new adapter process, and every step must
-have the outcome that was learnt. If one has not, the adapter is at fault, not the implementation.
+Before it or any other finding counts, a new adapter process takes the whole run, and every step
+must have the same outcome. If one has not, the adapter is at fault, not the implementation.
 If an exploration finds nothing, some random runs are confirmed in the same way.
 
 **Rules are checked on the table first.** A property is about the cluster, a rule about one step of
@@ -34,7 +34,7 @@ breaking the same rule violates a property.
 **Without exhaustive exploration**, `play` takes runs of the core on the implementation, and
 `guided` takes random runs that follow what the implementation does. Both check every step.
 
-Read `setup`, then the packages `adapter`, `learn` and `play`, whose docstrings give the order of
-their modules. `coverage` decides whether finding nothing means anything, and `describe` turns runs
-into text.
+Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
+order of their modules. `coverage` decides whether finding nothing means anything, and `describe`
+turns runs into text.
 """

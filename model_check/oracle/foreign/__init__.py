@@ -1,1 +1,7 @@
-"""What every way of checking an implementation shares: its steps, and a confirmed finding."""
+"""What every way of checking an implementation shares, from a reply to a confirmed finding.
+
+In reading order: a `reader` turns a reply into a `step`. `servers` makes such steps those of a
+system's nodes, and `live_servers` takes them on a running process. A run that violates something is
+a `finding`. It counts once a new process repeats it (`confirm`); if not, `difference` says what
+changed. `result` is the base of all results.
+"""

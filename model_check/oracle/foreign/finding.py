@@ -42,6 +42,13 @@ class Finding:
         return self.violation.property == TOTALITY
 
 
+def finding_in(run: ForeignReplay, breach: RuleViolation | None) -> Finding | None:
+    """The violation that ends ``run``; without one, its first ``breach`` of a rule, if any."""
+    if run.violation is not None:
+        return Finding(run, breach)
+    return None if breach is None else Finding(cut_after(run, breach), breach)
+
+
 def verdict_on(findings: Iterable[Finding], *, conforms: bool) -> ConformanceVerdict:
     """The verdict that ``findings`` give; without any, whether the rest ``conforms``."""
     failures = [finding.is_failure for finding in findings]

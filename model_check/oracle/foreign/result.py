@@ -1,36 +1,84 @@
-"""The results of checking an implementation."""
+"""The results of checking an implementation: what all have, and that of a single run."""
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.setup import ConformanceVerdict, ForeignSetup
+from model_check.oracle.foreign.finding import Finding, finding_in, verdict_on
+from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.setup import (
+    ConformanceVerdict,
+    ForeignSetup,
+    foreign_milestones,
+    judgeable,
+    unjudged,
+)
+from spec.milestones import RaftMilestone
 from spec.monitor.run import RuleViolation
 
 
 @dataclass(frozen=True, kw_only=True)
-class ReplayResult:
-    """The result of a replay."""
+class ForeignResult(ABC):
+    """What was checked of an implementation, and what was found."""
 
     setup: ForeignSetup
     name: str
     """The implementation's name, as the adapter gives it."""
-    run: ForeignReplay
-    breach: RuleViolation | None
-    """The first rule that the run breaks. Unless a property is violated, the run ends there."""
+    hidden: frozenset[str]
+    """The fields that the adapter does not give."""
     judged: tuple[str, ...]
     """The properties that could be checked."""
     unjudged: dict[str, tuple[str, ...]]
-    """The properties and rules that could not, with the hidden fields that they need."""
-    hidden: frozenset[str]
-    """The fields that the adapter does not give."""
+    """The properties and rules that could not be checked, each with what was not observed."""
+    findings: tuple[Finding, ...] = ()
+    """Violated properties, then broken rules, then failed steps."""
+    unconfirmed: Finding | None = None
+    """The first finding that there was no time to confirm, so that it does not count."""
 
     @property
-    def findings(self) -> tuple[Finding, ...]:
-        """The violation at the end of the run, if there still is one."""
-        return () if self.run.violation is None else (Finding(self.run, self.breach),)
+    @abstractmethod
+    def verdict(self) -> ConformanceVerdict | None:
+        """The verdict on the implementation; None if the check is too small to give one."""
+
+    @property
+    def milestones(self) -> tuple[RaftMilestone, ...]:
+        """The milestones that were looked for."""
+        return foreign_milestones(self.setup.features, has_disk="disk" not in self.hidden)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReplayResult(ForeignResult):
+    """The result of one given run. Its finding, if it has one, is at its end."""
+
+    run: ForeignReplay
+    breach: RuleViolation | None
+    """The first rule that the run breaks. Unless a property is violated, the run ends there."""
+
+    @classmethod
+    def of(
+        cls,
+        setup: ForeignSetup,
+        reader: StepReader,
+        run: ForeignReplay,
+        breach: RuleViolation | None,
+        undecided: Mapping[str, tuple[str, ...]] | None = None,
+    ) -> ReplayResult:
+        """The result of ``run``, in which some steps left the rules in ``undecided`` open."""
+        finding = finding_in(run, breach)
+        judged, _ = judgeable(setup.space.chosen_properties, reader.hidden)
+        return cls(
+            setup=setup,
+            name=reader.init.name,
+            hidden=reader.hidden,
+            judged=tuple(each.name for each in judged),
+            unjudged={**(undecided or {}), **unjudged(setup.space, reader.hidden)},
+            findings=() if finding is None else (finding,),
+            run=run if finding is None else finding.run,
+            breach=breach,
+        )
 
     @property
     def verdict(self) -> ConformanceVerdict | None:
@@ -39,6 +87,6 @@ class ReplayResult:
         If the run cannot be taken to its end, nothing is known: the implementation may still have
         the fault, and only name a field differently.
         """
-        for finding in self.findings:
-            return "failed-step" if finding.is_failure else "violates"
-        return None if self.run.not_enabled is None else "inconclusive"
+        if not self.findings and self.run.not_enabled is None:
+            return None
+        return verdict_on(self.findings, conforms=False)

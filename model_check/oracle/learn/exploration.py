@@ -17,6 +17,7 @@ from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
 from model_check.oracle.learn.escalation import escalation
 from model_check.oracle.learn.foreign_node import ForeignNode
@@ -27,13 +28,10 @@ from model_check.oracle.learn.witness import WitnessResult, find_witness
 from model_check.oracle.setup import (
     ConformanceVerdict,
     ForeignSetup,
-    foreign_milestones,
     judgeable,
     judged_vacuously,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
-from spec.milestones import RaftMilestone
-from spec.property_forms import Property
 
 ForeignExploration: TypeAlias = Exploration[ForeignEvent, ForeignMessage]
 
@@ -48,26 +46,13 @@ MOST_BREACHES = 5
 
 
 @dataclass(frozen=True, kw_only=True)
-class Conformance:
-    """The result of exploring an implementation."""
+class Conformance(ForeignResult):
+    """The result of exploring an implementation. Each finding is a confirmed, shortest run."""
 
-    setup: ForeignSetup
     engine: EngineName
-    name: str
-    """The implementation's name, as the adapter gives it."""
-    judged: tuple[Property, ...]
-    unjudged: dict[str, tuple[str, ...]]
-    """The properties and rules that could not be checked, each with what was not observed."""
-    hidden: frozenset[str]
-    """The fields that the adapter does not give."""
     exploration: ForeignExploration
     steps_judged: int = 0
     """Steps on which the rules were checked; one counts again with each different evidence."""
-    findings: tuple[Finding, ...] = ()
-    """Violated properties, then broken rules, then failed steps, each with a shortest run. All were
-    confirmed on a new process."""
-    unconfirmed: Finding | None = None
-    """The first finding that there was no time to confirm, so that it does not count."""
     unresolved: tuple[WitnessResult, ...] = ()
     """Potential rule violations for which the search for a witness was ended early."""
     suspected: tuple[str, ...] = ()
@@ -84,11 +69,6 @@ class Conformance:
         is_complete = self.exploration.verdict == "holds" and not self.shortfalls
         is_open = self.unresolved or self.suspected
         return verdict_on(self.findings, conforms=is_complete and not is_open)
-
-    @property
-    def milestones(self) -> tuple[RaftMilestone, ...]:
-        """The milestones that were looked for."""
-        return foreign_milestones(self.setup.features, has_disk="disk" not in self.hidden)
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
@@ -313,7 +293,7 @@ class _ConformanceCheck:
             setup=self._setup,
             engine=self._means.engine_of(self._found),
             name=self._table.init.name,
-            judged=self._judged,
+            judged=tuple(each.name for each in self._judged),
             hidden=self._table.hidden,
             unjudged=self._unjudged | self._rule_check.undecided,
             exploration=self._found,

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.schedule import Schedule
-from model_check.oracle.foreign.finding import cut_after, first_rule_violation
+from model_check.oracle.foreign.finding import first_rule_violation
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.servers import foreign_system
 from model_check.oracle.learn.foreign_node import ScheduledNode
 from model_check.oracle.learn.learner import Learner
-from model_check.oracle.setup import ForeignSetup, judgeable, unjudged
+from model_check.oracle.setup import ForeignSetup, judgeable
 
 
 def replay_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
@@ -26,14 +26,4 @@ def replay_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
         run = replay(foreign_system(node, setup.space, judged), schedule.actions)
         learner.confirm(run)
         breach = first_rule_violation(run, setup.checker(hidden)) if setup.space.rules else None
-        if run.violation is None and breach is not None:
-            run = cut_after(run, breach)
-        return ReplayResult(
-            setup=setup,
-            name=learner.table.init.name,
-            run=run,
-            breach=breach,
-            judged=tuple(item.name for item in judged),
-            unjudged=unjudged(setup.space, hidden),
-            hidden=hidden,
-        )
+        return ReplayResult.of(setup, learner.table, run, breach)

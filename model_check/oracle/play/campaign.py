@@ -22,6 +22,7 @@ from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
 from model_check.oracle.learn.exploration import ForeignExploration
@@ -32,13 +33,11 @@ from model_check.oracle.setup import (
     ConformanceVerdict,
     ForeignSetup,
     foreign_checker,
-    foreign_milestones,
     judgeable,
     judged_vacuously,
     unjudged,
 )
 from model_check.raft.system import RaftAction
-from spec.milestones import RaftMilestone
 from spec.rules import RULES_BY_ID
 
 PLAYING = "playing runs"
@@ -54,37 +53,17 @@ class CampaignProgress(Coverage):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Campaign:
-    """The result of a campaign."""
+class Campaign(ForeignResult):
+    """The result of a campaign.
 
-    setup: ForeignSetup
+    Its finding is the first run with a violation, shortened and confirmed. If that only breaks a
+    rule, a run that also violates a property comes before it, if one was found.
+    """
+
     plan: Plan
-    name: str
-    """The implementation's name, as the adapter gives it."""
     progress: CampaignProgress
-    unjudged: dict[str, tuple[str, ...]]
-    """The properties and rules that could not be checked, each with what was not observed."""
-    hidden: frozenset[str]
-    """The fields that the adapter does not give."""
-    findings: tuple[Finding, ...] = ()
-    """The first run with a violation, shortened as far as leaving out actions allows. If it only
-    breaks a rule, a run that also violates a property comes first, if one was found."""
-    unconfirmed: Finding | None = None
-    """A finding that there was no time to confirm, so that it does not count."""
     stopped_by: str | None = None
     """The reason why the campaign ended early."""
-
-    @property
-    def judged(self) -> tuple[str, ...]:
-        """The properties that could be checked."""
-        return tuple(
-            name for name in self.setup.space.applicable_properties if name not in self.unjudged
-        )
-
-    @property
-    def milestones(self) -> tuple[RaftMilestone, ...]:
-        """The milestones that were looked for."""
-        return foreign_milestones(self.setup.features, has_disk="disk" not in self.hidden)
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
@@ -145,13 +124,15 @@ def run_campaign(
         except KeyboardInterrupt as interrupt:
             deadline.interrupted(interrupt)
         findings = () if violating is None else _findings(setup, plan, player, violating, deadline)
+    # What is not observable comes first, in the order of the specification.
+    not_judged = not_observable | progress.undecided | not_observable
     return Campaign(
         setup=setup,
         plan=plan,
         name=name,
         progress=progress,
-        # What is not observable comes first, in the order of the specification.
-        unjudged=not_observable | progress.undecided | not_observable,
+        judged=tuple(each for each in setup.space.applicable_properties if each not in not_judged),
+        unjudged=not_judged,
         hidden=hidden,
         findings=findings,
         unconfirmed=violating.finding if violating is not None and not findings else None,

@@ -12,7 +12,7 @@ from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.confirm import confirm
-from model_check.oracle.foreign.finding import Finding, cut_after
+from model_check.oracle.foreign.finding import Finding, finding_in
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.servers import foreign_system
@@ -51,11 +51,7 @@ class Played:
     @property
     def finding(self) -> Finding | None:
         """The violation at the end of the run, if there is one."""
-        if self.run.violation is not None:
-            return Finding(self.run, self.breach)
-        if self.breach is None:
-            return None
-        return Finding(cut_after(self.run, self.breach), self.breach)
+        return finding_in(self.run, self.breach)
 
 
 class Player:

@@ -15,7 +15,6 @@ from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
-from model_check.oracle.foreign.finding import cut_after
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.step import can_occur
@@ -34,7 +33,7 @@ from model_check.oracle.schedules.steps import (
     SettleStep,
     TextSchedule,
 )
-from model_check.oracle.setup import ForeignSetup, judgeable, unjudged
+from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from raft_ref import (
     ChangeRequest,
@@ -105,7 +104,7 @@ def play_on(
     verdict: ScheduleVerdict = "played"
     number, reason, skipped = None, "", []
     setup = setup.declaring(player.reader.init.features)
-    live, hidden = player.begin(before_each), player.reader.hidden
+    live = player.begin(before_each)
     interpreter = _Interpreter(live, schedule, player.reader)
     for line in schedule.lines:
         if interpreter.is_foreign(line.step):
@@ -118,15 +117,8 @@ def play_on(
             verdict, number = end.verdict, line.number
             reason = end.reason and f"line {number}, {line.text}: {end.reason}"
             break
-    run = live.so_far()
-    replay = ReplayResult(
-        setup=setup,
-        name=player.reader.init.name,
-        run=cut_after(run, live.breach) if live.breach and not run.violation else run,
-        breach=live.breach,
-        judged=tuple(each.name for each in judgeable(setup.space.chosen_properties, hidden)[0]),
-        unjudged={**live.coverage.undecided, **unjudged(setup.space, hidden)},
-        hidden=hidden,
+    replay = ReplayResult.of(
+        setup, player.reader, live.so_far(), live.breach, live.coverage.undecided
     )
     for finding in replay.findings:
         verdict = "failed-step" if finding.is_failure else "violates"

@@ -228,7 +228,6 @@ def conform_report(result: Conformance) -> ExploredReport:
         result,
         **msgspec.structs.asdict(common) | _judged(result),
         bounds=msgspec.convert(bounds, ForeignBoundsPart),
-        properties=[item.name for item in result.judged],
         unresolved={
             each.potential_violation.rule.id: each.stopped_by or "" for each in result.unresolved
         },
@@ -252,7 +251,6 @@ def campaign_report(campaign: Campaign) -> CampaignReport:
         steps_judged=progress.steps,
         stopped_by=campaign.stopped_by,
         reached=reached_report(progress.reached, campaign.milestones),
-        properties=campaign.judged,
     )
 
 
@@ -268,6 +266,7 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
         "network": setup.space.network,
         "departures": {each.id: each.rule.id for each in setup.profile.departures},
         "profile": setup.profile.name if setup.space.rules else None,
+        "properties": result.judged,
         "vacuous": result.vacuous,
         "unjudged": result.unjudged,
         "findings": [finding_part(finding) for finding in result.findings],

@@ -37,7 +37,7 @@ def text_of_conformance(result: Conformance) -> VerdictText:
         ),
         ("explored", describe_figures(found)),
         ("by", _describe_means(result)),
-        ("properties", ", ".join(item.name for item in result.judged)),
+        ("properties", ", ".join(result.judged)),
         ("rules", describe_rules(setup, result.unjudged, result.steps_judged)),
         *reached_rows(found.reached, result.milestones),
     )

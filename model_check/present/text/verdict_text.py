@@ -11,9 +11,7 @@ import click
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.foreign.result import ReplayResult
-from model_check.oracle.learn.exploration import Conformance
-from model_check.oracle.play.campaign import Campaign
+from model_check.oracle.foreign.result import ForeignResult, ReplayResult
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
@@ -61,7 +59,7 @@ class VerdictText:
 
 
 def verdict_text(
-    judged: Campaign | Conformance | ReplayResult,
+    judged: ForeignResult,
     otherwise: str,
     rows: Iterable[tuple[str, str]],
     notes: Iterable[str] = (),
