@@ -86,10 +86,25 @@ def test_a_schedule_is_replayed(tmp_path: Path, capsys: pytest.CaptureFixture[st
     code, out, _ = command([*replay, "--", *TOY], capsys)
     assert (code, out.split(":")[:2]) == (1, ["violates", " VoteOncePerTerm after 4 actions"])
     code, out, _ = command([*replay, "--json", "-", "--", *TOY], capsys)
-    assert json.loads(out)["finding"]["property"] == "VoteOncePerTerm"
+    report = json.loads(out)
+    assert (report["finding"]["property"], report["failed_step"]) == ("VoteOncePerTerm", False)
     # Without the bug, the same messages are sent, but no vote is given twice.
     code, out, _ = command([*replay, "--option", "bug=crashes", "--", *TOY], capsys)
     assert (code, out) == (0, "not reproduced: all 4 actions, and nothing is violated\n")
+
+
+def test_the_report_of_a_replay_tells_a_failed_step_from_a_violation(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    schedule = tmp_path / "schedule.json"
+    actions = [{"action": "election_timeout", "node": 1}] * 2
+    settings = {"servers": 3, "options": {}, "network": {"name": "replayable"}}
+    schedule.write_text(json.dumps({**settings, "actions": actions}))
+    replay = ["conform", "replay", str(schedule), "--json", str(tmp_path / "report.json")]
+    code, out, _ = command([*replay, "--", *MISBEHAVING, "error-13"], capsys)
+    report = json.loads((tmp_path / "report.json").read_text())
+    assert (code, out.partition(":")[0]) == (1, "failed-step")
+    assert (report["verdict"], report["failed_step"]) == ("violates", True)
 
 
 def run_pytest_on(text: str, directory: Path) -> tuple[int, str]:

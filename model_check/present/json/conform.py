@@ -194,6 +194,9 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
 
     command: Literal["conform replay"] = "conform replay"
     verdict: Literal["violates", "not_reproduced", "inconclusive"]
+    failed_step: bool = False
+    """Whether the finding is a server that fails on a step. The verdict is then `violates`, where
+    the text and other reports say `failed-step`."""
     finding: FindingPart | None
     actions_taken: Count
     not_enabled: ScheduledAction | None
@@ -282,6 +285,7 @@ def conform_replay_report(redone: ReplayResult) -> ScheduleReport:
     otherwise = "not_reproduced" if run.not_enabled is None else "inconclusive"
     return ScheduleReport(
         verdict="violates" if redone.findings else otherwise,
+        failed_step=redone.verdict == "failed-step",
         finding=_finding_or_none(next(iter(redone.findings), None)),
         actions_taken=len(run.moments),
         not_enabled=None if run.not_enabled is None else encode_action(run.not_enabled),
