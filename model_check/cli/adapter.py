@@ -8,9 +8,10 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.adapter_options import adapter_from, adapter_options
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options import bounds_from, json_option, options_from
+from model_check.cli.options.adapter import adapter_from, adapter_options
+from model_check.cli.options.common import json_option
+from model_check.cli.options.settings import bounds_from, options_from
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.self_test.visibility import visibility

@@ -22,7 +22,8 @@ from model_check.bench.text import (
 )
 from model_check.bench.tlc import TlcMissing, require_tlc
 from model_check.cli.cluster.commands import complaining
-from model_check.cli.options import POSITIVE, json_option
+from model_check.cli.options.common import json_option
+from model_check.cli.options.values import POSITIVE
 from model_check.cli.output import (
     STARTING,
     live_progress,

@@ -7,11 +7,6 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.checkpoint_options import (
-    CHECKPOINT_OPTIONS,
-    checkpoint_options,
-    checkpoints_from,
-)
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.ladder import (
@@ -22,21 +17,18 @@ from model_check.cli.ladder import (
     run_ladder,
     write_junit,
 )
-from model_check.cli.options import (
-    beam_options,
-    budget_from,
-    budget_options,
-    given,
-    json_option,
-    means_from,
-    options_from,
-    refuse,
-    refuse_to_share_stdout,
-    setup_from,
-    show_option,
+from model_check.cli.options.budget import budget_from, budget_options
+from model_check.cli.options.checkpoints import (
+    CHECKPOINT_OPTIONS,
+    checkpoint_options,
+    checkpoints_from,
 )
+from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
+from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
+from model_check.cli.options.search import beam_options, means_from
+from model_check.cli.options.settings import options_from, setup_from
+from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import STARTING, live_progress, require_writable, usable, write_json
-from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError

@@ -9,7 +9,6 @@ from typing import Any, TypeVar, cast
 
 import click
 
-from model_check.cli.adapter_options import adapter_from, adapter_options
 from model_check.cli.adjustments import adjustments
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
@@ -21,21 +20,19 @@ from model_check.cli.ladder import (
     run_ladder,
     write_junit,
 )
-from model_check.cli.options import (
-    beam_options,
+from model_check.cli.options.adapter import adapter_from, adapter_options
+from model_check.cli.options.budget import (
     budget_from,
     budget_options,
-    chosen_options,
     deadline_of,
-    given,
     max_seconds_option,
-    means_from,
-    options_from,
-    setup_from,
-    with_options,
 )
+from model_check.cli.options.groups import with_options
+from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
+from model_check.cli.options.search import beam_options, means_from
+from model_check.cli.options.settings import chosen_options, options_from, setup_from
+from model_check.cli.options.usage import given
 from model_check.cli.output import STARTING, live_progress, live_status, require_writable, usable
-from model_check.cli.profile_option import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.sinks import Sinks, sink_options, sinks_from
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means

@@ -12,10 +12,10 @@ from typing import Any, get_args
 import click
 from click.core import ParameterSource
 
-from model_check.cli.adapter_options import option_pairs
 from model_check.cli.check import read_report
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.profile_option import profile_option
+from model_check.cli.options.adapter import option_pairs
+from model_check.cli.options.profile import profile_option
 from model_check.cli.schedule import read_schedule
 from model_check.cli.trace import PROFILE_OF
 from model_check.explorer.address import (

@@ -12,7 +12,9 @@ from typing import Any, TypeVar, get_args
 import click
 import msgspec
 
-from model_check.cli.options import deadline_of, given, refuse, with_options
+from model_check.cli.options.budget import deadline_of
+from model_check.cli.options.groups import with_options
+from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import prepare_explorer, require_writable, usable
 from model_check.cli.spreading import chosen_pool, is_spread, spreading_options
 from model_check.kernel.deadline import Deadline, enforced

@@ -7,7 +7,8 @@ from pathlib import Path
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES, AnyVerdict
-from model_check.cli.options import deadline_of, files_argument, json_option, max_seconds_option
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.kernel.deadline import enforced
 from model_check.linearizability.check import (

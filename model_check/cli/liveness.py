@@ -10,19 +10,14 @@ from typing import Any, NamedTuple, TypeVar
 
 import click
 
-from model_check.cli.adapter_options import adapter_from, adapter_options
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options import (
-    CountOption,
-    chosen_options,
-    deadline_of,
-    given,
-    json_option,
-    max_seconds_option,
-    options_from,
-    refuse,
-    with_options,
-)
+from model_check.cli.options.adapter import adapter_from, adapter_options
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import json_option
+from model_check.cli.options.groups import with_options
+from model_check.cli.options.settings import chosen_options, options_from
+from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.spreading import is_spread, search_each, spreading_options
 from model_check.kernel.explore import Budget

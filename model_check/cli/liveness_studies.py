@@ -11,17 +11,10 @@ from rich.table import Table
 
 from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.liveness import mutant_option, show_lassos
-from model_check.cli.options import (
-    CountOption,
-    bounds_from,
-    chosen_options,
-    deadline_of,
-    id_option,
-    json_option,
-    max_seconds_option,
-    options_from,
-    with_ids,
-)
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import id_option, json_option, with_ids
+from model_check.cli.options.settings import bounds_from, chosen_options, options_from
+from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.spreading import search_each, spreading_options
 from model_check.kernel.deadline import Deadline, enforced

@@ -7,13 +7,8 @@ from pathlib import Path
 import click
 
 from model_check.cli.exit_codes import exit_code
-from model_check.cli.options import (
-    deadline_of,
-    id_option,
-    json_option,
-    max_seconds_option,
-    with_ids,
-)
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.output import in_turn, require_writable, write_json
 from model_check.present.text.tables import show_table
 from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case

@@ -9,13 +9,8 @@ from typing import Literal
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options import (
-    deadline_of,
-    jobs_option,
-    json_option,
-    max_seconds_option,
-    only_known,
-)
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import jobs_option, json_option, only_known
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced

@@ -10,13 +10,8 @@ from rich.table import Table
 
 from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.liveness_studies import run_liveness_bugs, show_study
-from model_check.cli.options import (
-    deadline_of,
-    id_option,
-    json_option,
-    max_seconds_option,
-    with_ids,
-)
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.cli.spreading import search_each, spreading_options
 from model_check.cli.subcommands import subcommand_follows

@@ -11,7 +11,7 @@ import click
 from model_check.cli.command import LongCommand
 from model_check.cli.conform import adapter_failed, common_options, foreign_setup
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options import given, refuse
+from model_check.cli.options.usage import given, refuse
 from model_check.cli.sinks import Sinks, sinks_from
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed

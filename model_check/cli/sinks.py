@@ -8,7 +8,8 @@ from typing import Any, NamedTuple, TypeVar
 
 import click
 
-from model_check.cli.options import json_option, refuse_to_share_stdout, show_option, with_options
+from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
+from model_check.cli.options.groups import with_options
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.present.json.report import Report
 from model_check.present.text.runs import Rendering

@@ -9,7 +9,9 @@ from typing import Any, TypeVar
 
 import click
 
-from model_check.cli.options import CountOption, given, refuse, with_options
+from model_check.cli.options.groups import with_options
+from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.values import CountOption
 from model_check.cli.output import in_turn, live_status
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import ActorExecutor, actor_pool

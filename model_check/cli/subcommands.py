@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from model_check.cli.options import given, refuse
+from model_check.cli.options.usage import given, refuse
 
 
 def subcommand_follows(context: click.Context) -> bool:

@@ -11,9 +11,10 @@ from typing import get_args
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options import deadline_of, files_argument, json_option, max_seconds_option
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import files_argument, json_option
+from model_check.cli.options.profile import profile_option
 from model_check.cli.output import live_status, require_writable, write_json
-from model_check.cli.profile_option import profile_option
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
 from model_check.oracle.traces.files import TraceFormat, read_trace

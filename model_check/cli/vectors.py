@@ -9,7 +9,8 @@ import click
 import msgspec
 
 from model_check.cli.exit_codes import exit_code
-from model_check.cli.options import bounds_from, json_option, options_from
+from model_check.cli.options.common import json_option
+from model_check.cli.options.settings import bounds_from, options_from
 from model_check.cli.output import (
     STARTING,
     live_progress,

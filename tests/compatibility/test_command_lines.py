@@ -12,7 +12,7 @@ from model_check.cli import bench, output
 from model_check.cli.adjustments import Adjustments, adjust
 from model_check.cli.conform import conform_play_command
 from model_check.cli.main import cli, run
-from model_check.cli.options import deadline_of
+from model_check.cli.options.budget import deadline_of
 from model_check.compat.command_lines import commands, forms
 from model_check.compat.command_lines.forms import OldOption
 from model_check.compat.command_lines.plugin import parse_plugin_options

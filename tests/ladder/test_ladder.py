@@ -17,7 +17,7 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.cli.options import DurationOption
+from model_check.cli.options.values import DurationOption
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
 from model_check.ladder.climb import Workers, climb

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import cast
 
 from model_check.cli.check import check_command
-from model_check.cli.options import setup_from
+from model_check.cli.options.settings import setup_from
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Beam, Budget

@@ -16,7 +16,8 @@ from typing import Any
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
-from model_check.cli.options import POSITIVE, CountOption, DurationOption, jobs_option, json_option
+from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from model_check.cli.output import require_writable
 from raft_ref.cluster.io.limits import LIMIT_HELP
 from raft_ref.entry.installation import how_to_add

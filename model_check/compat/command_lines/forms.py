@@ -12,7 +12,7 @@ from typing import TypeAlias
 
 import click
 
-from model_check.cli.options import POSITIVE
+from model_check.cli.options.values import POSITIVE
 from model_check.cli.output import announce, require_writable
 from model_check.compat.command_lines.line import CommandLine, Token
 from model_check.compat.command_lines.reports import in_old_terms

@@ -8,7 +8,9 @@ from typing import Any, TypeVar
 
 import click
 
-from model_check.cli.options import DurationOption, given, refuse, with_options
+from model_check.cli.options.groups import with_options
+from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.values import DurationOption
 from model_check.kernel.checkpoints import (
     DEFAULT_INTERVAL,
     Checkpoints,

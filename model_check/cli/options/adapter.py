@@ -7,7 +7,8 @@ from typing import Any, TypeVar
 
 import click
 
-from model_check.cli.options import POSITIVE, with_options
+from model_check.cli.options.groups import with_options
+from model_check.cli.options.values import POSITIVE
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from raft_ref.entry.systems import require

@@ -1,0 +1,112 @@
+"""Single options and arguments that several commands have."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Mapping, Sequence
+from os import cpu_count
+from pathlib import Path
+from typing import Any, TypeVar
+
+import click
+
+from model_check.cli.options.usage import refuse
+from model_check.cli.options.values import CountOption
+from model_check.present.text.runs import Rendering
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+_T = TypeVar("_T")
+
+
+def only_known(
+    kind: str, known: Container[str], hint: str
+) -> Callable[[object, object, tuple[str, ...]], tuple[str, ...]]:
+    """The callback of an option that takes names of this ``kind``, and refuses unknown ones."""
+
+    def checked(_context: object, _option: object, names: tuple[str, ...]) -> tuple[str, ...]:
+        for each in names:
+            if each not in known:
+                raise click.BadParameter(f"there is no {kind} {each!r}: {hint}")
+        return names
+
+    return checked
+
+
+id_option = click.option(
+    "--id", "ids", multiple=True, help="Only this one; may be given several times."
+)
+"""The option ``--id``, as the parameter ``ids`` for `with_ids`."""
+
+
+def with_ids(ids: tuple[str, ...], known: Mapping[str, _T], kind: str, listed_by: str) -> list[_T]:
+    """The things with these ids; without any, all that are ``known``, which a command lists.
+
+    Raises:
+        click.BadParameter: if there is none with one of the ids.
+    """
+    for each in ids:
+        if each not in known:
+            reason = f"there is no {kind} {each!r}: see raft-ref {listed_by}"
+            raise click.BadParameter(reason, click.get_current_context(), param_hint="--id")
+    return [known[each] for each in ids or known]
+
+
+def _files(path: Path) -> Sequence[Path]:
+    if not path.is_dir():
+        return [path]
+    files = sorted(file for file in path.iterdir() if file.is_file() and file.name[0] != ".")
+    if not files:
+        raise click.BadParameter(f"directory {str(path)!r} has no files")
+    return files
+
+
+files_argument = click.argument(
+    "paths",
+    metavar="FILE...",
+    nargs=-1,
+    required=True,
+    type=click.Path(exists=True, allow_dash=True, path_type=Path),
+    callback=lambda _, __, paths: tuple(file for path in paths for file in _files(path)),
+)
+"""Files to read, as arguments; ``-`` is standard input, and a directory stands for the files in
+it."""
+
+
+def jobs_option(help_text: str) -> Callable[[_F], _F]:
+    """Give a command the option ``--jobs``."""
+    return click.option(
+        "--jobs",
+        type=CountOption(1, 64),
+        default=cpu_count() or 1,
+        show_default="one per processor",
+        help=help_text,
+    )
+
+
+json_option = click.option(
+    "--json",
+    "json_path",
+    type=click.Path(dir_okay=False, allow_dash=True, path_type=Path),
+    help="Write a JSON report to this file. With -, write it to standard output instead of the "
+    "summary.",
+)
+"""The option ``--json``, as the parameter ``json_path``."""
+
+
+show_option = click.option(
+    "--show",
+    type=click.Choice(["table", "mermaid", "pytest"]),
+    default="table",
+    help="How to show a counterexample: as a table, a Mermaid diagram or a pytest test. With a "
+    "diagram or a test, everything else goes to standard error.",
+)
+"""The option ``--show``, as a `Rendering`."""
+
+
+def refuse_to_share_stdout(rendering: Rendering, json_path: Path | None) -> None:
+    """Refuse to write both a report and a counterexample to standard output.
+
+    Raises:
+        click.UsageError: if the options ask for it.
+    """
+    if rendering != "table" and str(json_path) == "-":
+        refuse(["--json -"], f"does not go with --show {rendering}: write the report to a file")
