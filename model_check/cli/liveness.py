@@ -28,6 +28,7 @@ from model_check.liveness.reconfigurations import FIXED, Reconfigurations
 from model_check.liveness.report import liveness_report
 from model_check.liveness.table import (
     FEATURE_SETS,
+    OTHER_WORDS,
     LivenessCell,
     LivenessColumn,
     LivenessTable,
@@ -111,8 +112,8 @@ def _common_options(max_states: int) -> Callable[[_F], _F]:
     metavar="NAMES",
     multiple=True,
     help="Features of the core, with commas: pre-vote, sticky, check-quorum (all: these three), "
-    "transfer, noop; with --members: single, joint, on-apply; or none. May be repeated. By "
-    f"default: {'; '.join(FEATURE_SETS)}; with --members, each with single.",
+    f"{', '.join(OTHER_WORDS)}; with --members: single, joint, on-apply; or none. May be repeated. "
+    f"By default: {'; '.join(FEATURE_SETS)}; with --members, each with single.",
 )
 @click.option(
     "--members",

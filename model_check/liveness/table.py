@@ -17,9 +17,13 @@ from model_check.raft.own_core import mutant_named
 FEATURE_SETS = ("none", "pre-vote", "check-quorum,sticky", "all")
 """The default columns."""
 
+_ALL = ("pre_vote", "sticky", "check_quorum")
+OTHER_WORDS = tuple(name.replace("_", "-") for name in ELECTION_FEATURES if name not in _ALL)
+"""The words for the features of elections that ``all`` does not include."""
+
 _WORDS = {
     "none": (),
-    "all": ("pre_vote", "sticky", "check_quorum"),
+    "all": _ALL,
     **{name.replace("_", "-"): (name,) for name in ELECTION_FEATURES},
     "single": ("single_server_changes",),
     "joint": ("joint_consensus", "auto_leave"),
