@@ -12,7 +12,7 @@ from tests.detection.harm import Harm
 from tests.mutation.faults import Change
 
 HELD_OUT = Path(__file__).parent / "held-out.ndjson"
-"""The measurement that the manual cites."""
+"""The measurement that the manual cites. Its files and lines are those of commit 7bd660d."""
 
 Trial: TypeAlias = Literal["check", "conform with no-ops", "conform without no-ops"]
 TRIALS: tuple[Trial, ...] = get_args(Trial)

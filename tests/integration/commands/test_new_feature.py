@@ -120,7 +120,7 @@ def test_check_explores_it_and_says_so(clone: Path) -> None:
 
 
 def test_an_adapter_may_declare_it(clone: Path) -> None:
-    options = "--walks 5 --workers 1 --schedules random --option lazy_append=true"
+    options = "--walks 60 --workers 1 --schedules random --option lazy_append=true"
     adapter = f"{sys.executable} -m raft_ref.entry.core_adapter"
     raft_ref(clone, f"conform play {options} --json report.json -- {adapter}")
     assert "appended_lazily" in (clone / "report.json").read_text("utf-8")
