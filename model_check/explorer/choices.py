@@ -26,7 +26,7 @@ from model_check.oracle.describe import (
     server_name,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.pages.diagram import brief
+from model_check.pages.captions import brief
 from model_check.raft.most_general import Forged
 from raft_ref import (
     AppendEntries,

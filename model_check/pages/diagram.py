@@ -15,57 +15,29 @@ from dataclasses import dataclass
 from functools import lru_cache
 from textwrap import wrap
 from types import MappingProxyType
-from typing import Literal, TypeAlias, assert_never
+from typing import Literal, TypeAlias
 
-from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import Arrival
+from model_check.kernel.actions import Deliver, Lose
 from model_check.oracle.describe import (
-    AnyEvent,
     AnyMessage,
     AnyMoment,
     AnyReplay,
     changes,
-    describe_entries,
-    describe_event,
-    describe_members,
-    describe_message,
     describe_output,
     describe_outputs,
     describe_way,
 )
-from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.pages.captions import NO_ALARMS, Alarms, heading_of
 from model_check.pages.routes import GUTTER, Point, lanes, svg_path
 from model_check.pages.states import describe_state
-from model_check.raft.most_general import Forged
 from raft_ref import (
-    AppendEntries,
-    AppendEntriesReply,
     ChangeRefused,
-    ChangeRequest,
-    ClientRequest,
-    ConflictHint,
-    ElectionTimeout,
-    HeartbeatTimeout,
-    InstallSnapshot,
-    Message,
     NodeId,
-    PreVote,
-    PreVoteReply,
     ReadLost,
     ReadReady,
-    Receive,
-    RequestVote,
-    RequestVoteReply,
-    Restart,
-    TimeoutNow,
     role_name,
 )
-from raft_ref.disk import WriteCompleted
-from spec.monitor.run import RuleViolation
 
-Alarms: TypeAlias = Mapping[int, tuple[str, ...]]
-"""By the number of an action, from 1: what is wrong with it."""
-NO_ALARMS: Alarms = MappingProxyType({})
 Face: TypeAlias = Literal["heading", "change", "alarm"]
 """The style of a line of text."""
 
@@ -167,17 +139,6 @@ class Diagram:
     boxes: tuple[Box, ...]
 
 
-def alarms_of(run: AnyReplay, breach: RuleViolation | None) -> Alarms:
-    """The action that breaks the first rule, and the one that violates the property."""
-    alarms: dict[int, tuple[str, ...]] = {}
-    if breach is not None:
-        alarms[breach.action] = (f"breaks {breach.rule.id}",)
-    if run.violation is not None and (breach is None or run.violation.property != breach.rule.id):
-        last = len(run.moments)
-        alarms[last] = (*alarms.get(last, ()), f"violates {run.violation.property}")
-    return alarms
-
-
 def diagram(
     run: AnyReplay,
     alarms: Alarms = NO_ALARMS,
@@ -205,102 +166,6 @@ def diagram(
         in_flight=tuple(_in_flight(moments, boxes)),
         boxes=boxes,
     )
-
-
-def brief(message: AnyMessage) -> str:
-    """A message in a few words."""
-    match message:
-        case Forged(sender, forged):
-            return f"{brief(forged)}, forged by S{sender}"
-        case ForeignMessage():
-            known = understood(message)
-            return describe_message(message) if known is None else brief(known)
-        case _:
-            return _brief(message)
-
-
-def _brief(message: Message) -> str:
-    match message:
-        case RequestVote(term=term, by_transfer=by_transfer):
-            cause = ", by transfer" if by_transfer else ""
-            return f"RequestVote of term {term}, {_last_entry(message)}{cause}{_claim(message)}"
-        case RequestVoteReply(term=term, vote_granted=granted):
-            return f"vote {'granted' if granted else 'refused'} in term {term}{_claim(message)}"
-        case PreVote(term=term):
-            return f"PreVote for term {term}, {_last_entry(message)}"
-        case PreVoteReply(term=term, vote_granted=granted):
-            return f"pre-vote {'granted for' if granted else 'refused in'} term {term}"
-        case TimeoutNow(term=term):
-            return f"TimeoutNow of term {term}"
-        case AppendEntries(term=term, entries=entries):
-            what = describe_entries(entries) if entries else "nothing"
-            after = f"{message.prev_log_index} of term {message.prev_log_term}"
-            where = f"after {after}" if message.prev_log_index else "at the beginning"
-            commit = f"commit {message.leader_commit}"
-            return f"AppendEntries of term {term}: {what} {where}, {commit}{_round(message)}"
-        case InstallSnapshot(term=term, last_included_index=index, last_included_term=last):
-            named = f", members {describe_members(message.members)}" if message.members else ""
-            return f"InstallSnapshot of term {term}: up to {index} of term {last}{named}"
-        case AppendEntriesReply(term=term, success=True, match_index=index):
-            return f"success in term {term}: match {index}{_round(message)}"
-        case AppendEntriesReply(term=term, hint=hint):
-            return f"rejection in term {term}{_conflict(hint)}{_round(message)}"
-        case _:
-            assert_never(message)
-
-
-def _last_entry(request: RequestVote | PreVote) -> str:
-    index, term = request.last_log_index, request.last_log_term
-    return f"last entry {index} of term {term}" if index else "log empty"
-
-
-def _round(message: AppendEntries | AppendEntriesReply) -> str:
-    return f", round {message.round}" if message.round else ""
-
-
-def _claim(vote: RequestVote | RequestVoteReply) -> str:
-    claim = vote.committed
-    return "" if claim is None else f", committed {claim.index} of term {claim.term}"
-
-
-def _conflict(hint: ConflictHint | None) -> str:
-    match hint:
-        case None:
-            return ""
-        case ConflictHint(index, None):
-            return f": log ends before {index}"
-        case ConflictHint(index, term):
-            return f": conflict with term {term} from {index} on"
-
-
-def _heading(moment: AnyMoment) -> str:
-    match moment.action:
-        case Deliver(message):
-            return f"from S{message.source}: {brief(message)}"
-        case Lose(message):
-            return f"lost, from S{message.source}: {brief(message)}"
-        case Occur(event=event):
-            return _event(moment.action.node, event)
-
-
-def _event(node: NodeId, event: AnyEvent) -> str:
-    match event:
-        case ElectionTimeout():
-            return "election timeout"
-        case HeartbeatTimeout():
-            return "heartbeat timeout"
-        case ClientRequest(command):
-            return f"a client asks for {command}"
-        case ChangeRequest(members):
-            return f"asked to change the members to {describe_members(members)}"
-        case Restart():
-            return "crash and restart"
-        case WriteCompleted():
-            return "write completed"
-        case Receive() | Arrival():
-            raise AssertionError(f"{event} is no event of the environment")
-        case _:
-            return describe_event(node, event)
 
 
 def _where(moment: AnyMoment) -> NodeId:
@@ -336,7 +201,7 @@ def _boxes(
             outputs = list(describe_outputs(moment.outcome))
             role, state = role_name(after.role), describe_state(after, hidden)
             term = None if "current_term" in hidden else after.current_term
-        heading, lines = _wrapped(headings.get(number) or _heading(moment)), _wrapped(*changed)
+        heading, lines = _wrapped(headings.get(number) or heading_of(moment)), _wrapped(*changed)
         warned, server = _wrapped(*alarms.get(number, ())), _where(moment)
         height = LINE * len((*heading, *lines, *warned)) + 2 * PADDING
         place = number, _line(server) - BOX / 2, top, height

@@ -9,7 +9,8 @@ from pathlib import Path
 from jinja2 import Environment
 
 from model_check.liveness.step_bugs import STEP_BUGS
-from model_check.pages.diagram import alarms_of, diagram
+from model_check.pages.captions import alarms_of
+from model_check.pages.diagram import diagram
 from model_check.pages.environment import environment, rule_page
 from model_check.pages.proof import proof_drawing
 from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised

@@ -11,7 +11,8 @@ from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
-from model_check.pages.diagram import alarms_of, diagram
+from model_check.pages.captions import alarms_of
+from model_check.pages.diagram import diagram
 from model_check.pages.environment import environment
 from model_check.pages.states import describe_state
 from model_check.present.text.runs import RunRow, rows_of

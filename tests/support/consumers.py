@@ -24,7 +24,7 @@ from model_check.oracle.traces.native.parts import Parts
 from model_check.oracle.traces.steps import Place
 from model_check.oracle.vectors import values
 from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.pages.diagram import brief
+from model_check.pages.captions import brief
 from model_check.raft import strategies
 from model_check.raft.strategies.malformed import _faults
 from raft_ref import (

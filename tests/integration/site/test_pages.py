@@ -12,7 +12,8 @@ from model_check.cli.main import run
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.oracle.describe import describe_way
-from model_check.pages.diagram import PADDING, brief, diagram
+from model_check.pages.captions import brief
+from model_check.pages.diagram import PADDING, diagram
 from model_check.pages.proof import proof_drawing
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
