@@ -39,6 +39,14 @@ OPTIONS = {name: options_of(Bounds)[name] for name in _OF_BOUNDS} | {
 }
 """The options that an address may set."""
 SWITCH = {"on": True, "off": False}
+VIEWS = {
+    "next": "What can happen",
+    "run": "The run",
+    "checks": "Properties and rules",
+    "detail": "In detail",
+    "copy": "Copy",
+}
+"""The titles of the parts of which a page shows one below the picture."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,7 +125,7 @@ class RunAddress:
     """The contents of a page.
 
     Raises:
-        AddressError: if it has too many moves or branches.
+        AddressError: if it has too many moves or branches, or there is no such view.
     """
 
     cluster: ClusterAddress = field(default_factory=ClusterAddress)
@@ -132,12 +140,16 @@ class RunAddress:
     """The position that states are compared with; None for the one before."""
     only: int | None = None
     """The server whose actions alone are listed, and whose messages are all shown."""
+    view: str = ""
+    """One of `VIEWS`; by default, the first that the run has."""
 
     def __post_init__(self) -> None:
         if max(map(len, (self.run, *self.branches))) > MOST_MOVES:
             raise AddressError(f"a run has at most {MOST_MOVES} moves")
         if len(self.branches) > MOST_BRANCHES:
             raise AddressError(f"an address has at most {MOST_BRANCHES} branches")
+        if self.view and self.view not in VIEWS:
+            raise AddressError(f"view must be one of {', '.join(VIEWS)}, not {self.view!r}")
 
     @property
     def made(self) -> Moves:
@@ -168,6 +180,7 @@ class RunAddress:
             ("run", write_moves(self.run)),
             *(("branch", write_moves(branch)) for branch in self.branches),
             *((name, getattr(self, name)) for name in _NUMBERS),
+            ("view", self.view),
         )
         return [(name, str(value)) for name, value in given if value not in ("", None)]
 
@@ -193,6 +206,7 @@ def parse_address(query: str) -> RunAddress:
         "scenario",
         "run",
         "branch",
+        "view",
     }:
         raise AddressError(f"an address has no part {min(unknown)!r}")
     given = {name: value for name, value in dict(pairs).items() if value}
@@ -202,6 +216,7 @@ def parse_address(query: str) -> RunAddress:
             **{name: given.get(name, "") for name in _SUBJECTS},
         ),
         scenario=given.get("scenario", ""),
+        view=given.get("view", ""),
         run=parse_moves(given.get("run", "")),
         branches=tuple(parse_moves(value) for name, value in pairs if name == "branch" and value),
         **{name: parse_number(name, given[name]) for name in _NUMBERS if name in given},

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import Any, assert_never
+from typing import Any
 
 from model_check.explorer.membership import offered_changes, reason_of_members
 from model_check.explorer.moves import EVENTS, NUMBERED, Move, move_of
@@ -25,33 +25,26 @@ from model_check.oracle.describe import (
     describe_output,
     server_name,
 )
-from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.pages.captions import brief
-from model_check.raft.most_general import Forged
+from model_check.oracle.wire.messages import understood
+from model_check.pages.captions import brief, kind_of
 from raft_ref import (
     AppendEntries,
-    AppendEntriesReply,
     Apply,
     ChangeRefused,
     ClientRequest,
     Command,
     Follower,
-    InstallSnapshot,
     Leader,
     Members,
     NodeId,
     NodeState,
     NotLeader,
-    PreVote,
-    PreVoteReply,
     ReadLost,
     ReadReady,
     Receive,
     RequestVote,
-    RequestVoteReply,
     Restore,
     Role,
-    TimeoutNow,
     role_name,
 )
 from raft_ref.events import ExtensionEvent
@@ -285,27 +278,6 @@ def _described(messages: tuple[AnyMessage, ...]) -> Iterator[str]:
     """The messages that a step sends, those of one kind together."""
     receivers: dict[str, list[str]] = {}
     for message in messages:
-        receivers.setdefault(_kind(message), []).append(server_name(message.destination))
+        receivers.setdefault(kind_of(message), []).append(server_name(message.destination))
     for kind, servers in receivers.items():
         yield f"{kind} to {', '.join(servers)}"
-
-
-def _kind(message: AnyMessage) -> str:
-    match message:
-        case RequestVoteReply(vote_granted=granted):
-            return "vote granted" if granted else "vote refused"
-        case AppendEntriesReply(success=True, match_index=index):
-            return f"acknowledgement of {index}"
-        case AppendEntriesReply():
-            return "rejection"
-        case PreVoteReply(vote_granted=granted):
-            return "pre-vote granted" if granted else "pre-vote refused"
-        case RequestVote() | AppendEntries() | PreVote() | TimeoutNow() | InstallSnapshot():
-            return type(message).__name__
-        case ForeignMessage():
-            known = understood(message)
-            return message.kind if known is None else _kind(known)
-        case Forged():
-            return f"forged {_kind(message.message)}"
-        case _:
-            assert_never(message)

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, TypeVar
 
-from model_check.explorer.address import RunAddress, branch_tree
-from model_check.explorer.choices import Choice, arrival_of, events_at, messages_for
+from model_check.explorer.address import VIEWS, RunAddress, branch_tree
+from model_check.explorer.choices import Choice, events_at
 from model_check.explorer.comparison import core_beside
 from model_check.explorer.exports import replay_of
+from model_check.explorer.inbox import Inbox, inbox_of
 from model_check.explorer.moves import AddressError, Moves
 from model_check.explorer.run import LivePosition, RunAlarm, RunPosition, take
 from model_check.explorer.scenarios import SCENARIOS
@@ -20,28 +21,26 @@ from model_check.explorer.traces import TracedRun
 from model_check.oracle.describe import changes, server_name
 from model_check.pages.diagram import Diagram, diagram
 from model_check.pages.states import StateView, state_view
+from model_check.pages.timeline import Timeline, timeline
 from model_check.raft.vacuity import unexercised
 from raft_ref import NodeId
 from spec.observation.evidence import NO_EVIDENCE, VARIABLES
 from spec.properties import properties_of
 
-MESSAGES, LISTED, DRAWN = 3, 10, 24
-"""So that a page stays quick and readable, however long its run: the messages that a server shows
-unless the reader asks for all; the actions listed on either side of the position; those drawn."""
+_Drawing = TypeVar("_Drawing")
+
+LISTED, DRAWN, IN_TIMELINE = 10, 24, 48
+"""So that a page stays quick and readable, however long its run: the actions listed on either side
+of the position; those drawn in detail; those in the picture."""
 
 
 @dataclass(frozen=True, slots=True)
 class ServerColumn:
-    """A server, and what can happen to it."""
+    """What can happen to a server, and what is known of it."""
 
-    view: StateView
-    evidence: tuple[str, ...] = ()
-    events: tuple[Choice, ...] = ()
-    in_flight: tuple[Choice, ...] = ()
-    arrived: tuple[Choice, ...] = ()
-    """Messages that may arrive once more."""
-    more: int = 0
-    """The number of messages that are not shown."""
+    events: tuple[Choice, ...]
+    inbox: Inbox
+    evidence: tuple[str, ...]
 
 
 class CheckStatus(NamedTuple):
@@ -110,6 +109,9 @@ class RunPage:
         self.goals = {} if kind in (None, "recording") else goals(self._live[-1])
         self.statuses = list(statuses(self._live)) if live else []
         self.tree = branch_tree((address.run, *address.branches)) if address.branches else ()
+        lacking = ("next", "checks") if self.trace else ()
+        self.views = {name: title for name, title in VIEWS.items() if name not in lacking}
+        self.view = address.view if address.view in self.views else next(iter(self.views))
 
     def captions(self) -> Mapping[Moves, Caption]:
         """The captions of the scenario, if the cluster is that of one."""
@@ -123,25 +125,26 @@ class RunPage:
         assert self.subject is not None
         return take(self.subject, moves)[-1].text
 
+    def states(self) -> list[StateView]:
+        """All servers, compared with the position before, or the pinned one."""
+        pairs = zip(self.here.servers, self.compared.servers, strict=True)
+        return [
+            state_view(state, other, self.hidden, self._applied(server))
+            for server, (state, other) in enumerate(pairs, start=1)
+        ]
+
+    def _applied(self, server: NodeId) -> int | None:
+        return self._live[-1].monitor.evidence(server).last_applied if self._live else None
+
     def columns(self) -> Iterator[ServerColumn]:
-        """All servers."""
-        for server, state in enumerate(self.here.servers, start=1):
-            other = self.compared.servers[server - 1]
-            if not self._live:
-                yield ServerColumn(state_view(state, other, self.hidden))
-                continue
-            here = self._live[-1]
-            flying, arrived = messages_for(here, server)
-            count = len(flying) + len(arrived)
-            if server != self.address.only:
-                flying, arrived = flying[:MESSAGES], []
+        """All servers of a run that is no trace."""
+        here, caption = self._live[-1], self.captions().get(self.address.made)
+        # To fold a message would give away the answer to an exercise.
+        is_exercise = caption is not None and bool(caption.answer)
+        for server in range(1, len(here.servers) + 1):
+            inbox = inbox_of(here, server, whole=server == self.address.only, folds=not is_exercise)
             yield ServerColumn(
-                state_view(state, other, self.hidden, here.monitor.evidence(server).last_applied),
-                tuple(_evidence(here, server)),
-                tuple(events_at(here, server)),
-                tuple(arrival_of(here, each) for each in flying),
-                tuple(arrival_of(here, each) for each in arrived),
-                count - len(flying) - len(arrived),
+                tuple(events_at(here, server)), inbox, tuple(_evidence(here, server))
             )
 
     def differences(self) -> Iterator[str]:
@@ -158,14 +161,21 @@ class RunPage:
         return own[max(taken - LISTED, 0) : taken + LISTED]
 
     def diagram(self, most: int = DRAWN) -> Diagram:
+        """The last actions up to the position, in detail."""
+        return self._drawn(diagram, most)
+
+    def timeline(self) -> Timeline:
         """The last actions up to the position."""
+        return self._drawn(timeline, IN_TIMELINE)
+
+    def _drawn(self, layout: Callable[..., _Drawing], most: int) -> _Drawing:
         drawn = self.positions[max(self.at - most, 0) : self.at + 1]
         alarms = {
             each.number: tuple(f"{alarm.verb} {alarm.name}" for alarm in each.alarms)
             for each in drawn
         }
         headings = self.trace.headings if self.trace else {}
-        return diagram(replay_of(drawn), alarms, self.hidden, drawn[0].number + 1, headings)
+        return layout(replay_of(drawn), alarms, self.hidden, drawn[0].number + 1, headings)
 
 
 def _within(name: str, value: int, most: int) -> int:

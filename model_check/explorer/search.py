@@ -66,7 +66,7 @@ def nearest(position: LivePosition, goal: str, engine: EngineName) -> SearchAnsw
     budget = Budget(deadline=Deadline(MOST_SECONDS))
     found = explore_system(_system(position, goal, bounds), budget, means)
     searched = (
-        f"The {engine} explorer searched {found.states:,} states, with terms to {bounds.max_term}, "
+        f"The {engine} engine searched {found.states:,} states, with terms to {bounds.max_term}, "
         f"logs to {bounds.max_log}, and {'any' if bounds.restarts else 'no'} restarts."
     )
     if found.violation is not None:

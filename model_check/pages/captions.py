@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import TypeAlias, assert_never
+from typing import Any, TypeAlias, assert_never
 
 from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import Arrival
 from model_check.oracle.describe import (
     AnyEvent,
@@ -23,6 +25,8 @@ from model_check.raft.most_general import Forged
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    Apply,
+    ChangeRefused,
     ChangeRequest,
     ClientRequest,
     ConflictHint,
@@ -31,13 +35,18 @@ from raft_ref import (
     InstallSnapshot,
     Message,
     NodeId,
+    NodeState,
     PreVote,
     PreVoteReply,
+    ReadLost,
+    ReadReady,
     Receive,
     RequestVote,
     RequestVoteReply,
     Restart,
+    Restore,
     TimeoutNow,
+    role_name,
 )
 from raft_ref.disk import WriteCompleted
 from spec.monitor.run import RuleViolation
@@ -56,6 +65,28 @@ def alarms_of(run: AnyReplay, breach: RuleViolation | None) -> Alarms:
         last = len(run.moments)
         alarms[last] = (*alarms.get(last, ()), f"violates {run.violation.property}")
     return alarms
+
+
+def kind_of(message: AnyMessage) -> str:
+    """A message in a word or two."""
+    match message:
+        case RequestVoteReply(vote_granted=granted):
+            return "vote granted" if granted else "vote refused"
+        case AppendEntriesReply(success=True, match_index=index):
+            return f"ack of {index}"
+        case AppendEntriesReply():
+            return "rejection"
+        case PreVoteReply(vote_granted=granted):
+            return "pre-vote granted" if granted else "pre-vote refused"
+        case RequestVote() | AppendEntries() | PreVote() | TimeoutNow() | InstallSnapshot():
+            return type(message).__name__
+        case ForeignMessage():
+            known = understood(message)
+            return message.kind if known is None else kind_of(known)
+        case Forged():
+            return f"forged {kind_of(message.message)}"
+        case _:
+            assert_never(message)
 
 
 def brief(message: AnyMessage) -> str:
@@ -153,3 +184,45 @@ def _event(node: NodeId, event: AnyEvent) -> str:
             raise AssertionError(f"{event} is no event of the environment")
         case _:
             return describe_event(node, event)
+
+
+def cause_of(moment: AnyMoment) -> str:
+    """An action in a word or two."""
+    match moment.action:
+        case Deliver(message) | Lose(message):
+            return kind_of(message)
+        case Occur(event=ElectionTimeout()):
+            return "timeout"
+        case Occur(event=HeartbeatTimeout()):
+            return "heartbeat"
+        case Occur(event=ClientRequest(command)):
+            return f"request {command}"
+        case Occur(event=event):
+            return " ".join(re.findall("[A-Z][a-z]*", type(event).__name__)).lower()
+
+
+def effect_of(moment: AnyMoment) -> str:
+    """The most important effect of an action, in a word or two. The term is left to the picture."""
+    if moment.before is None or moment.outcome is None:
+        return "lost"
+    before, after, outputs = moment.before, moment.outcome.state, moment.outcome.outputs
+    old, new = before.log, after.log
+    is_compacted = old.base != new.base and (old.last_index == new.last_index or not new.entries)
+    effects = {
+        "fails": moment.outcome.failure is not None,
+        "answers a read": any(isinstance(each, ReadReady) for each in outputs),
+        role_name(after.role): role_name(before.role) != role_name(after.role),
+        f"snapshot to {new.snapshot_index}": is_compacted,
+        f"log to {new.last_index}": old != new,
+        f"commit {after.commit_index}": before.commit_index != after.commit_index,
+        f"votes S{after.voted_for}": after.voted_for not in (None, moment.node)
+        and (before.current_term, before.voted_for) != (after.current_term, after.voted_for),
+    }
+    return next((text for text, applies in effects.items() if applies), "")
+
+
+def has_local_effect(before: NodeState, outcome: Outcome[Any, Any, Any]) -> bool:
+    """Whether a step does more than send messages and reset a timer."""
+    visible = Apply | Restore | ReadReady | ReadLost | ChangeRefused
+    has_result = any(isinstance(each, visible) for each in outcome.outputs)
+    return has_result or outcome.state != before or outcome.failure is not None

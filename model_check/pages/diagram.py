@@ -9,7 +9,6 @@ are drawn like those of the core.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
@@ -17,9 +16,7 @@ from textwrap import wrap
 from types import MappingProxyType
 from typing import Literal, TypeAlias
 
-from model_check.kernel.actions import Deliver, Lose
 from model_check.oracle.describe import (
-    AnyMessage,
     AnyMoment,
     AnyReplay,
     changes,
@@ -28,6 +25,7 @@ from model_check.oracle.describe import (
     describe_way,
 )
 from model_check.pages.captions import NO_ALARMS, Alarms, heading_of
+from model_check.pages.flights import arrivals, in_flight, server_of
 from model_check.pages.routes import GUTTER, Point, lanes, svg_path
 from model_check.pages.states import describe_state
 from raft_ref import (
@@ -168,13 +166,6 @@ def diagram(
     )
 
 
-def _where(moment: AnyMoment) -> NodeId:
-    """The server at which an action happens."""
-    if isinstance(moment.action, Deliver | Lose):
-        return moment.action.message.destination
-    return moment.action.node
-
-
 def _line(server: NodeId) -> float:
     return MARGIN + COLUMN * (server - 1) + BOX / 2
 
@@ -202,7 +193,7 @@ def _boxes(
             role, state = role_name(after.role), describe_state(after, hidden)
             term = None if "current_term" in hidden else after.current_term
         heading, lines = _wrapped(headings.get(number) or heading_of(moment)), _wrapped(*changed)
-        warned, server = _wrapped(*alarms.get(number, ())), _where(moment)
+        warned, server = _wrapped(*alarms.get(number, ())), server_of(moment)
         height = LINE * len((*heading, *lines, *warned)) + 2 * PADDING
         place = number, _line(server) - BOX / 2, top, height
         yield Box(*place, heading, lines, role, warned, server, term, state, tuple(outputs))
@@ -221,47 +212,25 @@ def _side(box: Box, towards: NodeId) -> float:
 
 
 def _arrows(moments: tuple[AnyMoment, ...], boxes: tuple[Box, ...]) -> Iterator[Arrow]:
-    sent: dict[AnyMessage, list[Box]] = {}
-    gone: Counter[AnyMessage] = Counter()
-    ways: list[tuple[Point, Point]] = []
-    arrived: list[tuple[AnyMessage, Box]] = []
-    for moment, box in zip(moments, boxes, strict=True):
-        # A part of a run, or a trace, may lack the step that sent a message.
-        if isinstance(moment.action, Deliver | Lose) and moment.action.message in sent:
-            message = moment.action.message
-            # What was sent again is taken to arrive in the order in which it was sent.
-            sender = sent[message][: gone[message] + 1][-1]
-            gone[message] = min(gone[message] + 1, len(sent[message]))
-            if sender.server != box.server:
-                start = _side(sender, box.server), sender.middle
-                ways.append((start, (_side(box, sender.server), box.top + PADDING)))
-                arrived.append((message, box))
-        for message in _sent_in(moment):
-            sent.setdefault(message, []).append(box)
-    for (start, end), lane, (message, box) in zip(ways, lanes(ways), arrived, strict=True):
+    arrived = [
+        (boxes[start], boxes[end], message)
+        for start, end, message in arrivals(moments)
+        if start is not None and boxes[start].server != boxes[end].server
+    ]
+    ways = [
+        ((_side(sender, box.server), sender.middle), (_side(box, sender.server), box.top + PADDING))
+        for sender, box, _ in arrived
+    ]
+    for (start, end), lane, (_, box, message) in zip(ways, lanes(ways), arrived, strict=True):
         yield Arrow(start, lane, end, describe_way(message), bool(box.alarms), box.role == "lost")
 
 
-def _sent_in(moment: AnyMoment) -> tuple[AnyMessage, ...]:
-    return () if moment.outcome is None else moment.outcome.messages
-
-
 def _in_flight(moments: tuple[AnyMoment, ...], boxes: tuple[Box, ...]) -> Iterator[InFlight]:
-    waiting: dict[AnyMessage, list[Box]] = {}
-    for moment, box in zip(moments, boxes, strict=True):
-        if isinstance(moment.action, Deliver | Lose):
-            del waiting.get(moment.action.message, [])[:1]
-        for message in _sent_in(moment):
-            waiting.setdefault(message, []).append(box)
-    texts: dict[tuple[Box, NodeId], list[str]] = {}
-    for message, senders in waiting.items():
-        for box in senders:
-            texts.setdefault((box, message.destination), []).append(describe_way(message))
-    for (box, receiver), lines in texts.items():
-        if receiver != box.server:
+    for (place, receiver), messages in in_flight(moments).items():
+        if receiver != (box := boxes[place]).server:
             y, short = box.top + box.height - PADDING, 10 if box.server < receiver else -10
             end = _line(receiver) - short, y
-            yield InFlight((_side(box, receiver), y), end, "\n".join(lines))
+            yield InFlight((_side(box, receiver), y), end, "\n".join(map(describe_way, messages)))
 
 
 def _segments(

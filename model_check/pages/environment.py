@@ -13,7 +13,9 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
 from model_check.oracle.describe import describe_members, server_name
+from model_check.pages.logs import log_table
 from model_check.pages.states import state_view, term_class
+from model_check.pages.timeline import timeline
 from raft_ref import role_name
 from spec.rule_forms import CoreFunction
 from spec.rules import RULES_BY_ID
@@ -37,8 +39,10 @@ def environment(*packages: str, site: str | None = None) -> Environment:
         auto_reload=False,
     )
     environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
+    environment.globals |= {"log_table": log_table, "timeline": timeline}
     environment.filters |= {
         "role": role_name,
+        "view": state_view,
         "members": describe_members,
         "server": server_name,
         "term_class": term_class,

@@ -55,6 +55,11 @@ class StateView:
     facts: tuple[str, ...]
     """Its configurations, and the contents of its role and of its disk."""
 
+    @property
+    def differences(self) -> list[str]:
+        """The fields that differ from the other state, with their values in this one."""
+        return [text for field, text in _fields(self.state).items() if field in self.changed]
+
 
 def state_view(
     state: NodeState,

@@ -34,6 +34,7 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         rows=[row for row in text.rows if row[1]],
         describe_undecidable=describe_undecidable,
         statement_of=statement_of,
+        alarms_of=alarms_of,
         diagram_of=lambda finding: diagram(
             finding.run, alarms_of(finding.run, finding.breach), text.hidden
         ),

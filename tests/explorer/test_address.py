@@ -6,7 +6,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from model_check.explorer.address import ClusterAddress, RunAddress, branch_tree, parse_address
+from model_check.explorer.address import (
+    VIEWS,
+    ClusterAddress,
+    RunAddress,
+    branch_tree,
+    parse_address,
+)
 from model_check.explorer.moves import EVENTS, FATES, AddressError, Move, parse_moves, write_moves
 from model_check.raft.mutants import MUTANTS
 
@@ -26,6 +32,7 @@ def addresses(draw: st.DrawFn) -> RunAddress:
         run=draw(RUNS),
         at=draw(st.none() | st.integers(0, 5)),
         pin=draw(st.none() | st.integers(0, 5)),
+        view=draw(st.sampled_from(["", *VIEWS])),
         branches=tuple(draw(st.lists(RUNS.filter(bool), max_size=3))),
     )
 
@@ -45,6 +52,7 @@ def test_an_address_is_read_as_it_was_written(address: RunAddress) -> None:
         ("run=timeout", "'timeout' is no move, such as timeout-1, request-1-v1 or deliver-3"),
         ("disk=slow", "disk must be one of sync, async, not 'slow'"),
         ("color=red", "an address has no part 'color'"),
+        ("view=all", "view must be one of next, run, checks, detail, copy, not 'all'"),
         ("run=" + ".".join(["timeout-1"] * 1001), "a run has at most 1000 moves"),
     ],
 )

@@ -152,16 +152,16 @@ def test_the_step_and_the_message_that_break_the_rule_are_marked(explored: Judge
     page = explored.page
     assert page.having("rect", "alarming") == page.having("tr", "alarming") == 2
     assert page.having("path", "alarming") == 2
-    assert page.text.count("breaks VOTE-UP-TO-DATE") == 2  # in the diagram, and in the table
-    assert page.text.count("violates LeaderCompleteness") == 2
+    assert page.text.count("breaks VOTE-UP-TO-DATE") == 3  # in both diagrams, and in the table
+    assert page.text.count("violates LeaderCompleteness") == 3
 
 
 def test_the_actions_and_the_last_states_are_shown(explored: Judgement) -> None:
     words = explored.page.words
     assert "a client asks S" in words
     assert "leader, term 1, voted for S" in words
-    end = words[words.index("What each server showed at the end") :]
-    assert re.findall(r"(S\d) \w+ term \d .*? vote \w+ commit index \d", end)[:3] == [
+    end = words[: words.index("LeaderCompleteness is violated")]
+    assert re.findall(r"(S\d) \w+ term \d vote \w+ commit \d", end)[:3] == [
         "S1",
         "S2",
         "S3",

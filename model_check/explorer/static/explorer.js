@@ -49,10 +49,12 @@ async function show(query, isNew) {
   const html = await explorer.answer(query).finally(() => clearTimeout(timer));
   const focused = [document.activeElement, document.activeElement?.closest(".server")];
   const opened = [...document.querySelectorAll("details[id][open]")];
+  const { className, scrollTop } = document.getElementById("view") ?? {};
   byId("explorer").outerHTML = html;
   const address = `?${byId("explorer").dataset.address ?? query}`;
   history[isNew && address !== location.search ? "pushState" : "replaceState"](null, "", address);
   for (const { id } of opened) document.getElementById(id)?.setAttribute("open", "");
+  scrollView(className, scrollTop);
   const again = focused.map((each) => (each?.id ? document.getElementById(each.id) : null));
   (again.find((each) => each?.matches(":not(:disabled)")) ?? byId("now")).focus({
     preventScroll: true,
@@ -60,6 +62,21 @@ async function show(query, isNew) {
   const spoken = [...document.querySelectorAll("[data-spoken]")];
   byId("spoken").textContent = spoken.map((each) => each.textContent).join(" ");
   await copy();
+}
+
+/**
+ * Scrolls the view below the picture to the current action, or else to where the reader had it.
+ * @param {string | undefined} name of the view before
+ * @param {number | undefined} top
+ */
+function scrollView(name, top) {
+  const view = document.getElementById("view");
+  if (!view || view.querySelector("textarea")) return;
+  if (view.className === name) view.scrollTop = top ?? 0;
+  const action = view.querySelector(".run-list [aria-current]")?.getBoundingClientRect();
+  if (!action) return;
+  const shown = view.getBoundingClientRect();
+  view.scrollTop += Math.max(action.bottom - shown.bottom, 0) + Math.min(action.top - shown.top, 0);
 }
 
 /** Puts an exported run on the clipboard, or selects it where the browser does not allow that. */
@@ -96,6 +113,14 @@ document.addEventListener("submit", (event) => {
 
 document.addEventListener("change", ({ target }) => {
   if (target instanceof HTMLInputElement && target.type === "range") target.form?.requestSubmit();
+});
+
+document.addEventListener("click", ({ target }) => {
+  const action = target instanceof Element && target.closest("[data-action]");
+  if (!action) return;
+  const slider = /** @type {HTMLInputElement} */ (byId("slider"));
+  slider.value = action.getAttribute("data-action") ?? slider.value;
+  slider.form?.requestSubmit();
 });
 
 document.addEventListener("click", (event) => {

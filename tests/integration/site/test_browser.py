@@ -34,8 +34,9 @@ def test_a_new_cluster_by_keyboard_searched_and_copied(page: Page, url: str) -> 
     page.get_by_label("Take me to where").select_option("a leader committed")
     page.get_by_role("button", name="Search").press("Enter")
     expect(
-        page.locator("#S2").get_by_label("Entry 1 of term 1, committed, applied")
+        page.locator("[data-server=S2]").get_by_label("Entry 1 of term 1, committed, applied")
     ).to_be_visible()
+    page.keyboard.press("y")
     page.get_by_role("button", name="scripted test").press("Enter")
     expect(page.get_by_role("status")).to_have_text("(copied)")
     assert "expect leader 2" in page.evaluate("navigator.clipboard.readText()")

@@ -41,6 +41,8 @@ KINDS = {
     "source": "source/raft_ref/commit.py.html",
     "explorer": f"explorer/index.html?{PAGES.opened('figure-8-bug')}&at=38&do=lose-1&copy=command",
     "exercise": "explorer/index.html?open=figure-7",
+    "checks": f"explorer/index.html?{PAGES.opened('commit-by-half')}&view=checks",
+    "detail": f"explorer/index.html?{PAGES.opened('commit-by-half')}&view=detail",
     "without": "explorer/index.html?open=VOTE-UP-TO-DATE",
     "trace": "explorer/index.html?open=ovsdb-votes-in-an-old-term",
 }
@@ -119,7 +121,7 @@ def test_the_core_runs_in_the_browser(page: Page, browser: Browser, site: str) -
     page.keyboard.press("Home")
     expect(spoken).to_contain_text("0 of 6")
     page.get_by_role("button", name="Search").click()
-    expect(spoken).to_contain_text("a property was violated. The reference explorer searched")
+    expect(spoken).to_contain_text("a property was violated. The reference engine searched")
     step_through_figure_8(page, browser)
 
 
