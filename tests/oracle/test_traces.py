@@ -10,10 +10,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
-from model_check.oracle.traces.judge import NEVER_SENT, judge_trace
+from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.native import reader
 from model_check.oracle.traces.steps import TraceError
-from model_check.oracle.traces.verdict import TraceVerdict
+from model_check.oracle.traces.verdict import NEVER_SENT, TraceVerdict
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref import (

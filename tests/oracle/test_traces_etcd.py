@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 import raft_ref
 from model_check.oracle.traces.candidates import MAX_PREFIXES
 from model_check.oracle.traces.etcd import reader
-from model_check.oracle.traces.judge import NEVER_SENT, THE_LOG, WITHIN, judge_trace
+from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.steps import TraceError
-from model_check.oracle.traces.verdict import TraceVerdict
+from model_check.oracle.traces.verdict import NEVER_SENT, THE_LOG, WITHIN, TraceVerdict
 from spec.monitor.profiles import ETCD
 from spec.property_forms import Step
 from tests.support.etcd_traces import etcd_trace, random_etcd_trace, written_by_etcd

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from model_check.oracle.traces.judge import NEVER_SENT
+from model_check.oracle.traces.verdict import NEVER_SENT
 from tests.oracle.test_traces_partial import UNKNOWN, begun
 from tests.support.trace_lines import (
     BEAT,

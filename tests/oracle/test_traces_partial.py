@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from model_check.oracle.traces.judge import BEGINNING as NO_BEGINNING
 from model_check.oracle.traces.steps import TraceError
+from model_check.oracle.traces.verdict import BEGINNING as NO_BEGINNING
 from model_check.oracle.traces.verdict import TraceVerdict
 from raft_ref import NodeState
 from tests.support.recorded_runs import random_run, random_trace

@@ -30,5 +30,6 @@ on what all beliefs of a server agree on, in time linear in the length of the tr
 
 Read the modules in this order: `claims`, `steps`, `native.lines`, `native.reader`, `delivery`,
 `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`, `promises`,
-`server`, `inconclusive`, `cluster_properties`, `reads`, `single_steps`, `judge`.
+`server`, `inconclusive`, `cluster_properties`, `reads`, `single_steps`, `property_checks`,
+`monitor`, `judge`.
 """

@@ -10,6 +10,18 @@ from spec.monitor.profiles import Profile
 
 TraceJudgement: TypeAlias = Literal["conforms", "violates", "inconclusive"]
 
+NEVER_SENT = "a message that was not sent"
+"""Names the fault: the network may lose, repeat and reorder messages, but not forge them."""
+
+BEGINNING = "the initial state"
+"""Names the fault: a server starts in a state that Raft never reaches."""
+
+WITHIN = "a state within the step"
+"""Names the fault: the lines of a step contradict each other."""
+
+THE_LOG = "the log"
+"""Names the fault: no event leads to the log that is shown."""
+
 
 @dataclass(frozen=True)
 class TraceViolation:

@@ -1,0 +1,260 @@
+"""Checks one step of a trace after another against the rules, and follows each server."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+
+from msgspec import UNSET, UnsetType
+
+from model_check.oracle.traces import inconclusive
+from model_check.oracle.traces.belief import contradiction
+from model_check.oracle.traces.candidates import StepContext
+from model_check.oracle.traces.cluster_properties import ClusterProperties
+from model_check.oracle.traces.delivery import Delivery
+from model_check.oracle.traces.describe import (
+    describe_belief,
+    describe_observed_message,
+)
+from model_check.oracle.traces.estimator import (
+    MAX_BELIEFS,
+    CheckedStep,
+    allowed_changes,
+)
+from model_check.oracle.traces.lookahead import Lookahead, end_of
+from model_check.oracle.traces.outputs import with_entries
+from model_check.oracle.traces.property_checks import PropertyChecks
+from model_check.oracle.traces.reads import TracedReads
+from model_check.oracle.traces.server import TracedServer
+from model_check.oracle.traces.single_steps import (
+    describe_impossible_log,
+    describe_intermediate,
+    passes_through,
+    possible_messages,
+)
+from model_check.oracle.traces.spilling import SpillingDict
+from model_check.oracle.traces.steps import (
+    ElidedEntries,
+    MessageArrival,
+    ObservedMessage,
+    OpaqueMessage,
+    Start,
+    Trace,
+    TraceStep,
+    UnmodelledEvent,
+    source_of,
+)
+from model_check.oracle.traces.verdict import (
+    BEGINNING,
+    NEVER_SENT,
+    THE_LOG,
+    WITHIN,
+    InconclusiveStep,
+    TraceViolation,
+)
+from raft_ref import (
+    Compact,
+    HeartbeatTimeout,
+    InstallSnapshot,
+    Message,
+    NodeId,
+    Receive,
+)
+from raft_ref.disk import WriteCompleted
+from raft_ref.tracing import kind_name
+from spec.monitor.profiles import Profile
+from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.shared_log import Chains
+
+_NOT_SENT = "was never sent, though the first line says that every message sent has a line"
+
+
+@dataclass(slots=True)
+class TraceMonitor:
+    """The state of the check after some steps of a trace."""
+
+    trace: Trace
+    profile: Profile
+    delivery: Delivery
+    potential: list[TraceViolation]
+    """The steps that would be violations if no line were missing, and no step came apart."""
+    chains: Chains = field(default_factory=lambda: Chains(SpillingDict(), SpillingDict()))
+    properties: PropertyChecks = field(init=False)
+    servers: dict[NodeId, TracedServer] = field(default_factory=dict)
+    lookahead: Lookahead = field(init=False)
+    reads: TracedReads = field(init=False)
+
+    def __post_init__(self) -> None:
+        cluster = ClusterProperties(self.trace.changes_members)
+        self.properties = PropertyChecks(
+            self.trace, self.profile, self.delivery, self.servers, cluster
+        )
+        self.lookahead = Lookahead(self.trace)
+        self.reads = TracedReads(self.delivery, self.trace.is_chronological)
+
+    def check(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
+        """Check the next step; None if Raft allows it, or it is a potential violation."""
+        found = self._check_step(step)
+        if isinstance(found, TraceViolation):
+            return found
+        shown: TraceViolation | InconclusiveStep | None = self.properties.check_base(step)
+        if shown is None and self.trace.steps.has_reads:
+            shown = self.reads.check(step)
+        if not isinstance(shown, TraceViolation):
+            return found or shown
+        if self.potential and self.potential[-1].step is step:
+            self.potential.pop()
+        return shown
+
+    def _check_step(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
+        cause = step.cause
+        if isinstance(cause, UnmodelledEvent):
+            feature = f"the rules do not cover this event: {cause.feature}"
+            return self._inconclusive(step, HeartbeatTimeout(), feature)
+        if isinstance(cause, Start) or step.server not in self.servers:
+            return self._start(step)
+        if isinstance(cause, MessageArrival) and not self.delivery.was_sent(cause):
+            explanation = f"{describe_observed_message(cause.message)} {_NOT_SENT}"
+            return TraceViolation(step, NEVER_SENT, explanation)
+        event, server = self._event(step), self.servers[step.server]
+        if isinstance(cause, WriteCompleted):
+            server.store(step.stored)
+        if step.snapshot is not None:
+            server.offered = max(server.offered, step.snapshot.last_included_index)
+        beliefs = server.estimated.beliefs
+        reason = inconclusive.unclear_members(step, self.trace, beliefs)
+        if reason is None:
+            violation = self.properties.check_sender(step) or self.properties.check_line(step)
+            if violation is not None:
+                return violation
+            reason = inconclusive.unknown_entries(step, event, beliefs)
+        if reason is not None:
+            return self._inconclusive(step, event, reason)
+        return self._check_rules(step, event)
+
+    def _start(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
+        """Begin to follow a server, whose start may have no line."""
+        server = TracedServer.beginning(step, self.trace, self.profile, self.chains)
+        self.servers[step.server] = server
+        if not isinstance(step.cause, Start):
+            violation = self.properties.check_line(step)
+            self._add_sent(step, ())
+            reason = "no earlier line shows the state of the server"
+            return violation or InconclusiveStep(step, reason, is_final=False)
+        impossible = contradiction(server.estimated.beliefs[0])
+        if impossible is not None:
+            return TraceViolation(step, BEGINNING, impossible)
+        return self.properties.check_cluster(step)
+
+    # --- the event ---
+
+    def _event(self, step: TraceStep) -> ObservedEvent:
+        """The cause of a step as rules look at it."""
+        cause = step.cause
+        assert not isinstance(cause, Start | UnmodelledEvent)
+        if isinstance(cause, Compact) and UNSET in (step.observed.log, step.observed.commit_index):
+            return HeartbeatTimeout()  # entries and commits that no line has shown may come first
+        if not isinstance(cause, MessageArrival):
+            return cause
+        if source_of(cause.message) == step.server:
+            return HeartbeatTimeout()  # a message to itself is no message: it acts spontaneously
+        message = self.delivery.full_message(cause) or self._as_taken(step, cause.message)
+        if message is not None:
+            return Receive(message)
+        if step.snapshot is not None:
+            return UnknownMessage(step.snapshot.source, kind_name(InstallSnapshot))
+        kind = cause.message.kind if isinstance(cause.message, OpaqueMessage) else "AppendEntries"
+        return UnknownMessage(source_of(cause.message), kind)
+
+    def _as_taken(self, step: TraceStep, message: ObservedMessage) -> Message | None:
+        """A request with the entries that the receiver's log shows that it had; None if it does not
+        show them."""
+        shown = step.observed.log
+        if not isinstance(message, ElidedEntries) or isinstance(shown, UnsetType):
+            return None
+        logs = {
+            self.chains.extended(belief.log.until(shown.start - 1), *shown.entries)
+            for belief in self.servers[step.server].estimated.beliefs
+        }
+        possible = {with_entries(message, log) for log in logs}
+        has_all = all(log.last_index >= end_of(message) for log in logs)
+        return possible.pop() if has_all and len(possible) == 1 else None
+
+    # --- rules ---
+
+    def _check_rules(
+        self, step: TraceStep, event: ObservedEvent
+    ) -> TraceViolation | InconclusiveStep | None:
+        server = self.servers[step.server]
+        upcoming = self.lookahead.upcoming(step)
+        context = StepContext(step, event, upcoming, self.lookahead.entry, self.chains)
+        allowed = server.allowed_steps(context)
+        if not allowed:
+            return self._check_broken(context)
+        passing = [each for each in allowed if passes_through(step, each)]
+        if not passing:
+            found = TraceViolation(step, WITHIN, describe_intermediate(step))
+            if server.is_exact:
+                return found
+            self._note_potential(found, event)
+            return None
+        was_undecided = all(each.undecided for each in server.estimated.beliefs)
+        server.take(context, passing)
+        self._add_sent(step, passing)
+        premature = server.premature(step, passing)
+        if premature is not None:
+            return TraceViolation(step, premature[0].id, str(premature[1]))
+        violation = self.properties.check_step(step, passing) if server.is_certain else None
+        if violation is not None:
+            return violation
+        count = len(server.estimated.beliefs)
+        if count > MAX_BELIEFS:
+            reason = f"the server may be in any of {count} states: log more of its state"
+            return self._inconclusive(step, event, reason)
+        return None if was_undecided else inconclusive.undecided_rule(step, passing)
+
+    def _add_sent(self, step: TraceStep, allowed: Sequence[CheckedStep]) -> None:
+        """Add the messages of a step to those that may arrive, and to what was promised."""
+        for sent in step.sent:
+            self.delivery.add(sent, possible_messages(sent, allowed))
+            self.servers[step.server].promise(sent.message)
+
+    def _check_broken(self, context: StepContext) -> TraceViolation | InconclusiveStep | None:
+        """The violation in a step that no rule allows; None if it is a potential one."""
+        step, server = context.step, self.servers[context.server]
+        broken = server.broken_rule(context)
+        reason = None
+        if broken is None:
+            reason = inconclusive.ends_before_trace(step, server.estimated.beliefs)
+        reason = reason or inconclusive.excessive_growth(context, server.estimated, server.checker)
+        if reason is not None:
+            return self._inconclusive(step, context.event, reason)
+        if broken is None:
+            found = TraceViolation(step, THE_LOG, describe_impossible_log(step))
+        else:
+            found = TraceViolation(step, broken.rule.id, str(broken.mismatch))
+        if not (server.is_exact if broken is None else broken.is_proven):
+            self._note_potential(found, context.event)
+            return None
+        before = tuple(dict.fromkeys(map(describe_belief, server.estimated.beliefs)))
+        changes = tuple(allowed_changes(server.estimated, context, server.checker))
+        return replace(found, before=before, allowed=changes)
+
+    # --- steps that cannot be judged ---
+
+    def _note_potential(self, found: TraceViolation, event: ObservedEvent) -> None:
+        """Note a step that would be a violation if the trace claimed more, and go on."""
+        self.potential.append(found)
+        self._go_on_from(found.step, event)
+
+    def _inconclusive(self, step: TraceStep, event: ObservedEvent, reason: str) -> InconclusiveStep:
+        """A step that cannot be checked. The check ends with it if what follows depends on it."""
+        server = self.servers.get(step.server)
+        is_final = server is None or server.is_certain
+        if not is_final:
+            self._go_on_from(step, event)
+        return InconclusiveStep(step, reason, is_final)
+
+    def _go_on_from(self, step: TraceStep, event: ObservedEvent) -> None:
+        self.servers[step.server].go_on_from(step, event, self.chains)
+        self._add_sent(step, ())

@@ -1,0 +1,162 @@
+"""Checks a step of a trace against the properties, and against what other lines have shown."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from model_check.oracle.traces.cluster_properties import ClusterProperties, PropertyViolation
+from model_check.oracle.traces.delivery import Delivery
+from model_check.oracle.traces.estimator import (
+    CheckedStep,
+)
+from model_check.oracle.traces.late import in_time
+from model_check.oracle.traces.outputs import COVERED_ENTRY
+from model_check.oracle.traces.server import TracedServer
+from model_check.oracle.traces.single_steps import (
+    violated_property,
+)
+from model_check.oracle.traces.steps import (
+    LogBase,
+    MessageArrival,
+    ObservedMessage,
+    Trace,
+    TraceStep,
+    is_elided,
+    source_of,
+)
+from model_check.oracle.traces.verdict import TraceViolation
+from raft_ref import (
+    AppendEntries,
+    Apply,
+    HeartbeatTimeout,
+    InstallSnapshot,
+    NodeId,
+    NodeState,
+    RequestVote,
+    RequestVoteReply,
+    Restart,
+    Send,
+)
+from raft_ref.types import Members
+from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import Profile
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import observe
+from spec.rule_forms import Mismatch
+from spec.rules.message import message_well_formed, with_unknown_log
+
+
+@dataclass(frozen=True, slots=True)
+class PropertyChecks:
+    """The checks that need no search for a step that the rules allow. Each also records what the
+    step shows of the cluster."""
+
+    trace: Trace
+    profile: Profile
+    delivery: Delivery
+    servers: Mapping[NodeId, TracedServer]
+    """The servers that have begun, as `monitor` follows them."""
+    cluster: ClusterProperties
+
+    # --- what lines say by themselves ---
+
+    def check_line(self, step: TraceStep) -> TraceViolation | None:
+        """Check what a line says whatever lines are missing before it."""
+        server = self.servers[step.server]
+        if server.is_exact:
+            return None  # the rules say more
+        broken = server.promises.broken_by(step)
+        if broken is not None:
+            rule, mismatch = broken
+            return TraceViolation(step, rule.id, str(mismatch))
+        server.promises.add_shown(step.observed)
+        if isinstance(step.cause, Restart) and step.observed.role == "follower":
+            server.promises.add_stored(step.observed)  # it was read from the disk
+        return _violation(step, next(self.cluster.show(step), None))
+
+    def check_base(self, step: TraceStep) -> TraceViolation | None:
+        """Check a snapshot that a line shows against the commits of all servers."""
+        base, server = step.observed.base, self.servers.get(step.server)
+        if server is None or not isinstance(base, LogBase) or base == server.first_base:
+            return None
+        return _violation(step, next(self.cluster.snapshot(step.server, base), None))
+
+    # --- properties ---
+
+    def check_step(self, step: TraceStep, allowed: list[CheckedStep]) -> TraceViolation | None:
+        """Check a step that the rules allow in these ways, of a server whose state is certain."""
+        return (
+            self._check_step_properties(step, allowed)
+            or self._check_applied(step, allowed)
+            or self.check_cluster(step)
+        )
+
+    def _check_step_properties(
+        self, step: TraceStep, allowed: list[CheckedStep]
+    ) -> TraceViolation | None:
+        """The property that a step violates, however it was taken. No profile tolerates that."""
+        has_all_applied = self.servers[step.server].claims.has_all_applied
+        violated = [violated_property(each, has_all_applied=has_all_applied) for each in allowed]
+        return None if None in violated else _violation(step, violated[0])
+
+    def _check_applied(self, step: TraceStep, allowed: list[CheckedStep]) -> TraceViolation | None:
+        """Check the entries that a step applies, if they are the same however it was taken."""
+        first, *others = (each.observed.outputs for each in allowed)
+        for output in first:
+            if not isinstance(output, Apply) or output.entry is COVERED_ENTRY:
+                continue
+            if all(output in each for each in others):
+                violated = self.cluster.apply(step.server, output.index, output.entry)
+                if violated is not None:
+                    return _violation(step, violated)
+        return None
+
+    def check_sender(self, step: TraceStep) -> TraceViolation | None:
+        """Check what a message that arrives says about its sender: a request must be well-formed,
+        and the cluster properties must hold."""
+        match step.cause:
+            case MessageArrival(message) if (
+                source_of(message) in self.trace.servers | self.trace.joining
+            ):
+                return self._check_request(step, message) or _violation(
+                    step, next(self.cluster.tell(message), None)
+                )
+            case _:
+                return None  # an unlisted address may be another name of a server
+
+    def _check_request(self, step: TraceStep, message: ObservedMessage) -> TraceViolation | None:
+        """Check a request or a vote whose sender has no line for it; others were checked there."""
+        if not isinstance(
+            message, RequestVote | RequestVoteReply | AppendEntries | InstallSnapshot
+        ):
+            return None
+        if isinstance(message, RequestVoteReply) and not message.vote_granted:
+            return None
+        if is_elided(message) or not self.delivery.may_be_unlogged(message):
+            return None
+        is_synchronous = self.trace.claims_of(message.source).is_synchronous
+        if isinstance(message, AppendEntries | InstallSnapshot) and not is_synchronous:
+            message = in_time(message)
+        sender = MonitorState(message.source, Members.all_voting(self.trace.servers), NodeState())
+        sent = observe(sender, HeartbeatTimeout(), sender.state, (Send(message),))
+        found = RuleChecker(self.profile).check(message_well_formed, [with_unknown_log(sent)])
+        if not isinstance(found, Mismatch):
+            return None
+        return TraceViolation(step, message_well_formed.id, str(found))
+
+    def check_cluster(self, step: TraceStep) -> TraceViolation | None:
+        """Check the cluster properties on what is certain of the server after the step."""
+        server = self.servers[step.server]
+        if not server.is_certain:
+            return _violation(step, next(self.cluster.show(step), None))
+        violated = self.cluster.update(
+            step.server, server.estimated.beliefs, is_durable=server.claims.is_synchronous
+        )
+        return _violation(step, next(violated, None))
+
+
+def _violation(step: TraceStep, violated: PropertyViolation | None) -> TraceViolation | None:
+    if violated is None:
+        return None
+    return TraceViolation(step, violated.property, violated.explanation)
