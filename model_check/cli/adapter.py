@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import shlex
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options.adapter import adapter_from, adapter_options
+from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.common import json_option
-from model_check.cli.options.settings import bounds_from, options_from
+from model_check.cli.options.groups import (
+    group_field,
+    pass_options,
+)
+from model_check.cli.options.settings import settings_field
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.self_test.visibility import visibility
@@ -63,14 +67,16 @@ def new_command(*, lang: str, directory: Path) -> None:
     click.echo("\n".join([f"wrote {', '.join(map(str, texts))}", *as_rows(rows)]))
 
 
+@dataclass(frozen=True, kw_only=True)
+class _TestOptions:
+    bounds: Bounds = settings_field(Bounds(), "servers", "voters")
+    adapter: AdapterOptions = group_field(AdapterOptions)
+
+
 @adapter_command.command("test")
-@options_from(Bounds, "servers", "voters")
-@adapter_options
+@pass_options(_TestOptions)
 @json_option
-@click.pass_context
-def self_test_command(
-    context: click.Context, /, *, servers: int, json_path: Path | None, **_: object
-) -> int:
+def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> int:
     """Test an adapter, not the Raft behind it.
 
     COMMAND starts the adapter. A few runs cause each event. They are repeated in a new process,
@@ -81,7 +87,8 @@ def self_test_command(
     elected, nothing was committed, or a server failed.
     """
     require_writable(json_path)
-    result = self_test(replace(adapter_from(context, servers), voters=bounds_from(context).voters))
+    adapter = options.adapter.with_servers(options.bounds.servers)
+    result = self_test(replace(adapter, voters=options.bounds.voters))
     init = result.init
     visible = visibility(init.provided, init.features) if init and not result.failure else None
     if write_json(self_test_report(result, visible), json_path):

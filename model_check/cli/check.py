@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 import click
@@ -11,22 +11,28 @@ from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
+    LadderOptions,
     is_ladder,
-    ladder_deadline,
-    ladder_options,
     run_ladder,
-    write_junit,
 )
-from model_check.cli.options.budget import budget_from, budget_options
+from model_check.cli.options.budget import BudgetOptions, deadline_of
 from model_check.cli.options.checkpoints import (
-    CHECKPOINT_OPTIONS,
-    checkpoint_options,
-    checkpoints_from,
+    CheckpointOptions,
 )
 from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
+from model_check.cli.options.groups import (
+    group_field,
+    names_in,
+    option_field,
+    parameter_field,
+    pass_options,
+)
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
-from model_check.cli.options.search import beam_options, means_from
-from model_check.cli.options.settings import options_from, setup_from
+from model_check.cli.options.search import BeamOptions, completed_means
+from model_check.cli.options.settings import (
+    completed_setup,
+    settings_field,
+)
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import STARTING, live_progress, require_writable, usable, write_json
 from model_check.kernel.counterexample import replay
@@ -68,8 +74,10 @@ _BY_HAND = (
     *options_of(Setup),
     *(name for name in options_of(Means) if name not in ("workers", "engine", "address")),
     *("search", "width", "max_states", "max_memory", "spill", "graph_path"),
-    *CHECKPOINT_OPTIONS,
+    *names_in(CheckpointOptions),
 )
+"""The parameters that choose a single exploration."""
+_OF_LADDER = (*LADDER_OPTIONS, "features", "excluded")
 
 
 def _mutant(context: click.Context, _option: object, name: str | None) -> str | None:
@@ -111,84 +119,85 @@ def _graph_path(_context: object, _option: object, path: Path | None) -> Path | 
     return path
 
 
+@dataclass(frozen=True, kw_only=True)
+class CheckOptions:
+    """The options of ``raft-ref check``."""
+
+    core: str | None = option_field(
+        "--core",
+        metavar="MODULE:FUNCTION",
+        help="Explore a core of your own instead: a function with the signature of raft_ref.step. "
+        "The module may be in the current directory.",
+    )
+    mutant: str | None = option_field(
+        "--mutant",
+        callback=_mutant,
+        is_eager=True,  # before the options whose defaults it changes
+        metavar="ID|FILE.py:FUNCTION",
+        help="Explore the core with a bug: one of raft-ref mutants list, with the bounds that show "
+        "it, or with --depth on the ladder; or with a function of your own in place of the "
+        "function of the core that has the same name (raft-ref rules names the function that obeys "
+        "each rule).",
+    )
+    without: str | None = option_field(
+        "--without",
+        callback=_without,
+        is_eager=True,
+        metavar="RULE",
+        help="Explore the core without a rule: short for --mutant with the first known bug that "
+        "breaks it.",
+    )
+    """The mutant that stands for the rule."""
+    space: Setup = settings_field(Setup(bounds=Bounds()))
+    profile: Profile | None = parameter_field(profile_option(PAPER_OR_HARMLESS))
+    bounds: Bounds = settings_field(Bounds())
+    means: Means = settings_field(Means())
+    beam: BeamOptions = group_field(BeamOptions)
+    budget: BudgetOptions = group_field(BudgetOptions)
+    checkpoints: CheckpointOptions = group_field(CheckpointOptions)
+    ladder: LadderOptions = group_field(LadderOptions)
+    features: tuple[str, ...] = option_field(
+        "--feature",
+        type=click.Choice(sorted(ALL_FEATURES)),
+        multiple=True,
+        help="The core has this feature, and most guided runs of the ladder use it; may be "
+        "repeated. The reference core has all without this option, and with a function of yours "
+        "all but async_disk.",
+    )
+    excluded: tuple[str, ...] = option_field(
+        "--no-feature",
+        type=click.Choice(sorted(ALL_FEATURES)),
+        multiple=True,
+        help="The ladder never turns this feature on; may be repeated.",
+    )
+    show: Rendering = parameter_field(show_option)
+    json_path: Path | None = parameter_field(json_option)
+    schedule_path: Path | None = option_field(
+        "--save-schedule",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="Write the counterexample to this file, for raft-ref schedule.",
+    )
+    graph_path: Path | None = option_field(
+        "--graph",
+        type=click.Path(dir_okay=False, path_type=Path),
+        callback=_graph_path,
+        help=f"First write the state graph to this file, in the format of its suffix "
+        f"({', '.join(WRITERS)}). Only for up to {GRAPH_LIMIT:,} states.",
+    )
+
+    def setup(self) -> Setup:
+        """What to explore.
+
+        Raises:
+            click.UsageError: if there is no such core or mutant, or both are given.
+        """
+        mutant = self.without or self.mutant
+        return completed_setup(self.space, self.bounds, core=self.core, mutant=mutant)
+
+
 @click.command("check", cls=LongCommand)
-@click.option(
-    "--core",
-    metavar="MODULE:FUNCTION",
-    help="Explore a core of your own instead: a function with the signature of raft_ref.step. The "
-    "module may be in the current directory.",
-)
-@click.option(
-    "--mutant",
-    callback=_mutant,
-    is_eager=True,  # before the options whose defaults it changes
-    metavar="ID|FILE.py:FUNCTION",
-    help="Explore the core with a bug: one of raft-ref mutants list, with the bounds that show "
-    "it, or with --depth on the ladder; or with a function of your own in place of the function "
-    "of the core that has the same "
-    "name (raft-ref rules names the function that obeys each rule).",
-)
-@click.option(
-    "--without",
-    callback=_without,
-    is_eager=True,
-    metavar="RULE",
-    help="Explore the core without a rule: short for --mutant with the first known bug that breaks "
-    "it.",
-)
-@options_from(Setup, "properties", "rules")
-@profile_option(PAPER_OR_HARMLESS)
-@options_from(Bounds)
-@options_from(Setup, "network", "max_in_flight", "loss")
-@options_from(Means)
-@beam_options
-@budget_options
-@checkpoint_options
-@ladder_options
-@click.option(
-    "--feature",
-    "features",
-    type=click.Choice(sorted(ALL_FEATURES)),
-    multiple=True,
-    help="The core has this feature, and most guided runs of the ladder use it; may be repeated. "
-    "The reference core has all without this option, and with a function of yours all but "
-    "async_disk.",
-)
-@click.option(
-    "--no-feature",
-    "excluded",
-    type=click.Choice(sorted(ALL_FEATURES)),
-    multiple=True,
-    help="The ladder never turns this feature on; may be repeated.",
-)
-@show_option
-@json_option
-@click.option(
-    "--save-schedule",
-    "schedule_path",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write the counterexample to this file, for raft-ref schedule.",
-)
-@click.option(
-    "--graph",
-    "graph_path",
-    type=click.Path(dir_okay=False, path_type=Path),
-    callback=_graph_path,
-    help=f"First write the state graph to this file, in the format of its suffix "
-    f"({', '.join(WRITERS)}). Only for up to {GRAPH_LIMIT:,} states.",
-)
-@click.pass_context
-def check_command(
-    context: click.Context,
-    /,
-    *,
-    show: Rendering,
-    json_path: Path | None,
-    graph_path: Path | None,
-    schedule_path: Path | None,
-    profile: Profile | None,
-    **_: object,
-) -> int:
+@pass_options(CheckOptions)
+def check_command(options: CheckOptions, /) -> int:
     """Explore the reference core exhaustively within bounds.
 
     Without bounds, it runs a ladder: a fixed plan of guided random runs and small explorations
@@ -204,32 +213,35 @@ def check_command(
     checkpoint that cannot be used, 4 inconclusive: stopped by a limit or by Ctrl-C, or a feature
     or the function of --mutant was never used.
     """
-    if context.params["without"] is not None:
-        refuse(given(context, ["mutant", "core"]), "does not go with --without")
-        context.params["mutant"] = context.params["without"]
-    setup, budget = setup_from(context), budget_from(context)
-    refuse_to_share_stdout(show, json_path)
-    require_writable(json_path, graph_path, schedule_path)
-    of_guided = ["seed"] if context.params["search"] == "bfs" else []
+    if options.without is not None:
+        refuse(given("mutant", "core"), "does not go with --without")
+    setup, budget = options.setup(), options.budget.for_engine(options.means.engine)
+    refuse_to_share_stdout(options.show, options.json_path)
+    require_writable(options.json_path, options.graph_path, options.schedule_path)
+    of_guided = ["seed"] if options.beam.search == "bfs" else []
     has_own_bounds = setup.mutant in ALL_MUTANTS and not given(
-        context, ["max_seconds", *LADDER_OPTIONS, *of_guided]
+        "max_seconds", *_OF_LADDER, *of_guided
     )
-    of_engine = [] if context.params["engine"] == "ray" else ["engine"]
-    if is_ladder(context, (*_BY_HAND, *of_engine)) and not has_own_bounds:
-        return _check_ladder(context, setup, profile or PAPER)
-    means = means_from(context)
-    means = replace(means, checkpoints=checkpoints_from(context, means))
+    of_engine = [] if options.means.engine == "ray" else ["engine"]
+    if is_ladder((*_BY_HAND, *of_engine), _OF_LADDER) and not has_own_bounds:
+        return _check_ladder(options, setup)
+    return _check_once(options, setup, budget)
+
+
+def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
+    means = completed_means(options.means, options.beam, setup.bounds.servers)
+    means = replace(means, checkpoints=options.checkpoints.for_engine(means.engine))
     lacking = set(setup.properties) - set(setup.applicable_properties)
-    if lacking and given(context, ["properties"]):
+    if lacking and given("properties"):
         raise click.UsageError(
             f"{min(lacking)} is about a feature that is off: add --snapshots or --reads"
         )
     if not setup.rules:
-        refuse(given(context, ["profile"]), "is about the rules: add --rules")
-    elif profile is not None:
-        setup = replace(setup, profile=profile.name)
-    if graph_path is not None:
-        _write_graph(setup, graph_path, budget)
+        refuse(given("profile"), "is about the rules: add --rules")
+    elif options.profile is not None:
+        setup = replace(setup, profile=options.profile.name)
+    if options.graph_path is not None:
+        _write_graph(setup, options.graph_path, budget)
     CALLED.clear()
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
         try:
@@ -239,9 +251,9 @@ def check_command(
         except UnsoundReductionError as error:
             raise click.UsageError(f"--forget is not possible: {error}") from None
     _require_call(result)
-    if write_json(report(result), json_path):
-        _show(result, show)
-    _save(result, schedule_path)
+    if write_json(report(result), options.json_path):
+        _show(result, options.show)
+    _save(result, options.schedule_path)
     return EXIT_CODES[result.exploration.verdict]
 
 
@@ -260,11 +272,12 @@ def _save(result: CheckResult, path: Path | None) -> None:
             path.write_text(core_schedule_text(result.setup, result.counterexample), "utf-8")
 
 
-def _check_ladder(context: click.Context, setup: Setup, profile: Profile) -> int:
-    declared, excluded = (frozenset(context.params[name]) for name in ("features", "excluded"))
+def _check_ladder(options: CheckOptions, setup: Setup) -> int:
+    declared, excluded = frozenset(options.features), frozenset(options.excluded)
+    profile, show = options.profile or PAPER, options.show
     if both := declared & excluded:
         raise click.UsageError(f"--feature and --no-feature both name {min(both)}: choose one")
-    seed = context.params["seed"] if given(context, ["seed"]) else 0
+    seed = options.beam.seed if given("seed") else 0  # not the default of a --mutant
     subject = CoreSubject(setup.core, setup.mutant, profile, declared, excluded, seed)
     profile.require(declared)
     if unusable := declared - subject.features:
@@ -273,10 +286,13 @@ def _check_ladder(context: click.Context, setup: Setup, profile: Profile) -> int
         raise click.UsageError(
             f"--feature {name} needs {needed}: add that, and check --no-feature and --profile"
         )
-    deadline = ladder_deadline(context)
-    result, show = run_ladder(context, subject, deadline), context.params["show"]
-    write_junit(context, as_junit(result, describe_core_finding))
-    if write_json(core_ladder_report(result), context.params["json_path"]):
+    require_writable(options.ladder.junit_path)
+    deadline = deadline_of(options.budget.max_seconds)
+    result = run_ladder(
+        options.ladder, subject, deadline, where=options.means, profile=options.profile
+    )
+    options.ladder.write_junit(as_junit(result, describe_core_finding))
+    if write_json(core_ladder_report(result), options.json_path):
         click.echo(summary_of_core_ladder(result), err=show != "table")
         for number, finding in enumerate(each.finding for each in result.faults):
             rows = as_rows([("bounds", describe_bounds(finding.setup))])
@@ -284,7 +300,7 @@ def _check_ladder(context: click.Context, setup: Setup, profile: Profile) -> int
             if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
                 _show_run(finding.setup, finding.counterexample, show)
     if result.faults:
-        _save(result.faults[0].finding, context.params["schedule_path"])
+        _save(result.faults[0].finding, options.schedule_path)
     return EXIT_CODES[CORE_VERDICTS[result.outcome]]
 
 

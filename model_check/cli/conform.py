@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import TypeVar, cast
 
 import click
 
@@ -14,26 +15,32 @@ from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
+    LadderOptions,
     is_ladder,
-    ladder_deadline,
-    ladder_options,
     run_ladder,
-    write_junit,
 )
-from model_check.cli.options.adapter import adapter_from, adapter_options
+from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import (
-    budget_from,
-    budget_options,
+    BudgetOptions,
     deadline_of,
     max_seconds_option,
 )
-from model_check.cli.options.groups import with_options
+from model_check.cli.options.groups import (
+    group_field,
+    option_field,
+    parameter_field,
+    pass_options,
+)
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
-from model_check.cli.options.search import beam_options, means_from
-from model_check.cli.options.settings import chosen_options, options_from, setup_from
+from model_check.cli.options.search import BeamOptions, completed_means
+from model_check.cli.options.settings import (
+    NETWORK,
+    completed_setup,
+    settings_field,
+)
 from model_check.cli.options.usage import given
 from model_check.cli.output import STARTING, live_progress, live_status, require_writable, usable
-from model_check.cli.sinks import Sinks, sink_options, sinks_from
+from model_check.cli.sinks import Sinks
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
@@ -64,42 +71,91 @@ from model_check.present.text.verdict_text import (
 )
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
-from spec.monitor.profiles import PAPER
+from spec.monitor.profiles import PAPER, Profile
 
-_F = TypeVar("_F", bound=Callable[..., Any])
 _Result = TypeVar("_Result", Conformance, Campaign)
 
 
 # --- options -------------------------------------------------------------------------------------
 
 
-def common_options(command: _F) -> _F:
-    """Give ``command`` the adapter as its last argument, and the options for judging it."""
-    return with_options(
-        command,
-        options_from(Setup, "properties", "rules", rules=True),
-        profile_option(PAPER_OR_HARMLESS),
-        adapter_options,
-        sink_options,
+_WITH_RULES = Setup(bounds=Bounds(), rules=True)
+
+
+@dataclass(frozen=True, kw_only=True)
+class JudgeOptions:
+    """An adapter, what to check of it, and where the verdict goes."""
+
+    space: Setup = settings_field(_WITH_RULES, "properties", "rules")
+    profile: Profile | None = parameter_field(profile_option(PAPER_OR_HARMLESS))
+    adapter: AdapterOptions = group_field(AdapterOptions)
+    sinks: Sinks = group_field(Sinks)
+
+    def setup_within(self, bounds: Bounds, mutant: str | None = None) -> ForeignSetup:
+        """The implementation that the options name, and what to check of it."""
+        space = completed_setup(self.space, bounds, mutant=mutant)
+        adapter = self.adapter.with_servers(bounds.servers)
+        return ForeignSetup(adapter=adapter, space=space, profile=self.profile or PAPER)
+
+
+@dataclass(frozen=True, kw_only=True)
+class _SearchOptions(JudgeOptions):
+    """Those of the commands that look for a counterexample themselves."""
+
+    space: Setup = settings_field(_WITH_RULES, "properties", "rules", *NETWORK)
+    bounds: Bounds = settings_field(Bounds(), "servers", "voters")
+    schedule_path: Path | None = option_field(
+        "--save-schedule",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="Write the first counterexample to this file, for raft-ref conform replay: as "
+        "text, or with the exact payloads if the name ends in .json.",
+    )
+    github: bool = option_field(
+        "--github",
+        is_flag=True,
+        help="Also print counterexamples, and any other failure, as GitHub annotations.",
     )
 
 
-def _finding_options(command: _F) -> _F:
-    """Give ``command`` the options for what to do with a counterexample, for `_judge`."""
-    return with_options(
-        command,
-        click.option(
-            "--save-schedule",
-            "schedule_path",
-            type=click.Path(dir_okay=False, path_type=Path),
-            help="Write the first counterexample to this file, for raft-ref conform replay: as "
-            "text, or with the exact payloads if the name ends in .json.",
-        ),
-        click.option(
-            "--github",
-            is_flag=True,
-            help="Also print counterexamples, and any other failure, as GitHub annotations.",
-        ),
+@dataclass(frozen=True, kw_only=True)
+class PlayOptions(_SearchOptions):
+    """The options of ``raft-ref conform play``."""
+
+    schedules: tuple[ScheduleKind, ...] = option_field(
+        "--schedules",
+        type=click.Choice(SCHEDULE_KINDS),
+        multiple=True,
+        help="Which runs to play; may be repeated. By default, the first four. mutants: runs that "
+        "expose the bugs of raft-ref mutants. cover: runs that together take every step of the "
+        "core within two terms. random: random walks that prefer steps rarely taken before. "
+        "partitions: random runs with many changes of leader, so that logs diverge. elections: "
+        "random runs in which leaders time out, followers get commands, and the declared features "
+        "are used. snapshots: followers fall behind a leader that compacts. reads: clients read at "
+        "new and deposed leaders. membership: the members change, and leaders are cut off "
+        "meanwhile. The last four are added to other random runs if the adapter declares such a "
+        "feature.",
+    )
+    plan: Plan = settings_field(Plan())
+    max_seconds: float | None = parameter_field(max_seconds_option)
+
+
+@dataclass(frozen=True, kw_only=True)
+class _ConformOptions(PlayOptions):
+    ladder: LadderOptions = group_field(LadderOptions)
+
+
+@dataclass(frozen=True, kw_only=True)
+class _ExploreOptions(_SearchOptions):
+    bounds: Bounds = settings_field(
+        Bounds(), *(name for name in options_of(Bounds) if name not in OF_THE_CORE)
+    )
+    means: Means = settings_field(Means(), "engine", "address", "workers", "eager", "reduce")
+    beam: BeamOptions = group_field(BeamOptions)
+    budget: BudgetOptions = group_field(BudgetOptions)
+    table_path: Path | None = option_field(
+        "--table",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="Keep the answers of the adapter in this file, and reuse those that it holds.",
     )
 
 
@@ -107,35 +163,8 @@ def _finding_options(command: _F) -> _F:
 
 
 @click.command("conform play", cls=LongCommand)
-@common_options
-@click.option(
-    "--schedules",
-    type=click.Choice(SCHEDULE_KINDS),
-    multiple=True,
-    help="Which runs to play; may be repeated. By default, the first four. "
-    "mutants: runs that expose the bugs "
-    "of raft-ref mutants. cover: runs that together take every step of the core within two "
-    "terms. random: random walks that prefer steps rarely taken before. partitions: random "
-    "runs with many changes of leader, so that logs diverge. elections: random runs in which "
-    "leaders time out, followers get commands, and the declared features are used. snapshots: "
-    "followers fall behind a leader that compacts. reads: clients read at new and deposed leaders. "
-    "membership: the members change, and leaders are cut off meanwhile. "
-    "The last four are added to other random runs if the adapter declares such a feature.",
-)
-@options_from(Plan)
-@options_from(Bounds, "servers", "voters")
-@options_from(Setup, "network", "max_in_flight", "loss")
-@max_seconds_option
-@_finding_options
-@click.pass_context
-def conform_play_command(
-    context: click.Context,
-    /,
-    *,
-    schedules: tuple[ScheduleKind, ...],
-    max_seconds: float | None,
-    **_: object,
-) -> int:
+@pass_options(PlayOptions)
+def conform_play_command(options: PlayOptions, /) -> int:
     """Check an implementation of Raft by playing runs on it.
 
     COMMAND starts an adapter, a program that drives the servers of the implementation;
@@ -149,22 +178,24 @@ def conform_play_command(
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
+    return _play(options)
 
+
+def _play(options: PlayOptions) -> int:
     def play(setup: ForeignSetup) -> Campaign:
-        plan = Plan(kinds=schedules or DEFAULT_KINDS, **chosen_options(context, Plan))
-        deadline = deadline_of(max_seconds)
+        plan = replace(options.plan, kinds=options.schedules or DEFAULT_KINDS)
+        deadline = deadline_of(options.max_seconds)
         with live_status("starting the adapter") as update, enforced(deadline):
             return run_campaign(
                 setup, plan, lambda progress: update(describe_progress(progress)), deadline
             )
 
-    return _judge(context, play, campaign_report, text_of_campaign)
+    return _judge(options, play, campaign_report, text_of_campaign)
 
 
-@click.command("conform", cls=LongCommand, params=[*conform_play_command.params])
-@ladder_options
-@click.pass_context
-def conform_command(context: click.Context, /, *, seed: int, **_: object) -> int:
+@click.command("conform", cls=LongCommand)
+@pass_options(_ConformOptions)
+def conform_command(options: _ConformOptions, /) -> int:
     """Check an implementation of Raft, and say how many known bugs such a check finds.
 
     COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
@@ -180,53 +211,40 @@ def conform_command(context: click.Context, /, *, seed: int, **_: object) -> int
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
-    of_play += [] if given(context, LADDER_OPTIONS) else ["seed"]
-    of_play += [] if context.params["engine"] == "ray" else ["engine"]
-    if not is_ladder(context, of_play):
-        assert conform_play_command.callback is not None
-        return int(conform_play_command.callback(**context.params))
-    sinks, setup, deadline = sinks_from(context), foreign_setup(context), ladder_deadline(context)
-    require_writable(context.params["schedule_path"])
+    of_play += [] if given(*LADDER_OPTIONS) else ["seed"]
+    of_play += [] if options.plan.engine == "ray" else ["engine"]
+    if not is_ladder(of_play, LADDER_OPTIONS):
+        return _play(options)
+    setup, sinks, write_junit = _prepared(options), options.sinks, options.ladder.write_junit
+    require_writable(options.ladder.junit_path)
+    deadline = deadline_of(options.max_seconds)
     try:
-        with foreign_subject(setup, deadline, seed) as subject:
-            result = run_ladder(context, subject, deadline)
+        with foreign_subject(setup, deadline, options.plan.seed) as subject:
+            result = run_ladder(
+                options.ladder, subject, deadline, where=options.plan, profile=options.profile
+            )
     except KeyboardInterrupt:  # also at the deadline
-        write_junit(context, error_as_junit("stopped while the adapter was being tested"))
+        write_junit(error_as_junit("stopped while the adapter was being tested"))
         raise
     except AdapterFailed as failed:
-        write_junit(context, error_as_junit(describe_failure(text_of_failure(setup, failed))))
-        return adapter_failed(failed, setup, context, sinks)
+        write_junit(error_as_junit(describe_failure(text_of_failure(setup, failed))))
+        return adapter_failed(failed, setup, sinks, github=options.github)
     failure = subject.failure
     error = None if failure is None else describe_failure(text_of_failure(setup, failure))
-    write_junit(context, as_junit(result, describe_finding, error))
+    write_junit(as_junit(result, describe_finding, error))
     if failure is not None and not result.faults:
-        return adapter_failed(failure, setup, context, sinks)
+        return adapter_failed(failure, setup, sinks, github=options.github)
     text = text_of_foreign_ladder(result, subject)
     sinks.show(partial(foreign_ladder_report, result, text), text)
-    if context.params["github"]:
+    if options.github:
         annotate(text, err=sinks.reserves_stdout)
-    _save(setup, text.findings, context.params["schedule_path"])
+    _save(setup, text.findings, options.schedule_path)
     return EXIT_CODES[cast(ConformanceVerdict, text.verdict)]
 
 
 @click.command("conform explore", cls=LongCommand)
-@common_options
-@options_from(Bounds, *(name for name in options_of(Bounds) if name not in OF_THE_CORE))
-@options_from(Setup, "network", "max_in_flight", "loss")
-@options_from(Means, "engine", "address", "workers", "eager", "reduce")
-@beam_options
-@budget_options
-@click.option(
-    "--table",
-    "table_path",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Keep the answers of the adapter in this file, and reuse those that it holds.",
-)
-@_finding_options
-@click.pass_context
-def conform_explore_command(
-    context: click.Context, /, *, table_path: Path | None, **_: object
-) -> int:
+@pass_options(_ExploreOptions)
+def conform_explore_command(options: _ExploreOptions, /) -> int:
     """Check an implementation of Raft exhaustively within bounds.
 
     COMMAND starts an adapter, as for raft-ref conform. It is asked once for each distinct step of a
@@ -236,14 +254,15 @@ def conform_explore_command(
     Exit codes: 0 the implementation conforms within the bounds, 1 it violates a property or a rule,
     or failed on a step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
-    means, budget = means_from(context), budget_from(context)
+    means = completed_means(options.means, options.beam, options.bounds.servers)
+    budget = options.budget.for_engine(means.engine)
 
     def explore(setup: ForeignSetup) -> Conformance:
         with live_progress(STARTING) as on_progress, enforced(budget.deadline):
-            return conform(setup, budget, means, table_path, on_progress)
+            return conform(setup, budget, means, options.table_path, on_progress)
 
     try:
-        return _judge(context, explore, conform_report, text_of_conformance)
+        return _judge(options, explore, conform_report, text_of_conformance)
     except TableError as error:
         raise click.ClickException(str(error)) from None
 
@@ -251,33 +270,31 @@ def conform_explore_command(
 # --- parts ---------------------------------------------------------------------------------------
 
 
-def foreign_setup(context: click.Context) -> ForeignSetup:
-    """The implementation that the options name, and what to check of it."""
-    params, space = context.params, setup_from(context)
-    adapter = adapter_from(context, space.bounds.servers)
-    return ForeignSetup(adapter=adapter, space=space, profile=params["profile"] or PAPER)
+def _prepared(options: _SearchOptions) -> ForeignSetup:
+    """What to judge, once it is clear that the results can be written."""
+    options.sinks.require_usable()
+    require_writable(options.schedule_path)
+    return options.setup_within(options.bounds)
 
 
 def _judge(
-    context: click.Context,
+    options: _SearchOptions,
     judge: Callable[[ForeignSetup], _Result],
     report_of: Callable[[_Result], Report],
     text_of: Callable[[_Result], VerdictText],
 ) -> int:
     """Judge the implementation, write the results, and return the exit code."""
-    sinks, schedule_path = sinks_from(context), context.params["schedule_path"]
-    require_writable(schedule_path)
-    setup = foreign_setup(context)
+    setup, sinks = _prepared(options), options.sinks
     try:
         result = judge(setup)
     except AdapterFailed as failed:
-        return adapter_failed(failed, setup, context, sinks)
+        return adapter_failed(failed, setup, sinks, github=options.github)
     text = text_of(result)
     sinks.show(partial(report_of, result), text)
-    if context.params["github"]:
+    if options.github:
         annotate(text, err=sinks.reserves_stdout)
     unconfirmed = () if result.unconfirmed is None else (result.unconfirmed,)
-    _save(setup, result.findings or unconfirmed, schedule_path)
+    _save(setup, result.findings or unconfirmed, options.schedule_path)
     return EXIT_CODES[result.verdict]
 
 
@@ -292,12 +309,13 @@ def _save(setup: ForeignSetup, findings: Sequence[Finding], path: Path | None) -
 
 
 def adapter_failed(
-    failed: AdapterFailed, setup: ForeignSetup, context: click.Context, sinks: Sinks
+    failed: AdapterFailed, setup: ForeignSetup, sinks: Sinks, *, github: bool = False
 ) -> int:
     """Report the fault of an adapter, and return the exit code."""
     text = text_of_failure(setup, failed)
-    sinks.write(partial(failure_report, context.command.name or "", failed), text)
+    command = click.get_current_context().command.name
+    sinks.write(partial(failure_report, command or "", failed), text)
     show_failure(text, err=sinks.reserves_stdout)
-    if context.params.get("github"):
+    if github:
         annotate(text, err=sinks.reserves_stdout)
     return EXIT_CODES["adapter-failed"]

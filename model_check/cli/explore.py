@@ -5,17 +5,22 @@ from __future__ import annotations
 import webbrowser
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, get_args
+from typing import get_args
 
 import click
-from click.core import ParameterSource
 
 from model_check.cli.check import read_report
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import option_pairs
+from model_check.cli.options.groups import (
+    option_field,
+    parameter_field,
+    pass_options,
+)
 from model_check.cli.options.profile import profile_option
+from model_check.cli.options.usage import given
 from model_check.cli.schedule import read_schedule
 from model_check.cli.trace import PROFILE_OF
 from model_check.explorer.address import (
@@ -39,8 +44,8 @@ from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from model_check.raft.setup import NETWORK_NAMES
-from spec.monitor.profiles import PAPER, PROFILES
+from model_check.raft.setup import NETWORK_NAMES, NetworkName
+from spec.monitor.profiles import PAPER, PROFILES, Profile
 
 _MODES = {
     "command": {"replay", "profile", "option", "servers", "network", "at"},
@@ -55,57 +60,72 @@ _LINK = 99
 """The number of messages that a link of the network ``fifo`` holds."""
 
 
+@dataclass(frozen=True, kw_only=True)
+class _Subject:
+    """The options that say what to explore."""
+
+    mutant: str | None = option_field(
+        "--mutant",
+        type=click.Choice(list(ALL_MUTANTS)),
+        metavar="ID",
+        help="Begin with the run to the violation by this mutant of the core (see raft-ref "
+        "mutants).",
+    )
+    open: str | None = option_field(
+        "--open",
+        metavar="NAME",
+        help="Begin with a scenario, such as figure-8, with a finding, or with the run without a "
+        "rule.",
+    )
+    replay: Path | None = option_field(
+        "--replay",
+        type=click.Path(exists=True, dir_okay=False, path_type=Path),
+        help="Begin with the run in a report of raft-ref check --json, or in a schedule, which is "
+        "played on the core, the mutant or the adapter.",
+    )
+    trace: tuple[Path, ...] = option_field(
+        "--trace",
+        type=click.Path(exists=True, path_type=Path),
+        multiple=True,
+        help="Step through a trace; may be repeated for the files of several servers. A directory, "
+        "such as that of raft-ref cluster run, stands for all .ndjson files below it.",
+    )
+    at: str | None = option_field(
+        "--at", metavar="ADDRESS", help="Begin at the address of a page that was shared."
+    )
+    format: TraceFormat = option_field(
+        "--format",
+        type=click.Choice(get_args(TraceFormat)),
+        default="raft-ref",
+        help="Format of the trace.",
+    )
+    profile: Profile | None = parameter_field(profile_option("paper, which allows nothing"))
+    option: tuple[tuple[str, str], ...] = option_field(
+        "--option",
+        metavar="NAME=VALUE",
+        multiple=True,
+        callback=option_pairs,
+        help="Pass an option to the adapter; may be repeated.",
+    )
+    servers: int = option_field(
+        "--servers", type=click.IntRange(1, MOST_SERVERS), default=3, help="Number of servers."
+    )
+    network: NetworkName = option_field(
+        "--network",
+        type=click.Choice(NETWORK_NAMES),
+        default="replayable",
+        help="How messages travel.",
+    )
+    command: tuple[str, ...] = parameter_field(
+        click.argument("command", metavar="[-- ADAPTER...]", nargs=-1, type=click.UNPROCESSED)
+    )
+
+
 @click.command("explore")
-@click.option(
-    "--mutant",
-    type=click.Choice(list(ALL_MUTANTS)),
-    metavar="ID",
-    help="Begin with the run to the violation by this mutant of the core (see raft-ref mutants).",
-)
-@click.option(
-    "--open",
-    metavar="NAME",
-    help="Begin with a scenario, such as figure-8, with a finding, or with the run without a rule.",
-)
-@click.option(
-    "--replay",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Begin with the run in a report of raft-ref check --json, or in a schedule, which is "
-    "played on the core, the mutant or the adapter.",
-)
-@click.option(
-    "--trace",
-    type=click.Path(exists=True, path_type=Path),
-    multiple=True,
-    help="Step through a trace; may be repeated for the files of several servers. A directory, "
-    "such as that of raft-ref cluster run, stands for all .ndjson files below it.",
-)
-@click.option("--at", metavar="ADDRESS", help="Begin at the address of a page that was shared.")
-@click.option(
-    "--format",
-    type=click.Choice(get_args(TraceFormat)),
-    default="raft-ref",
-    help="Format of the trace.",
-)
-@profile_option("paper, which allows nothing")
-@click.option(
-    "--option",
-    metavar="NAME=VALUE",
-    multiple=True,
-    callback=option_pairs,
-    help="Pass an option to the adapter; may be repeated.",
-)
-@click.option(
-    "--servers", type=click.IntRange(1, MOST_SERVERS), default=3, help="Number of servers."
-)
-@click.option(
-    "--network", type=click.Choice(NETWORK_NAMES), default="replayable", help="How messages travel."
-)
+@pass_options(_Subject)
 @click.option("--port", type=click.IntRange(0, 65535), default=0, help="By default, any free port.")
 @click.option("--browser/--no-browser", default=True, help="Open the page in the browser.")
-@click.argument("command", metavar="[-- ADAPTER...]", nargs=-1, type=click.UNPROCESSED)
-@click.pass_context
-def explore_command(context: click.Context, /, *, port: int, browser: bool, **params: Any) -> int:
+def explore_command(subject: _Subject, /, *, port: int, browser: bool) -> int:
     """Take a run of Raft step by step, in the browser.
 
     Choose what happens next: a timeout, a client request, a crash, or the fate of a message. The
@@ -116,12 +136,12 @@ def explore_command(context: click.Context, /, *, port: int, browser: bool, **pa
 
     Exit codes: 0 when it is interrupted, 2 usage error or malformed input, 3 the adapter failed.
     """
-    given = {name for name in params if params[name] and _is_given(context, name)}
-    _refuse_mixtures(given)
+    chosen = {name for name, value in vars(subject).items() if value and given(name)}
+    _refuse_mixtures(chosen)
     try:
-        pages, first = _beginning(context, [*_arguments(params, given)])
-        if params["at"] is not None:
-            first = parse_address(params["at"].rpartition("?")[2])
+        pages, first = _beginning(subject, [*_arguments(subject, chosen)])
+        if subject.at is not None:
+            first = parse_address(subject.at.rpartition("?")[2])
         pages.page(first)
     except (AddressError, TraceError) as error:
         raise click.ClickException(str(error)) from None
@@ -142,46 +162,46 @@ def explore_command(context: click.Context, /, *, port: int, browser: bool, **pa
     return 0
 
 
-def _is_given(context: click.Context, name: str) -> bool:
-    return context.get_parameter_source(name) is ParameterSource.COMMANDLINE
-
-
-def _refuse_mixtures(given: set[str]) -> None:
-    mode = next((name for name in _MODES if name in given), "")
-    if others := given - {mode} - _MODES.get(mode, {"servers", "network"}):
+def _refuse_mixtures(names: set[str]) -> None:
+    mode = next((name for name in _MODES if name in names), "")
+    if others := names - {mode} - _MODES.get(mode, {"servers", "network"}):
         chosen = {"": "the reference core", "command": "an adapter"}.get(mode, f"--{mode}")
         raise click.UsageError(f"--{min(others)} does not go with {chosen}")
-    if "replay" in given and given & {"servers", "network"}:
+    if "replay" in names and names & {"servers", "network"}:
         raise click.UsageError("a schedule names its servers and its network itself")
 
 
-def _arguments(params: dict[str, Any], given: set[str]) -> Iterator[str]:
+def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
     """The words that name the same adapter or trace again."""
-    yield from (
-        f"--{name}={params[name]}"
-        for name in sorted(given - {"at", "command", "option", "profile", "trace"})
-    )
-    yield from (f"--trace={path}" for path in params["trace"])
-    yield from (f"--option={name}={value}" for name, value in params["option"])
-    if "profile" in given:
-        yield f"--profile={params['profile'].name}"
-    if params["command"]:
-        yield from ("--", *params["command"])
+    single = {
+        "format": subject.format,
+        "network": subject.network,
+        "replay": subject.replay,
+        "servers": subject.servers,
+    }
+    yield from (f"--{name}={value}" for name, value in single.items() if name in chosen)
+    yield from (f"--trace={path}" for path in subject.trace)
+    yield from (f"--option={name}={value}" for name, value in subject.option)
+    if subject.profile is not None and "profile" in chosen:
+        yield f"--profile={subject.profile.name}"
+    if subject.command:
+        yield from ("--", *subject.command)
 
 
-def _beginning(context: click.Context, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    params = context.params
-    if params["command"]:
-        return _of_adapter(context, arguments)
-    if params["trace"]:
-        return _of_trace(params, arguments)
+def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+    if subject.command:
+        return _of_adapter(subject, arguments)
+    if subject.trace:
+        return _of_trace(subject, arguments)
     pages = ExplorerPages()
-    if params["replay"] is not None:
-        return pages, _of_file(pages, params["replay"], params["mutant"])
-    if name := params["mutant"] or params["open"]:
+    if subject.replay is not None:
+        return pages, _of_file(pages, subject.replay, subject.mutant)
+    if name := subject.mutant or subject.open:
         return pages, pages.opened(name)
-    names = (name for name in ("servers", "network") if _is_given(context, name))
-    return pages, parse_address("&".join(f"{name}={params[name]}" for name in names))
+    cluster = {"servers": subject.servers, "network": subject.network}
+    return pages, parse_address(
+        "&".join(f"{name}={value}" for name, value in cluster.items() if given(name))
+    )
 
 
 def _of_file(pages: ExplorerPages, path: Path, mutant: str | None) -> RunAddress:
@@ -195,31 +215,30 @@ def _of_file(pages: ExplorerPages, path: Path, mutant: str | None) -> RunAddress
     return pages.address_of(cluster_of(replace(setup, mutant=mutant or setup.mutant)), actions)
 
 
-def _of_adapter(context: click.Context, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    params = context.params
-    network = NetworkPart(name=params["network"], max_in_flight=_LINK)
-    schedule: Schedule | TextSchedule = Schedule(params["servers"], {}, network, "", ())
-    if params["replay"] is not None:
-        schedule = read_schedule(params["replay"])
-    schedule = replace(schedule, options=schedule.options | dict(params["option"]))
-    setup = setup_for(schedule, params["command"], params["profile"] or PAPER)
-    learner = context.with_resource(Learner(setup.adapter, workers=1))
+def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+    network = NetworkPart(name=subject.network, max_in_flight=_LINK)
+    schedule: Schedule | TextSchedule = Schedule(subject.servers, {}, network, "", ())
+    if subject.replay is not None:
+        schedule = read_schedule(subject.replay)
+    schedule = replace(schedule, options=schedule.options | dict(subject.option))
+    setup = setup_for(schedule, subject.command, subject.profile or PAPER)
+    learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))
     pages = ExplorerPages(given={"adapter": adapter_subject(setup, learner)}, arguments=arguments)
     return pages, pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
 
 
-def _of_trace(params: dict[str, Any], arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
     files: list[Path] = []
-    for path in params["trace"]:
+    for path in subject.trace:
         below = sorted((*path.rglob("*.ndjson"), *path.rglob("*.ndjson.gz")))
         if path.is_dir() and not below:
             raise click.ClickException(f"there is no .ndjson file below {path}")
         # Beside the traces of its servers, a cluster may keep the history of its clients.
         files += [each for each in below if each.name.startswith("trace")] or below or [path]
     try:
-        trace = read_trace(files, params["format"])
+        trace = read_trace(files, subject.format)
     except OSError as error:
         raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
-    run = traced_run(trace, params["profile"] or PROFILES[PROFILE_OF[params["format"]]])
+    run = traced_run(trace, subject.profile or PROFILES[PROFILE_OF[subject.format]])
     pages = ExplorerPages(given={"trace": run}, arguments=arguments)
     return pages, pages.address_of(ClusterAddress(of="trace"), ())

@@ -2,24 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar, get_args
+from typing import get_args
 
 import click
 import msgspec
 
-from model_check.cli.options.budget import deadline_of
-from model_check.cli.options.groups import with_options
+from model_check.cli.options.groups import (
+    names_in,
+    option_field,
+    pass_options,
+)
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import prepare_explorer, require_writable, usable
-from model_check.cli.spreading import chosen_pool, is_spread, spreading_options
+from model_check.cli.spreading import Spreading
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
+from model_check.kernel.means import Means
 from model_check.kernel.worker_processes import workers
 from model_check.ladder.climb import Workers, climb
 from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
@@ -30,104 +35,99 @@ from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, Subject
 from model_check.ladder.text import describe_last_rung, rungs_table
 from model_check.ladder.verdict import Climb
+from model_check.oracle.play.plan import Plan
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
+from spec.monitor.profiles import Profile
 
-_C = TypeVar("_C", bound=Callable[..., Any])
-
-LADDER_OPTIONS = ("depth", "stop_at_first", "junit_path", "features", "excluded")
 MOST_WORKERS = 16
 """By default. Each takes memory and a second to start, and `standard` has few rungs."""
 
 
-def ladder_options(command: _C) -> _C:
-    """Give ``command`` the options of a ladder."""
-    return with_options(
-        command,
-        click.option(
-            "--depth",
-            type=click.Choice(DEPTHS),
-            default="standard",
-            help="The amount of work: each depth is a fixed plan. On the reference core and two "
-            "processors, they take about 15 s, a minute, and a quarter of an hour.",
-        ),
-        click.option("--stop-at-first", is_flag=True, help="End the ladder at its first finding."),
-        click.option(
-            "--junit",
-            "junit_path",
-            type=click.Path(dir_okay=False, path_type=Path),
-            help="Write the result of the ladder to this file as JUnit XML.",
-        ),
+@dataclass(frozen=True, kw_only=True)
+class LadderOptions:
+    """The options that only a ladder has."""
+
+    depth: Depth = option_field(
+        "--depth",
+        type=click.Choice(DEPTHS),
+        default="standard",
+        help="The amount of work: each depth is a fixed plan. On the reference core and two "
+        "processors, they take about 15 s, a minute, and a quarter of an hour.",
+    )
+    stop_at_first: bool = option_field(
+        "--stop-at-first", is_flag=True, help="End the ladder at its first finding."
+    )
+    junit_path: Path | None = option_field(
+        "--junit",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="Write the result of the ladder to this file as JUnit XML.",
     )
 
+    def write_junit(self, text: str) -> None:
+        """Write the file of ``--junit``, if there is one."""
+        if self.junit_path is not None:
+            with usable(self.junit_path):
+                self.junit_path.write_text(text, "utf-8")
 
-def is_ladder(context: click.Context, by_hand: Iterable[str]) -> bool:
+
+LADDER_OPTIONS = names_in(LadderOptions)
+
+
+def is_ladder(by_hand: Iterable[str], of_ladder: Iterable[str]) -> bool:
     """Whether none of the parameters is given that choose a single search ``by_hand``.
 
     Raises:
-        click.UsageError: if one is given together with an option of the ladder.
+        click.UsageError: if one is given together with one ``of_ladder``.
     """
-    chosen = given(context, by_hand)
+    chosen = given(*by_hand)
     if chosen:
-        refuse(
-            given(context, LADDER_OPTIONS),
-            f"is for the ladder, but {chosen[0]} chooses a single search",
-        )
+        refuse(given(*of_ladder), f"is for the ladder, but {chosen[0]} chooses a single search")
     return not chosen
 
 
-def ladder_deadline(context: click.Context) -> Deadline:
-    """The deadline of the ladder; none by default.
+def run_ladder(
+    options: LadderOptions,
+    subject: Subject[F],
+    deadline: Deadline,
+    *,
+    where: Means | Plan,
+    profile: Profile | None,
+) -> Climb[F]:
+    """Run the ladder, with a line on standard error after each rung.
 
-    Raises:
-        click.ClickException: if the options give a file that cannot be written.
+    ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
     """
-    require_writable(context.params["junit_path"])
-    return deadline_of(context.params["max_seconds"])
-
-
-def run_ladder(context: click.Context, subject: Subject[F], deadline: Deadline) -> Climb[F]:
-    """Run the ladder, with a line on standard error after each rung."""
-    params = context.params
-    if params["profile"] is not None:
+    if profile is not None:
         subject.fallbacks = ()
     run = partial(
         climb,
         subject,
-        ladder(subject.kind, params["depth"], subject.features),
+        ladder(subject.kind, options.depth, subject.features),
         deadline,
-        depth=params["depth"],
-        stop_at_first=params["stop_at_first"],
+        depth=options.depth,
+        stop_at_first=options.stop_at_first,
         on_rung=lambda so_far: click.echo(describe_last_rung(so_far), err=True),
     )
     with ExitStack() as stack:
         try:
-            pool = _workers(context, stack, deadline)
+            pool = _workers(where, stack, deadline)
         except KeyboardInterrupt as interrupt:  # the ladder then ends at once, with a report
             deadline.interrupted(interrupt)
             pool = None
         return run(workers=pool)
 
 
-def _workers(context: click.Context, stack: ExitStack, deadline: Deadline) -> Workers | None:
+def _workers(where: Means | Plan, stack: ExitStack, deadline: Deadline) -> Workers | None:
     """The workers that the options ask for; None for one, which is this process."""
-    number = context.params["workers"] if given(context, ["workers"]) else None
-    if context.params["engine"] == "ray":
+    number = where.workers if given("workers") else None  # not the default of a --mutant
+    if where.engine == "ray":
         require("ray")
         with enforced(deadline):
-            address = context.params["address"]
-            actors = stack.enter_context(actor_pool(address, number, deadline=deadline))
+            actors = stack.enter_context(actor_pool(where.address, number, deadline=deadline))
         return Workers(actors, actors.count, are_local=False)
-    refuse(given(context, ["address"]), "needs --engine ray")
     number = number or min(cores(), MOST_WORKERS)
     return Workers(stack.enter_context(workers(number)), number) if number > 1 else None
-
-
-def write_junit(context: click.Context, text: str) -> None:
-    """Write the file of ``--junit``, if there is one."""
-    if (path := context.params["junit_path"]) is not None:
-        with usable(path):
-            path.write_text(text, "utf-8")
 
 
 _kind_option = click.option(
@@ -152,9 +152,9 @@ def rungs_command(*, kind: SubjectKind, depth: Depth) -> int:
 
 @click.command("mutants detection")
 @_kind_option
-@spreading_options
+@pass_options(Spreading)
 @click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
-def detection_command(*, kind: SubjectKind, path: Path) -> int:
+def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path) -> int:
     """Measure which rung of the standard depth is the first to find each known bug.
 
     FILE gets a line for each rung and mutant that was tried. Lines that it already has are not
@@ -172,7 +172,8 @@ def detection_command(*, kind: SubjectKind, path: Path) -> int:
             f"{path} has other contents: {error}; choose another file"
         ) from None
     known = {(cell.rung, cell.mutant): cell for cell in stored}
-    pool = click.get_current_context().with_resource(chosen_pool()) if is_spread() else None
+    context = click.get_current_context()
+    pool = context.with_resource(spreading.pool()) if spreading.is_spread() else None
     begun: dict[CellKey, Future[MatrixCell]] = {}
 
     def prefetch(keys: Sequence[CellKey]) -> None:

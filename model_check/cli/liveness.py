@@ -3,23 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options.adapter import adapter_from, adapter_options
+from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import json_option
-from model_check.cli.options.groups import with_options
-from model_check.cli.options.settings import chosen_options, options_from
-from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.groups import (
+    Parameter,
+    group_field,
+    option_field,
+    parameter_field,
+    pass_options,
+)
+from model_check.cli.options.settings import settings_field
+from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, require_writable, usable, write_json
-from model_check.cli.spreading import is_spread, search_each, spreading_options
+from model_check.cli.spreading import Spreading
 from model_check.kernel.explore import Budget
 from model_check.liveness import text
 from model_check.liveness.assumptions import Assumptions
@@ -48,9 +54,6 @@ from model_check.present.text.verdict_text import show_failure, text_of_failure
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 
-_F = TypeVar("_F", bound=Callable[..., Any])
-
-
 mutant_option = click.option(
     "--mutant",
     metavar="ID|FILE.py:FUNCTION",
@@ -58,52 +61,59 @@ mutant_option = click.option(
 )
 
 
-def _common_options(max_states: int) -> Callable[[_F], _F]:
-    return lambda command: with_options(
-        command,
-        click.option(
-            "--dead",
-            metavar="LINKS",
-            multiple=True,
-            help="The links that die, such as '1-2,3>1,4': between 1 and 2, from 3 to 1, and all "
-            "of server 4; or none. May be repeated. By default, each topology in turn.",
-        ),
-        click.option(
-            "--flaky",
-            metavar="LINKS",
-            default="none",
-            help="With --dead: links that may lose any message after the change.",
-        ),
-        click.option(
-            "--dead-before",
-            metavar="LINKS",
-            default="none",
-            help="With --dead: links that are dead before the change.",
-        ),
-        options_from(Assumptions),
-        click.option(
-            "--sample",
-            type=CountOption(0),
-            default=20,
-            help="With 5 servers: the number of asymmetric topologies, besides the symmetric ones.",
-        ),
-        click.option("--seed", type=CountOption(0), default=0, help="Seed of that sample."),
-        click.option(
-            "--max-states",
-            type=CountOption(1),
-            default=max_states,
-            help="Stop exploring a graph when it has this many states.",
-        ),
-        max_seconds_option,
-        spreading_options,
-        json_option,
-        click.option(
-            "--html",
-            "html_path",
-            type=click.Path(file_okay=False, path_type=Path),
-            help="Write the table, and a page with the lassos of each failure, to this directory.",
-        ),
+def _max_states_option(default: int) -> Parameter:
+    return click.option(
+        "--max-states",
+        type=CountOption(1),
+        default=default,
+        help="Stop exploring a graph when it has this many states.",
     )
+
+
+@dataclass(frozen=True, kw_only=True)
+class _TableOptions:
+    dead: tuple[str, ...] = option_field(
+        "--dead",
+        metavar="LINKS",
+        multiple=True,
+        help="The links that die, such as '1-2,3>1,4': between 1 and 2, from 3 to 1, and all "
+        "of server 4; or none. May be repeated. By default, each topology in turn.",
+    )
+    flaky: str = option_field(
+        "--flaky",
+        metavar="LINKS",
+        default="none",
+        help="With --dead: links that may lose any message after the change.",
+    )
+    dead_before: str = option_field(
+        "--dead-before",
+        metavar="LINKS",
+        default="none",
+        help="With --dead: links that are dead before the change.",
+    )
+    assumptions: Assumptions = settings_field(Assumptions())
+    sample: int = option_field(
+        "--sample",
+        type=CountOption(0),
+        default=20,
+        help="With 5 servers: the number of asymmetric topologies, besides the symmetric ones.",
+    )
+    seed: int = option_field("--seed", type=CountOption(0), default=0, help="Seed of that sample.")
+    max_states: int = parameter_field(_max_states_option(1_000_000))
+    max_seconds: float | None = parameter_field(max_seconds_option)
+    spreading: Spreading = group_field(Spreading)
+    json_path: Path | None = parameter_field(json_option)
+    html_path: Path | None = option_field(
+        "--html",
+        type=click.Path(file_okay=False, path_type=Path),
+        help="Write the table, and a page with the lassos of each failure, to this directory.",
+    )
+
+
+@dataclass(frozen=True, kw_only=True)
+class _AdapterTableOptions(_TableOptions):
+    max_states: int = parameter_field(_max_states_option(2_000))
+    adapter: AdapterOptions = group_field(AdapterOptions)
 
 
 @click.command("liveness")
@@ -123,10 +133,9 @@ def _common_options(max_states: int) -> Callable[[_F], _F]:
     "1+2,1+2+L3,1+2+3. L3 is a learner.",
 )
 @mutant_option
-@_common_options(max_states=1_000_000)
-@click.pass_context
+@pass_options(_TableOptions)
 def liveness_command(
-    context: click.Context, /, *, features: tuple[str, ...], mutant: str | None, **_: object
+    options: _TableOptions, /, *, features: tuple[str, ...], members: str, mutant: str | None
 ) -> int:
     """Links fail: does the core end up with a leader that stays and commits?
 
@@ -136,7 +145,9 @@ def liveness_command(
 
     Exit codes: 0 live in every case; 1 a failure was found; 2 usage; 4 inconclusive.
     """
-    request, sets = _request_from(context), features or FEATURE_SETS
+    if not options.dead:  # see `_request_from`
+        refuse(given("members"), "needs --dead")
+    request, sets = _request_from(options, members), features or FEATURE_SETS
     configurations = request.assumptions.configurations
     if configurations and not features:
         sets = tuple(f"{each},single".removeprefix("none,") for each in sets)
@@ -147,20 +158,18 @@ def liveness_command(
     except ValueError as error:
         raise click.UsageError(str(error)) from None
     if any("transfer" not in features_in(each) for each in sets):
-        refuse(given(context, ["max_transfers", "transfer_to"]), "needs --features with transfer")
+        refuse(given("max_transfers", "transfer_to"), "needs --features with transfer")
     if all(each.servers.has_term_quotient for each in columns):
-        refuse(given(context, ["terms_before", "terms_after"]), "needs --features with noop")
+        refuse(given("terms_before", "terms_after"), "needs --features with noop")
     subject = "the core" if mutant is None else f"the mutant {mutant}"
     subject += f", with the features: {'; '.join(sets)}"
     on_worker = partial(_workers_cores, request.assumptions.servers, sets, mutant)
-    return _check(context, request, subject, columns, on_worker)
+    return _check(options, request, subject, columns, on_worker)
 
 
 @click.command("conform liveness")
-@_common_options(max_states=2_000)
-@adapter_options
-@click.pass_context
-def conform_liveness_command(context: click.Context, /, **_: object) -> int:
+@pass_options(_AdapterTableOptions)
+def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
     """Links fail: does an implementation end up with a leader that stays and commits?
 
     As raft-ref liveness, on the steps that are learnt from the adapter COMMAND. Each tick fires the
@@ -169,10 +178,10 @@ def conform_liveness_command(context: click.Context, /, **_: object) -> int:
     Exit codes: 0 live in every case; 1 a failure was found; 2 usage; 3 the adapter failed; 4
     inconclusive.
     """
-    request = _request_from(context)
-    adapter = adapter_from(context, request.assumptions.servers)
-    options = (word for pair in adapter.options for word in ("--option", "=".join(pair)))
-    arguments = (*options, "--", *adapter.command)
+    request = _request_from(options)
+    adapter = options.adapter.with_servers(request.assumptions.servers)
+    words = (word for pair in adapter.options for word in ("--option", "=".join(pair)))
+    arguments = (*words, "--", *adapter.command)
     try:
         with Learner(adapter, workers=1, deadline=request.budget.deadline) as learner:
             servers, name = TimedAdapter(learner), learner.table.init.name
@@ -180,11 +189,11 @@ def conform_liveness_command(context: click.Context, /, **_: object) -> int:
             subject = f"{name}; its only timers: {timers}; election timers reset as in Figure 2"
             column = LivenessColumn(name, servers, "conform liveness", arguments)
             on_worker = partial(_workers_adapter, adapter, name, column.command, arguments)
-            return _check(context, request, subject, [column], on_worker)
+            return _check(options, request, subject, [column], on_worker)
     except AdapterFailed as failed:
         setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
         report = failure_report("conform liveness", failed)
-        is_free = write_json(report, context.params["json_path"])
+        is_free = write_json(report, options.json_path)
         show_failure(text_of_failure(setup, failed), err=not is_free)
         return EXIT_CODES["adapter-failed"]
 
@@ -196,29 +205,27 @@ class _TableRequest(NamedTuple):
     budget: Budget
 
 
-def _request_from(context: click.Context) -> _TableRequest:
-    params = context.params
-    if not params["dead"]:  # they name servers, which an isomorphism would rename
-        refuse(
-            given(context, ["flaky", "dead_before", "transfer_to", *params.keys() & {"members"}]),
-            "needs --dead",
+def _request_from(options: _TableOptions, members: str = FIXED) -> _TableRequest:
+    servers = options.assumptions.servers
+    if not options.dead:  # they name servers, which an isomorphism would rename
+        refuse(given("flaky", "dead_before", "transfer_to"), "needs --dead")
+    if options.dead or servers != MOST_ENUMERATED:
+        refuse(given("sample", "seed"), "needs --servers 5 without --dead")
+    with as_usage_error():
+        assumed = replace(
+            options.assumptions,
+            flaky=options.flaky,
+            dead_before=options.dead_before,
+            members=members,
         )
-    if params["dead"] or params["servers"] != MOST_ENUMERATED:
-        refuse(given(context, ["sample", "seed"]), "needs --servers 5 without --dead")
-    try:
-        assumed = Assumptions(**chosen_options(context, Assumptions))
-        assumed = replace(assumed, flaky=params["flaky"], dead_before=params["dead_before"])
-        assumed = replace(assumed, members=params.get("members", FIXED))
-        topologies, which = [Topology.parse(assumed.servers, each) for each in params["dead"]], ""
+        topologies, which = [Topology.parse(servers, each) for each in options.dead], ""
         if not topologies:
-            topologies, which = chosen_topologies(assumed.servers, params["sample"], params["seed"])
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
-    require_writable(params["json_path"])
-    if params["html_path"] is not None:
-        with usable(params["html_path"]):
-            params["html_path"].mkdir(parents=True, exist_ok=True)
-    budget = Budget(max_states=params["max_states"], deadline=deadline_of(params["max_seconds"]))
+            topologies, which = chosen_topologies(servers, options.sample, options.seed)
+    require_writable(options.json_path)
+    if options.html_path is not None:
+        with usable(options.html_path):
+            options.html_path.mkdir(parents=True, exist_ok=True)
+    budget = Budget(max_states=options.max_states, deadline=deadline_of(options.max_seconds))
     return _TableRequest(assumed, topologies, which, budget)
 
 
@@ -237,7 +244,7 @@ def _workers_adapter(
 
 
 def _check(
-    context: click.Context,
+    options: _TableOptions,
     request: _TableRequest,
     subject: str,
     columns: Sequence[LivenessColumn],
@@ -249,11 +256,13 @@ def _check(
     def row_of(topology: Topology, *_: object) -> list[LivenessCell]:
         return table_rows([topology], on_worker(), assumptions, limit)[0]
 
-    rows = [*search_each(topologies, "dead links {}", row_of, deadline)] if is_spread() else []
+    rows: list[list[LivenessCell]] = []
+    if options.spreading.is_spread():
+        rows += options.spreading.search_each(topologies, "dead links {}", row_of, deadline)
     with live_status("starting") as update:  # those that Ray has left are inconclusive at once
         rows += table_rows(topologies[len(rows) :], columns, assumptions, budget, update)
     table = LivenessTable(subject, request.description, rows)
-    if write_json(liveness_report(columns[0].command, table), context.params["json_path"]):
+    if write_json(liveness_report(columns[0].command, table), options.json_path):
         click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))
         if len(table.cells) == 1:
             show_lassos(table.cells[0])
@@ -262,7 +271,7 @@ def _check(
             click.echo(text.LEGEND)
             for cell in [each for each in table.cells if each.result.failures][:1]:
                 click.echo(f"To see a lasso: {cell.command}")
-    if (directory := context.params["html_path"]) is not None:
+    if (directory := options.html_path) is not None:
         # Imported here, since templates take time to import.
         from model_check.pages.liveness import write_liveness
 

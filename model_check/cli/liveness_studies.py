@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 import click
@@ -13,10 +14,15 @@ from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.liveness import mutant_option, show_lassos
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
-from model_check.cli.options.settings import bounds_from, chosen_options, options_from
+from model_check.cli.options.groups import (
+    option_field,
+    parameter_field,
+    pass_options,
+)
+from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, require_writable, write_json
-from model_check.cli.spreading import search_each, spreading_options
+from model_check.cli.spreading import Spreading
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES
@@ -49,10 +55,15 @@ from model_check.raft.check import Setup
 @click.command("liveness known")
 @id_option
 @max_seconds_option
-@spreading_options
+@pass_options(Spreading)
 @json_option
 def known_command(
-    *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
+    spreading: Spreading,
+    /,
+    *,
+    ids: tuple[str, ...],
+    max_seconds: float | None,
+    json_path: Path | None,
 ) -> int:
     """Reproduce the known failures of liveness, and their cures. With --id, show the lassos.
 
@@ -61,7 +72,9 @@ def known_command(
     chosen = with_ids(ids, KNOWN_CASES, "case", "liveness known")
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
-    cells = list(search_each(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline))
+    cells = list(
+        spreading.search_each(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline)
+    )
     found = list(zip(chosen, cells, strict=False))
     if write_json(known_report(found, deadline.ended), json_path):
         show_study(text.known_table(found), cells if ids else (), deadline)
@@ -73,10 +86,15 @@ def known_command(
 @click.command("mutants liveness")
 @id_option
 @max_seconds_option
-@spreading_options
+@pass_options(Spreading)
 @json_option
 def liveness_mutants_command(
-    *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
+    spreading: Spreading,
+    /,
+    *,
+    ids: tuple[str, ...],
+    max_seconds: float | None,
+    json_path: Path | None,
 ) -> int:
     """Check the known bugs that keep safety and cost liveness. With --id, show the runs.
 
@@ -89,10 +107,14 @@ def liveness_mutants_command(
     chosen = with_ids(ids, known, "mutant", "mutants liveness")
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
-    runs = run_liveness_bugs([each for each in chosen if isinstance(each, LivenessBug)], deadline)
+    runs = run_liveness_bugs(
+        [each for each in chosen if isinstance(each, LivenessBug)], spreading, deadline
+    )
     others = [each for each in chosen if isinstance(each, StepBug)]
     by_step = [
-        *search_each(others, "{.id}", lambda bug, left, _: run_step_bug(bug, left), deadline)
+        *spreading.search_each(
+            others, "{.id}", lambda bug, left, _: run_step_bug(bug, left), deadline
+        )
     ]
     counts = Counter([run.verdict for run in runs] + [run.verdict for run in by_step])
     report = LivenessBugsReport(
@@ -112,10 +134,14 @@ def liveness_mutants_command(
     return exit_code(is_wrong=counts["survived"] > 0, is_unfinished=is_unfinished)
 
 
-def run_liveness_bugs(bugs: Sequence[LivenessBug], deadline: Deadline) -> list[LivenessBugRun]:
+def run_liveness_bugs(
+    bugs: Sequence[LivenessBug], spreading: Spreading, deadline: Deadline
+) -> list[LivenessBugRun]:
     """Check each mutant in turn, until the deadline."""
     return [
-        *search_each(bugs, "{.id}", lambda bug, budget, _: run_liveness_bug(bug, budget), deadline)
+        *spreading.search_each(
+            bugs, "{.id}", lambda bug, budget, _: run_liveness_bug(bug, budget), deadline
+        )
     ]
 
 
@@ -129,28 +155,30 @@ def show_study(table: Table, cells: Iterable[LivenessCell], deadline: Deadline) 
         show_lassos(cell)
 
 
+@dataclass(frozen=True, kw_only=True)
+class _DeadEndOptions:
+    mutant: str | None = parameter_field(mutant_option)
+    bounds: Bounds = settings_field(
+        Bounds(servers=2, max_term=2, max_log=2, values=1),
+        *("servers", "max_term", "max_log", "values", "restarts", *ELECTION_FEATURES),
+        *("membership", "effective", "voters", "configurations"),
+    )
+    setup: Setup = settings_field(Setup(bounds=Bounds()), *NETWORK)
+    max_edges: int = option_field(
+        "--max-edges",
+        type=CountOption(1),
+        default=MAX_EDGES,
+        help="Stop when this many edges are stored.",
+    )
+
+
 @click.command("liveness dead-ends")
-@mutant_option
-@options_from(
-    Bounds,
-    *("servers", "max_term", "max_log", "values", "restarts", *ELECTION_FEATURES),
-    *("membership", "effective", "voters", "configurations"),
-    servers=2,
-    max_term=2,
-    max_log=2,
-    values=1,
-)
-@options_from(Setup, "network", "max_in_flight", "loss")
-@click.option(
-    "--max-edges",
-    type=CountOption(1),
-    default=MAX_EDGES,
-    help="Stop when this many edges are stored.",
-)
+@pass_options(_DeadEndOptions)
 @max_seconds_option
 @json_option
-@click.pass_context
-def dead_ends_command(context: click.Context, /, *, json_path: Path | None, **_: object) -> int:
+def dead_ends_command(
+    options: _DeadEndOptions, /, *, max_seconds: float | None, json_path: Path | None
+) -> int:
     """Is a commit always still possible? Assumes no timing and no fairness.
 
     Explores as raft-ref check does, stores the edges, and searches backwards from the commits. Only
@@ -158,15 +186,11 @@ def dead_ends_command(context: click.Context, /, *, json_path: Path | None, **_:
 
     Exit codes: 0 it holds; 1 there is a dead end; 2 usage; 4 inconclusive.
     """
-    params, bounds = context.params, bounds_from(context)
-    try:
-        setup = Setup(bounds=bounds, mutant=params["mutant"], **chosen_options(context, Setup))
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
+    setup = completed_setup(options.setup, options.bounds, mutant=options.mutant)
     require_writable(json_path)
-    deadline = deadline_of(params["max_seconds"])
+    deadline = deadline_of(max_seconds)
     with live_status("exploring"), enforced(deadline):
-        found = find_dead_ends(setup, Budget(deadline=deadline), params["max_edges"])
+        found = find_dead_ends(setup, Budget(deadline=deadline), options.max_edges)
     if write_json(dead_ends_report(found), json_path):
         click.echo(text.describe_dead_ends(found))
         if found.run is not None:

@@ -11,8 +11,11 @@ import click
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
+from model_check.cli.options.groups import (
+    pass_options,
+)
 from model_check.cli.output import require_writable, usable, write_json
-from model_check.cli.spreading import search_each, spreading_options
+from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.present.json.mutants import mutant_list_report, mutants_report
 from model_check.present.text.mutants import catalogue_table, describe_mutants, mutants_table
@@ -30,7 +33,7 @@ from spec.properties import PROPERTY_NAMES
     type=click.Choice(PROPERTY_NAMES),
     help="Leave this property out of the specification: which bugs survive then?",
 )
-@spreading_options
+@pass_options(Spreading)
 @json_option
 @click.option(
     "--html",
@@ -41,6 +44,8 @@ from spec.properties import PROPERTY_NAMES
 @click.pass_context
 def mutants_command(
     context: click.Context,
+    spreading: Spreading,
+    /,
     *,
     ids: tuple[str, ...],
     max_seconds: float | None,
@@ -67,7 +72,7 @@ def mutants_command(
             html_path.mkdir(parents=True, exist_ok=True)
     deadline = deadline_of(max_seconds)
     explore = partial(run_mutant, without=without)
-    runs = list(search_each(chosen, "{.id}", explore, deadline))
+    runs = list(spreading.search_each(chosen, "{.id}", explore, deadline))
     stopped_by = deadline.ended
     if write_json(mutants_report(runs, without, stopped_by), json_path):
         if runs:

@@ -13,21 +13,25 @@ from __future__ import annotations
 import shlex
 import traceback
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
-from typing import Any, BinaryIO, Literal, TypeAlias, get_origin
+from typing import BinaryIO, Literal, TypeAlias, get_origin
 
 import click
 import msgspec
 from msgspec import Struct
 
-from model_check.cli.conform import conform_play_command, foreign_setup
+from model_check.cli.conform import PlayOptions, conform_play_command
+from model_check.cli.options.groups import (
+    read_options,
+)
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.play.campaign import confirmed_finding
-from model_check.oracle.play.plan import DEFAULT_KINDS, Plan, named_runs
+from model_check.oracle.play.plan import DEFAULT_KINDS, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_features
@@ -173,13 +177,13 @@ class _PlayedRuns:
     """
 
     def __init__(self, options: PluginOptions) -> None:
-        context, self.notice = _parsed(options)
-        self._setup = foreign_setup(context)
+        chosen, self.notice = _parsed(options)
+        self._setup = chosen.setup_within(chosen.bounds)
         self._player: Player | None = None
         with suppress(AdapterFailed):  # each run reports it
             self._setup = self._setup.declaring(self._started().reader.init.features)
         try:
-            self.runs = list(_named_runs(context.params, options.vectors, self._setup.features))
+            self.runs = list(_named_runs(chosen, options.vectors, self._setup.features))
         except BaseException:
             self.close()
             raise
@@ -253,7 +257,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
     )
 
 
-def _parsed(options: PluginOptions) -> tuple[click.Context, str | None]:
+def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
     """The options, read as those of ``raft-ref conform play``; and a notice on them."""
     try:
         command = shlex.split(options.adapter)
@@ -262,20 +266,21 @@ def _parsed(options: PluginOptions) -> tuple[click.Context, str | None]:
     if not command:
         raise _NotUsable("--raft-adapter: no command")
     try:
-        return parse_plugin_options(conform_play_command, [*options.others, "--", *command])
+        arguments = [*options.others, "--", *command]
+        context, notice = parse_plugin_options(conform_play_command, arguments)
+        return read_options(PlayOptions, context), notice
     except click.UsageError as error:
         raise _NotUsable(error.format_message().replace("'--", "'--raft-")) from None
 
 
 def _named_runs(
-    params: Mapping[str, Any], vectors: str | None, features: frozenset[str]
+    chosen: PlayOptions, vectors: str | None, features: frozenset[str]
 ) -> Iterator[tuple[str, Sequence[RaftAction]]]:
     if vectors is not None:
-        yield from _traces(Path(vectors), params["servers"])
-    if params["schedules"] or vectors is None:
-        kinds = params["schedules"] or DEFAULT_KINDS
-        plan = Plan(kinds=kinds, walks=params["walks"], seed=params["seed"])
-        yield from named_runs(plan.for_features(features), params["servers"])
+        yield from _traces(Path(vectors), chosen.bounds.servers)
+    if chosen.schedules or vectors is None:
+        plan = replace(chosen.plan, kinds=chosen.schedules or DEFAULT_KINDS)
+        yield from named_runs(plan.for_features(features), chosen.bounds.servers)
 
 
 def _traces(directory: Path, servers: int) -> Iterator[tuple[str, Sequence[RaftAction]]]:

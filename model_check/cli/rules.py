@@ -12,8 +12,11 @@ from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.liveness_studies import run_liveness_bugs, show_study
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
+from model_check.cli.options.groups import (
+    pass_options,
+)
 from model_check.cli.output import require_writable, usable, write_json
-from model_check.cli.spreading import search_each, spreading_options
+from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
@@ -104,10 +107,10 @@ def profiles_command(*, json_path: Path | None) -> int:
     "FILE.lock, without which --profile FILE is refused.",
 )
 @max_seconds_option
-@spreading_options
+@pass_options(Spreading)
 @json_option
 def sufficient_command(
-    *, path: Path | None, max_seconds: float | None, json_path: Path | None
+    spreading: Spreading, /, *, path: Path | None, max_seconds: float | None, json_path: Path | None
 ) -> int:
     """Explore the most general server, which does anything that the rules allow: do all properties
     hold?
@@ -118,8 +121,8 @@ def sufficient_command(
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
     if path is not None:
-        return _judge_departures(path, deadline, json_path)
-    explored = list(search_each(SUFFICIENT, "{}", find_sufficiency, deadline))
+        return _judge_departures(path, spreading, deadline, json_path)
+    explored = list(spreading.search_each(SUFFICIENT, "{}", find_sufficiency, deadline))
     report = sufficiency_report(explored, deadline.ended)
     begun = f"{len(explored)} of {len(SUFFICIENT)} searches"
     _show(sufficiency_table(explored), report, json_path, begun)
@@ -128,14 +131,16 @@ def sufficient_command(
     return exit_code(is_wrong="violated" in verdicts, is_unfinished=is_unfinished)
 
 
-def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) -> int:
+def _judge_departures(
+    path: Path, spreading: Spreading, deadline: Deadline, json_path: Path | None
+) -> int:
     try:
         profile, lock = read_profile(path), lock_of(path)
     except ProfileError as error:
         raise click.ClickException(str(error)) from None
     require_writable(lock)
     explored = []
-    for each in search_each(
+    for each in spreading.search_each(
         scopes_for(profile), "{}", partial(explore_departures, profile), deadline
     ):
         explored.append(each)
@@ -164,10 +169,15 @@ def _judge_departures(path: Path, deadline: Deadline, json_path: Path | None) ->
 @rules_command.command("necessary")
 @id_option
 @max_seconds_option
-@spreading_options
+@pass_options(Spreading)
 @json_option
 def necessary_command(
-    *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
+    spreading: Spreading,
+    /,
+    *,
+    ids: tuple[str, ...],
+    max_seconds: float | None,
+    json_path: Path | None,
 ) -> int:
     """Take away one rule at a time: what breaks? With --id, also show the run.
 
@@ -181,8 +191,8 @@ def necessary_command(
     chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
     bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.serves_liveness}
     of_safety = [each for each in chosen if not each.serves_liveness]
-    runs = list(search_each(of_safety, "without {.id}", find_need, deadline))
-    found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], deadline)
+    runs = list(spreading.search_each(of_safety, "without {.id}", find_need, deadline))
+    found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], spreading, deadline)
     cycles = dict(zip(bugs, found, strict=False))
     if write_json(necessity_report(runs, deadline.ended, cycles), json_path):
         if of_safety:

@@ -9,10 +9,13 @@ from pathlib import Path
 import click
 
 from model_check.cli.command import LongCommand
-from model_check.cli.conform import adapter_failed, common_options, foreign_setup
+from model_check.cli.conform import JudgeOptions, adapter_failed
 from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.options.groups import (
+    pass_options,
+)
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.sinks import Sinks, sinks_from
+from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
@@ -42,11 +45,8 @@ _file_argument = click.argument(
     metavar="ID|FILE.py:FUNCTION",
     help="Play it on the core with a bug, as for raft-ref check.",
 )
-@common_options
-@click.pass_context
-def schedule_command(
-    context: click.Context, /, *, path: Path, mutant: str | None, **_: object
-) -> int:
+@pass_options(JudgeOptions)
+def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None) -> int:
     """Play a schedule on the core, on a mutant, or on the adapter that COMMAND starts.
 
     FILE has one step a line, such as "timeout 1", "deliver newest AppendEntries 1 -> 2", "request 1
@@ -56,10 +56,10 @@ def schedule_command(
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
-    schedule, setup = read_schedule(path), foreign_setup(context)
+    schedule, setup = read_schedule(path), judged.setup_within(Bounds(), mutant)
     if setup.adapter.command:
-        refuse(given(context, ["mutant"]), "changes the core: leave it out, or the adapter")
-        return _play(context, schedule, setup)
+        refuse(given("mutant"), "changes the core: leave it out, or the adapter")
+        return _play(judged.sinks, schedule, setup)
     if isinstance(schedule, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
     options = schedule.core | dict(setup.adapter.options) | ({"mutant": mutant} if mutant else {})
@@ -68,7 +68,7 @@ def schedule_command(
     except ValueError as error:
         raise click.UsageError(str(error)) from None
     core = replace(setup.adapter, command=mutant_adapter.COMMAND)
-    return _play(context, replace(schedule, options=options), replace(setup, adapter=core))
+    return _play(judged.sinks, replace(schedule, options=options), replace(setup, adapter=core))
 
 
 (_adapter,) = (each for each in schedule_command.params if each.name == "command")
@@ -77,9 +77,8 @@ _adapter.required, _adapter.metavar = False, "[-- COMMAND...]"
 
 @click.command("conform replay", cls=LongCommand)
 @_file_argument
-@common_options
-@click.pass_context
-def conform_replay_command(context: click.Context, /, *, path: Path, **_: object) -> int:
+@pass_options(JudgeOptions)
+def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
     """Play a saved counterexample on an implementation again.
 
     FILE is a schedule that --save-schedule has written; COMMAND starts an adapter, as for raft-ref
@@ -88,19 +87,20 @@ def conform_replay_command(context: click.Context, /, *, path: Path, **_: object
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
     """
-    return _play(context, read_schedule(path), foreign_setup(context))
+    return _play(judged.sinks, read_schedule(path), judged.setup_within(Bounds()))
 
 
-def _play(context: click.Context, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
-    sinks, setup = sinks_from(context), scheduled_setup(schedule, named)
+def _play(sinks: Sinks, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
+    sinks.require_usable()
+    setup = scheduled_setup(schedule, named)
     try:
         if isinstance(schedule, Schedule):
             return _replay_exactly(schedule, setup, sinks)
         played = play_schedule(setup, schedule)
     except AdapterFailed as failed:
-        return adapter_failed(failed, setup, context, sinks)
+        return adapter_failed(failed, setup, sinks)
     sinks.show(partial(played_schedule_report, played), text_of_schedule(played))
-    is_wanted = played.verdict != "played" or given(context, ["show"])
+    is_wanted = played.verdict != "played" or given("show")
     if is_wanted and not played.replay.findings and not sinks.has_report_on_stdout:
         if sinks.rendering == "mermaid":
             click.echo(as_mermaid(played.replay.run), nl=False)

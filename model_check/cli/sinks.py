@@ -3,43 +3,43 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
 
 import click
 
 from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
-from model_check.cli.options.groups import with_options
+from model_check.cli.options.groups import (
+    option_field,
+    parameter_field,
+)
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.present.json.report import Report
 from model_check.present.text.runs import Rendering
 from model_check.present.text.verdict_text import VerdictText, show_verdict
 
-_F = TypeVar("_F", bound=Callable[..., Any])
 
-
-def sink_options(command: _F) -> _F:
-    """Give ``command`` the options that `sinks_from` needs."""
-    return with_options(
-        command,
-        show_option,
-        json_option,
-        click.option(
-            "--html",
-            "html_path",
-            type=click.Path(dir_okay=False, path_type=Path),
-            help="Write an HTML page to this file: the verdict, and a diagram of each "
-            "counterexample with the command that replays it.",
-        ),
-    )
-
-
-class Sinks(NamedTuple):
+@dataclass(frozen=True, kw_only=True)
+class Sinks:
     """Where to write a verdict, and how to show counterexamples."""
 
-    rendering: Rendering
-    json_path: Path | None
-    html_path: Path | None
+    rendering: Rendering = parameter_field(show_option)
+    json_path: Path | None = parameter_field(json_option)
+    html_path: Path | None = option_field(
+        "--html",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="Write an HTML page to this file: the verdict, and a diagram of each "
+        "counterexample with the command that replays it.",
+    )
+
+    def require_usable(self) -> None:
+        """Check before the work that its results can be written.
+
+        Raises:
+            click.ClickException: if the sinks exclude each other, or a file cannot be written.
+        """
+        refuse_to_share_stdout(self.rendering, self.json_path)
+        require_writable(self.json_path, self.html_path)
 
     @property
     def has_report_on_stdout(self) -> bool:
@@ -67,16 +67,3 @@ class Sinks(NamedTuple):
 
             with usable(self.html_path):
                 write_verdict(text, self.html_path)
-
-
-def sinks_from(context: click.Context) -> Sinks:
-    """The sinks that the options name.
-
-    Raises:
-        click.ClickException: if they exclude each other, or a file cannot be written.
-    """
-    params = context.params
-    sinks = Sinks(params["show"], params["json_path"], params["html_path"])
-    refuse_to_share_stdout(sinks.rendering, sinks.json_path)
-    require_writable(sinks.json_path, sinks.html_path)
-    return sinks

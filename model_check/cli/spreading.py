@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from functools import partial
-from typing import Any, TypeVar
+from dataclasses import dataclass
+from typing import Literal, TypeVar
 
 import click
 
-from model_check.cli.options.groups import with_options
+from model_check.cli.options.groups import (
+    option_field,
+)
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import in_turn, live_status
@@ -19,67 +21,61 @@ from model_check.kernel.explore import Budget, Figures, ignore
 from model_check.kernel.means import ADDRESS_HELP
 from raft_ref.entry.systems import require
 
-_F = TypeVar("_F", bound=Callable[..., Any])
 Q = TypeVar("Q")
 A = TypeVar("A")
 
 
-def spreading_options(command: _F) -> _F:
-    """Give ``command`` the options that the functions below read."""
-    option = partial(click.option, expose_value=False, callback=_keep)
-    return with_options(
-        command,
-        option(
-            "--engine",
-            type=click.Choice(["local", "ray"]),
-            default="local",
-            help="local: one search after the other. ray: many at once, on a Ray cluster.",
-        ),
-        option("--address", help=ADDRESS_HELP),
-        option(
-            "--workers",
-            type=CountOption(1),
-            help="With --engine ray: number of searches at once; by default, one per processor.",
-        ),
+@dataclass(frozen=True, kw_only=True)
+class Spreading:
+    """Where a command does its searches."""
+
+    engine: Literal["local", "ray"] = option_field(
+        "--engine",
+        type=click.Choice(["local", "ray"]),
+        default="local",
+        help="local: one search after the other. ray: many at once, on a Ray cluster.",
+    )
+    address: str | None = option_field("--address", help=ADDRESS_HELP)
+    workers: int | None = option_field(
+        "--workers",
+        type=CountOption(1),
+        help="With --engine ray: number of searches at once; by default, one per processor.",
     )
 
+    def is_spread(self) -> bool:
+        """Whether the options choose Ray.
 
-def _keep(context: click.Context, option: click.Parameter, value: object) -> None:
-    context.meta.setdefault(__name__, {})[option.name] = value
+        Raises:
+            click.UsageError: if they do not, and one was given that needs it.
+        """
+        if self.engine != "ray":
+            refuse(given("address", "workers"), "needs --engine ray")
+        return self.engine == "ray"
 
+    def pool(self, deadline: Deadline | None = None) -> AbstractContextManager[ActorExecutor]:
+        """The workers on Ray that the options choose."""
+        require("ray")
+        return actor_pool(self.address, self.workers, deadline=deadline)
 
-def is_spread() -> bool:
-    """Whether the options of the current command choose Ray."""
-    context = click.get_current_context()
-    if context.meta[__name__]["engine"] == "ray":
-        return True
-    refuse(given(context, ["address", "workers"]), "needs --engine ray")
-    return False
-
-
-def chosen_pool(deadline: Deadline | None = None) -> AbstractContextManager[ActorExecutor]:
-    """The workers on Ray that the options of the current command choose."""
-    require("ray")
-    chosen = click.get_current_context().meta[__name__]
-    return actor_pool(chosen["address"], chosen["workers"], deadline=deadline)
-
-
-def search_each(
-    questions: Sequence[Q],
-    described: str,
-    find: Callable[[Q, Budget, Callable[[Figures], None]], A],
-    deadline: Deadline,
-) -> Iterator[A]:
-    """As `in_turn`, on the engine that the options of the current command choose."""
-    if not is_spread() or not questions:
-        yield from in_turn(questions, described, find, deadline)
-        return
-    try:
-        with enforced(deadline), chosen_pool(deadline) as pool:
-            futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
-            for number, (each, future) in enumerate(zip(questions, futures, strict=True), start=1):
-                with live_status(f"{number} of {len(questions)}: {described.format(each)}"):
-                    found = future.result()
-                yield found
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
+    def search_each(
+        self,
+        questions: Sequence[Q],
+        described: str,
+        find: Callable[[Q, Budget, Callable[[Figures], None]], A],
+        deadline: Deadline,
+    ) -> Iterator[A]:
+        """As `in_turn`, on the engine that the options choose."""
+        if not self.is_spread() or not questions:
+            yield from in_turn(questions, described, find, deadline)
+            return
+        try:
+            with enforced(deadline), self.pool(deadline) as pool:
+                futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
+                for number, (each, future) in enumerate(
+                    zip(questions, futures, strict=True), start=1
+                ):
+                    with live_status(f"{number} of {len(questions)}: {described.format(each)}"):
+                        found = future.result()
+                    yield found
+        except KeyboardInterrupt as interrupt:
+            deadline.interrupted(interrupt)

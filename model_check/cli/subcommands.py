@@ -16,5 +16,5 @@ def subcommand_follows(context: click.Context) -> bool:
     name = context.invoked_subcommand
     if name is not None:
         names = [str(each.name) for each in context.command.params]
-        refuse(given(context, names), f"must come after the subcommand {name}")
+        refuse(given(*names), f"must come after the subcommand {name}")
     return name is not None

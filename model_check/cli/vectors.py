@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from dataclasses import dataclass
 from pathlib import Path
 
 import click
@@ -10,7 +11,11 @@ import msgspec
 
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.options.common import json_option
-from model_check.cli.options.settings import bounds_from, options_from
+from model_check.cli.options.groups import (
+    option_field,
+    pass_options,
+)
+from model_check.cli.options.settings import settings_field
 from model_check.cli.output import (
     STARTING,
     live_progress,
@@ -27,23 +32,24 @@ from model_check.present.text.vectors import suite_lines
 from model_check.raft.bounds import Bounds
 
 
+@dataclass(frozen=True, kw_only=True)
+class _SuiteOptions:
+    directory: Path | None = option_field(
+        "--out",
+        type=click.Path(file_okay=False, path_type=Path),
+        help="Write the suite into this directory.",
+    )
+    bounds: Bounds = settings_field(
+        Bounds(max_term=2, values=1, restarts=True), *BoundsPart.__struct_fields__
+    )
+
+
 @click.group("vectors", invoke_without_command=True, subcommand_metavar="[COMMAND]")
-@click.option(
-    "--out",
-    "directory",
-    type=click.Path(file_okay=False, path_type=Path),
-    help="Write the suite into this directory.",
-)
-@options_from(Bounds, *BoundsPart.__struct_fields__, max_term=2, values=1, restarts=True)
+@pass_options(_SuiteOptions)
 @json_option
 @click.pass_context
 def vectors_command(
-    context: click.Context,
-    /,
-    *,
-    directory: Path | None,
-    json_path: Path | None,
-    **_: object,
+    context: click.Context, options: _SuiteOptions, /, *, json_path: Path | None
 ) -> int:
     """Write a suite of test vectors: the answer of the core in each local step within bounds.
 
@@ -55,9 +61,9 @@ def vectors_command(
     """
     if subcommand_follows(context):
         return 0
+    directory, bounds = options.directory, options.bounds
     if directory is None:
         raise click.UsageError("give --out DIR to write a suite, or check DIR to check one")
-    bounds = bounds_from(context)
     if bounds.servers > MOST_SERVERS:
         raise click.UsageError(f"--servers: a suite has at most {MOST_SERVERS} servers")
     # Imported here, since it takes a second.

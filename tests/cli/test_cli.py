@@ -13,7 +13,7 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.kernel.explore import COMPILING, Budget
+from model_check.kernel.explore import COMPILING
 from spec import formats
 from tests.support import broken_cores
 from tests.support.deadlines import out_of_time_when
@@ -415,8 +415,8 @@ def test_a_graph_does_not_change_the_exit_code(
 def test_a_graph_takes_no_longer_than_there_is_time(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    late = Budget(deadline=out_of_time_when("writing the state graph"))
-    monkeypatch.setattr("model_check.cli.check.budget_from", lambda _: late)
+    late = out_of_time_when("writing the state graph")
+    monkeypatch.setattr("model_check.cli.options.budget.deadline_of", lambda _: late)
     outcome = Outcome(["check", "--graph", str(tmp_path / "graph.json")], capsys)
     assert (outcome.code, outcome.out) == (4, "")
     reason = "the budget of 1 seconds, while writing the state graph"

@@ -12,8 +12,10 @@ import sys
 from dataclasses import replace
 from typing import cast
 
-from model_check.cli.check import check_command
-from model_check.cli.options.settings import setup_from
+from model_check.cli.check import CheckOptions, check_command
+from model_check.cli.options.groups import (
+    read_options,
+)
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Beam, Budget
@@ -49,7 +51,7 @@ def is_caught(bug: str, setup: Setup) -> bool:
 
 
 def caught_within(options: list[str]) -> list[str]:
-    setup = setup_from(check_command.make_context("check", options))
+    setup = read_options(CheckOptions, check_command.make_context("check", options)).setup()
     return [bug for bug in BASIC_BUGS if is_caught(bug, setup)]
 
 

@@ -10,13 +10,17 @@ import sys
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
 from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.groups import (
+    composite_field,
+    pass_options,
+)
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from model_check.cli.output import require_writable
 from raft_ref.cluster.io.limits import LIMIT_HELP
@@ -52,15 +56,17 @@ def _empty_dir_option(help_text: str) -> Callable[[Callable[..., int]], Callable
     return click.option("--dir", "directory", type=kind, callback=_empty, help=help_text)
 
 
-def _limit_options(command: Callable[..., int]) -> Callable[..., int]:
-    """Give ``command`` an option for each limit, with its name in the settings."""
-    for name, text in reversed(list(LIMIT_HELP.items())):
-        command = click.option(f"--{name}", name.replace("-", "_"), help=text)(command)
-    return command
+def _given_limits(context: click.Context) -> Mapping[str, str]:
+    values = {name: context.params[name.replace("-", "_")] for name in LIMIT_HELP}
+    return {name: value for name, value in values.items() if value is not None}
 
 
-def _given(options: Mapping[str, str | None]) -> Mapping[str, str]:
-    return {name.replace("_", "-"): value for name, value in options.items() if value is not None}
+@dataclass(frozen=True, kw_only=True)
+class _Limits:
+    given: Mapping[str, str] = composite_field(
+        [click.option(f"--{name}", help=text) for name, text in LIMIT_HELP.items()], _given_limits
+    )
+    """By their names in the settings, which check the values."""
 
 
 @click.group("cluster", invoke_without_command=True)
@@ -94,8 +100,8 @@ def cluster_command(context: click.Context) -> None:
     help="A file with the secret that the servers of the cluster share. Only its owner may have "
     "access to it.",
 )
-@_limit_options
-def node_command(*, path: Path, **options: str | None) -> int:
+@pass_options(_Limits)
+def node_command(limits: _Limits, /, *, path: Path, secret: str | None) -> int:
     """Run one server, as a service, until SIGTERM or Ctrl-C.
 
     Writes its log to standard error, one JSON object per line. The limits for clients have the
@@ -109,7 +115,8 @@ def node_command(*, path: Path, **options: str | None) -> int:
         from raft_ref.cluster.io.server_process import ServiceError, serve
         from raft_ref.cluster.io.settings import read_settings
 
-        settings = read_settings(path, _given(options))
+        of_secret = {} if secret is None else {"secret": secret}
+        settings = read_settings(path, {**of_secret, **limits.given})
         try:
             serve(settings)
         except ServiceError as error:
@@ -129,9 +136,9 @@ def node_command(*, path: Path, **options: str | None) -> int:
     "continues.",
 )
 @click.option("--budget", "max_seconds", type=DurationOption(), help="Stop after this time.")
-@_limit_options
+@pass_options(_Limits)
 def run_command(
-    *, servers: int, directory: Path, max_seconds: float | None, **options: str | None
+    limits: _Limits, /, *, servers: int, directory: Path, max_seconds: float | None
 ) -> int:
     """Run a cluster on this machine, with one process per server, until Ctrl-C.
 
@@ -143,7 +150,7 @@ def run_command(
         from model_check.cli.cluster.run import watch
         from raft_ref.cluster.io.local_cluster import LocalCluster
 
-        watch(LocalCluster(directory, servers, options=_given(options)), max_seconds)
+        watch(LocalCluster(directory, servers, options=limits.given), max_seconds)
     return 0
 
 
@@ -180,7 +187,15 @@ def demo_command(*, directory: Path | None) -> int:
 @_clients_option(8)
 @_empty_dir_option("Keep all files in this empty directory. By default, only if a check fails.")
 @json_option
-def torture_command(*, directory: Path | None, json_path: Path | None, **scale: Any) -> int:
+def torture_command(
+    *,
+    seconds: float,
+    seed: int,
+    servers: int,
+    clients: int,
+    directory: Path | None,
+    json_path: Path | None,
+) -> int:
     """Inject faults into a live cluster, then check that nothing was lost.
 
     Kills, pauses and restarts servers. Proxies between them cut links, in one or both directions,
@@ -198,7 +213,8 @@ def torture_command(*, directory: Path | None, json_path: Path | None, **scale: 
         from model_check.cli.cluster.torture import run_torture
         from raft_ref.cluster.torture.run import TortureScale
 
-        return EXIT_CODES[run_torture(TortureScale(**scale), directory, json_path)]
+        scale = TortureScale(servers=servers, clients=clients, seconds=seconds, seed=seed)
+        return EXIT_CODES[run_torture(scale, directory, json_path)]
 
 
 @cluster_command.command("simulate")
@@ -235,11 +251,13 @@ def simulate_command(
     *,
     runs: int,
     seed: int,
+    servers: int,
+    clients: int,
+    seconds: float,
     traces_every: int,
     jobs: int,
     directory: Path | None,
     json_path: Path | None,
-    **scale: Any,
 ) -> int:
     """Run the servers many times with a simulated clock, network and disk.
 
@@ -260,7 +278,7 @@ def simulate_command(
         from model_check.cluster.simulated import Series
         from raft_ref.cluster.simulation import SimulationScale
 
-        of_each = SimulationScale(**scale)
+        of_each = SimulationScale(servers=servers, clients=clients, seconds=seconds)
         series = Series(scale=of_each, seed=seed, runs=runs, traces_every=traces_every)
         return EXIT_CODES[run_simulations(series, jobs, directory, json_path)]
 

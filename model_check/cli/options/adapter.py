@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any, TypeVar
+from dataclasses import dataclass
 
 import click
 
-from model_check.cli.options.groups import with_options
+from model_check.cli.options.groups import (
+    option_field,
+    parameter_field,
+)
 from model_check.cli.options.values import POSITIVE
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from raft_ref.entry.systems import require
-
-_F = TypeVar("_F", bound=Callable[..., Any])
 
 
 def option_pairs(
@@ -27,37 +27,35 @@ def option_pairs(
     return tuple(sorted((name, value) for name, _, value in pairs))
 
 
-def adapter_options(command: _F) -> _F:
-    """Give ``command`` the adapter as its last argument, and the options for `adapter_from`."""
-    return with_options(
-        command,
-        click.option(
-            "--option",
-            "adapter_options",
-            metavar="NAME=VALUE",
-            multiple=True,
-            callback=option_pairs,
-            help="Pass an option to the adapter; may be repeated.",
-        ),
-        click.option(
-            "--step-timeout",
-            type=POSITIVE,
-            default=STEP_TIMEOUT,
-            help="Seconds that the adapter has to answer a request.",
-        ),
+@dataclass(frozen=True, kw_only=True)
+class AdapterOptions:
+    """An adapter, whose command is the last argument."""
+
+    adapter_options: tuple[tuple[str, str], ...] = option_field(
+        "--option",
+        metavar="NAME=VALUE",
+        multiple=True,
+        callback=option_pairs,
+        help="Pass an option to the adapter; may be repeated.",
+    )
+    step_timeout: float = option_field(
+        "--step-timeout",
+        type=POSITIVE,
+        default=STEP_TIMEOUT,
+        help="Seconds that the adapter has to answer a request.",
+    )
+    command: tuple[str, ...] = parameter_field(
         click.argument(
             "command", metavar="-- COMMAND...", nargs=-1, required=True, type=click.UNPROCESSED
-        ),
+        )
     )
 
-
-def adapter_from(context: click.Context, servers: int) -> Adapter:
-    """The adapter that the command line names, with this many ``servers``."""
-    require("adapters")  # before workers are started
-    params = context.params
-    return Adapter(
-        command=params["command"],
-        servers=servers,
-        options=params["adapter_options"],
-        step_timeout=params["step_timeout"],
-    )
+    def with_servers(self, servers: int) -> Adapter:
+        """The adapter, with this many servers."""
+        require("adapters")  # before workers are started
+        return Adapter(
+            command=self.command,
+            servers=servers,
+            options=self.adapter_options,
+            step_timeout=self.step_timeout,
+        )

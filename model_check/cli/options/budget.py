@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
 
 import click
 
 from model_check.cli.adjustments import adjustments
-from model_check.cli.options.groups import with_options
-from model_check.cli.options.settings import _has_effect
+from model_check.cli.options.groups import (
+    option_field,
+    parameter_field,
+)
+from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from model_check.cli.output import announce
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
+from model_check.kernel.means import EngineName
 from raft_ref.entry.systems import require
-
-_F = TypeVar("_F", bound=Callable[..., Any])
-
 
 max_seconds_option = click.option(
     "--budget",
@@ -38,44 +38,40 @@ def deadline_of(max_seconds: float | None) -> Deadline:
     return Deadline(max_seconds, started=started, on_phase=announce)
 
 
-def budget_options(command: _F) -> _F:
-    """Give ``command`` the options that `budget_from` needs."""
-    return with_options(
-        command,
-        click.option(
-            "--max-states", type=CountOption(1), help="Stop when this many states are stored."
-        ),
-        max_seconds_option,
-        click.option(
-            "--max-memory",
-            type=POSITIVE,
-            help="Stop when this many GiB of memory are in use; by default, three quarters of what "
-            "is free.",
-        ),
-        click.option(
-            "--spill",
-            type=click.Path(exists=True, file_okay=False, writable=True, path_type=Path),
-            help="Keep the states in temporary files in this directory. Only their index needs "
-            "memory then.",
-        ),
+@dataclass(frozen=True, kw_only=True)
+class BudgetOptions:
+    """The limits on an exploration."""
+
+    max_states: int | None = option_field(
+        "--max-states", type=CountOption(1), help="Stop when this many states are stored."
+    )
+    max_seconds: float | None = parameter_field(max_seconds_option)
+    max_memory: float | None = option_field(
+        "--max-memory",
+        type=POSITIVE,
+        help="Stop when this many GiB of memory are in use; by default, three quarters of what "
+        "is free.",
+    )
+    spill: Path | None = option_field(
+        "--spill",
+        type=click.Path(exists=True, file_okay=False, writable=True, path_type=Path),
+        help="Keep the states in temporary files in this directory. Only their index needs "
+        "memory then.",
     )
 
+    def for_engine(self, engine: EngineName) -> Budget:
+        """The budget, whose time is running.
 
-def budget_from(context: click.Context) -> Budget:
-    """The limits on an exploration.
-
-    Raises:
-        click.UsageError: if a limit was given that the engine does not know.
-    """
-    params, memory = context.params, context.params["max_memory"]
-    if memory is not None:
-        _has_effect(context, "max_memory", ["engine compiled"])
-    _has_effect(context, "spill", ["engine compiled"])
-    if params["spill"] is not None:
-        require("spill")
-    return Budget(
-        spill=params["spill"],
-        max_states=params["max_states"],
-        deadline=deadline_of(params["max_seconds"]),
-        max_memory=None if memory is None else max(1, int(memory * 2**30)),
-    )
+        Raises:
+            click.UsageError: if a limit was given that ``engine`` does not know.
+        """
+        if engine != "compiled":
+            refuse(given("max_memory", "spill"), "needs --engine compiled")
+        if self.spill is not None:
+            require("spill")
+        return Budget(
+            spill=self.spill,
+            max_states=self.max_states,
+            deadline=deadline_of(self.max_seconds),
+            max_memory=None if self.max_memory is None else max(1, int(self.max_memory * 2**30)),
+        )

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
 
 import click
 
-from model_check.cli.options.groups import with_options
+from model_check.cli.options.groups import (
+    option_field,
+)
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import DurationOption
 from model_check.kernel.checkpoints import (
@@ -17,40 +18,9 @@ from model_check.kernel.checkpoints import (
     UntrustedCheckpoint,
     read_manifest,
 )
-from model_check.kernel.means import COMPILED_ENGINES, Means
+from model_check.kernel.means import COMPILED_ENGINES, EngineName
 from model_check.kernel.option import options_of
 from model_check.raft.bounds import Bounds
-
-_F = TypeVar("_F", bound=Callable[..., Any])
-
-CHECKPOINT_OPTIONS = ("checkpoint", "every", "resume")
-
-
-def checkpoint_options(command: _F) -> _F:
-    """Give ``command`` the options that `checkpoints_from` needs."""
-    return with_options(
-        command,
-        click.option(
-            "--checkpoint",
-            type=click.Path(file_okay=False, path_type=Path),
-            help="Save the search in this directory, regularly and when it is stopped.",
-        ),
-        click.option(
-            "--every",
-            type=DurationOption(),
-            default=DEFAULT_INTERVAL,
-            show_default=f"{DEFAULT_INTERVAL / 60:g}m",
-            help="Time between two checkpoints.",
-        ),
-        click.option(
-            "--resume",
-            type=click.Path(file_okay=False, path_type=Path),
-            callback=_resume,
-            is_eager=True,  # before the options whose defaults it changes
-            help="Go on with the search that is saved in this directory, with its bounds, and keep "
-            "saving it there.",
-        ),
-    )
 
 
 def _resume(context: click.Context, _option: object, directory: Path | None) -> Path | None:
@@ -70,31 +40,56 @@ def _resume(context: click.Context, _option: object, directory: Path | None) -> 
     return directory
 
 
-def checkpoints_from(context: click.Context, means: Means) -> Checkpoints | None:
-    """The checkpoints that the options ask for.
+@dataclass(frozen=True, kw_only=True)
+class CheckpointOptions:
+    """Where and how often to save a search."""
 
-    Raises:
-        click.UsageError: if an option makes no sense with the others.
-    """
-    new, every, old = (context.params[name] for name in CHECKPOINT_OPTIONS)
-    if new is None and old is None:
-        refuse(given(context, ["every"]), "needs --checkpoint or --resume")
-        return None
-    if means.engine not in COMPILED_ENGINES:
-        refuse(given(context, ["checkpoint", "resume"]), "needs --engine compiled or ray")
-    if new is not None and old is not None and new.resolve() != old.resolve():
-        refuse(["--resume"], "keeps saving in its own directory: leave out --checkpoint")
-    if old is not None:
-        _require_bounds(context, old)
-    return Checkpoints(old or new, every, resume=old is not None)
+    checkpoint: Path | None = option_field(
+        "--checkpoint",
+        type=click.Path(file_okay=False, path_type=Path),
+        help="Save the search in this directory, regularly and when it is stopped.",
+    )
+    every: float = option_field(
+        "--every",
+        type=DurationOption(),
+        default=DEFAULT_INTERVAL,
+        show_default=f"{DEFAULT_INTERVAL / 60:g}m",
+        help="Time between two checkpoints.",
+    )
+    resume: Path | None = option_field(
+        "--resume",
+        type=click.Path(file_okay=False, path_type=Path),
+        callback=_resume,
+        is_eager=True,  # before the options whose defaults it changes
+        help="Go on with the search that is saved in this directory, with its bounds, and keep "
+        "saving it there.",
+    )
+
+    def for_engine(self, engine: EngineName) -> Checkpoints | None:
+        """The checkpoints that the options ask for.
+
+        Raises:
+            click.UsageError: if an option makes no sense with the others.
+        """
+        directory = self.resume or self.checkpoint
+        if directory is None:
+            refuse(given("every"), "needs --checkpoint or --resume")
+            return None
+        if engine not in COMPILED_ENGINES:
+            refuse(given("checkpoint", "resume"), "needs --engine compiled or ray")
+        if self.checkpoint is not None and self.checkpoint.resolve() != directory.resolve():
+            refuse(["--resume"], "keeps saving in its own directory: leave out --checkpoint")
+        if self.resume is not None:
+            _require_bounds(self.resume)
+        return Checkpoints(directory, self.every, resume=self.resume is not None)
 
 
-def _require_bounds(context: click.Context, directory: Path) -> None:
+def _require_bounds(directory: Path) -> None:
     """A search whose settings are lost must not start again with the defaults, and then hold."""
     try:
         read_manifest(directory)
     except UntrustedCheckpoint as error:
-        if not given(context, [*options_of(Bounds), "mutant"]):
+        if not given(*options_of(Bounds), "mutant"):
             raise click.UsageError(
                 f"{error}; to start the search again, repeat its options beside --resume, with at "
                 "least one bound"

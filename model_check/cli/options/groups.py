@@ -1,15 +1,124 @@
-"""Options that belong together."""
+"""Options that belong together are the fields of a dataclass, which a command gets as one value.
+
+>>> from dataclasses import dataclass
+>>> @dataclass(frozen=True, kw_only=True)
+... class Greeting:
+...     name: str = option_field("--name", default="world")
+...     times: int = option_field("--times", default=1)
+>>> @click.command()
+... @pass_options(Greeting)
+... def greet(greeting: Greeting, /) -> Greeting:
+...     return greeting
+>>> greet.main(["--times", "2"], standalone_mode=False)
+Greeting(name='world', times=2)
+
+The help text lists options in the order of the fields. mypy checks each use of a field, and
+``tests/cli/test_typed_options.py`` checks that click gives it a value of its type.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any, TypeVar
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import field, fields
+from functools import wraps
+from typing import TYPE_CHECKING, Any, Concatenate, NamedTuple, ParamSpec, TypeAlias, TypeVar
 
-_F = TypeVar("_F", bound=Callable[..., Any])
+import click
+
+if TYPE_CHECKING:
+    from _typeshed import DataclassInstance
+
+Parameter: TypeAlias = Callable[[Callable[..., Any]], Callable[..., Any]]
+"""What `click.option` and `click.argument` return."""
+
+_G = TypeVar("_G", bound="DataclassInstance")
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
 
 
-def with_options(command: _F, *options: Callable[[_F], _F]) -> _F:
-    """Give ``command`` these options, which its help text lists in this order."""
-    for option in reversed(options):
-        command = option(command)
-    return command
+class _Declaration(NamedTuple):
+    parameters: Callable[[str], Sequence[Parameter]]
+    """Given the name of the field."""
+    read: Callable[[click.Context], object] | None = None
+    """None if the field has the value of its only parameter."""
+
+
+def option_field(*flags: str, **attributes: Any) -> Any:
+    """A field that one option sets. The arguments are those of `click.option`, without a name."""
+    return _field(_Declaration(lambda name: [click.option(*flags, name, **attributes)]))
+
+
+def parameter_field(parameter: Parameter) -> Any:
+    """A field that an argument sets, or an option that is declared elsewhere."""
+    return _field(_Declaration(lambda _: [parameter]))
+
+
+def composite_field(parameters: Sequence[Parameter], read: Callable[[click.Context], _T]) -> _T:
+    """A field whose value ``read`` makes from several parameters."""
+    made: _T = _field(_Declaration(lambda _: parameters, read))
+    return made
+
+
+def group_field(group: type[_G]) -> _G:
+    """A field that is a group of options itself."""
+    return composite_field([*_parameters_of(group)], lambda context: read_options(group, context))
+
+
+def _field(declaration: _Declaration) -> Any:
+    return field(metadata={_Declaration: declaration})
+
+
+def pass_options(
+    group: type[_G],
+) -> Callable[[Callable[Concatenate[_G, _P], _T]], Callable[_P, _T]]:
+    """Give a command the options of ``group``, and pass their values as its first argument."""
+
+    def decorate(command: Callable[Concatenate[_G, _P], _T]) -> Callable[_P, _T]:
+        @wraps(command)
+        def with_group(*arguments: _P.args, **others: _P.kwargs) -> _T:
+            for name in names_in(group):
+                del others[name]
+            return command(read_options(group, click.get_current_context()), *arguments, **others)
+
+        for each in reversed([*_parameters_of(group)]):
+            each(with_group)
+        return with_group
+
+    return decorate
+
+
+def read_options(group: type[_G], context: click.Context) -> _G:
+    """The values that the command line of ``context`` gives the options of ``group``.
+
+    Raises:
+        click.UsageError: if they make no sense together.
+    """
+    values: dict[str, object] = {}
+    with context.scope(cleanup=False):
+        for name, declaration in _declarations(group):
+            if declaration.read is None:
+                (parameter,) = declaration.parameters(name)
+                values[name] = context.params[_name_of(parameter)]
+            else:
+                values[name] = declaration.read(context)
+    return group(**values)
+
+
+def names_in(group: type[DataclassInstance]) -> tuple[str, ...]:
+    """The names of the parameters of ``group``."""
+    return tuple(map(_name_of, _parameters_of(group)))
+
+
+def _declarations(group: type[DataclassInstance]) -> Iterator[tuple[str, _Declaration]]:
+    return ((each.name, each.metadata[_Declaration]) for each in fields(group))
+
+
+def _parameters_of(group: type[DataclassInstance]) -> Iterator[Parameter]:
+    for name, declaration in _declarations(group):
+        yield from declaration.parameters(name)
+
+
+def _name_of(parameter: Parameter) -> str:
+    """The name under which click passes the value."""
+    (made,) = click.command("unused")(parameter(lambda: None)).params
+    return str(made.name)

@@ -6,13 +6,16 @@ Each is made from the declaration of its field; see `model_check.kernel.option`.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import fields
-from typing import TYPE_CHECKING, Any, TypeVar, get_type_hints
+from dataclasses import replace
+from typing import TYPE_CHECKING, TypeVar, get_type_hints
 
 import click
 
-from model_check.cli.options.groups import with_options
-from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.groups import (
+    Parameter,
+    composite_field,
+)
+from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.kernel.option import Option, options_of
 from model_check.raft.bounds import Bounds
@@ -22,27 +25,38 @@ from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
-_F = TypeVar("_F", bound=Callable[..., Any])
+_S = TypeVar("_S", bound="DataclassInstance")
+
+NETWORK = ("network", "max_in_flight", "loss")
+"""The fields of `Setup` that describe the network."""
 
 
-def options_from(
-    settings: type[DataclassInstance], *names: str, **defaults: object
-) -> Callable[[_F], _F]:
-    """Give a command the options that ``settings`` declares: all, or those of these ``names``.
+def settings_field(defaults: _S, *names: str) -> _S:
+    """A field of a group: ``defaults``, changed by the options that its class declares.
 
-    ``defaults`` take the place of those in the declaration.
+    The command gets all of these options, or those of the ``names``. One that has no effect beside
+    the others is refused if it is given, and otherwise keeps its default.
     """
-    types = get_type_hints(settings)
-    defaults = {each.name: each.default for each in fields(settings)} | defaults
-    options = [
-        _option_from(name, declared, types[name], defaults[name])
-        for name, declared in options_of(settings).items()
+    types = get_type_hints(type(defaults))
+    declared = {
+        name: each
+        for name, each in options_of(type(defaults)).items()
         if not names or name in names
+    }
+
+    def read(context: click.Context) -> _S:
+        effective = (name for name in declared if _has_effect(context, name, declared[name].needs))
+        with as_usage_error():
+            return replace(defaults, **{name: context.params[name] for name in effective})
+
+    options = [
+        _option_from(name, each, types[name], getattr(defaults, name))
+        for name, each in declared.items()
     ]
-    return lambda command: with_options(command, *options)
+    return composite_field(options, read)
 
 
-def _option_from(name: str, declared: Option, kind: object, default: object) -> Callable[[_F], _F]:
+def _option_from(name: str, declared: Option, kind: object, default: object) -> Parameter:
     flag = name.replace("_", "-")
     if name in _LISTS:
         read, metavar = _LISTS[name]
@@ -89,19 +103,6 @@ _LISTS: Mapping[str, tuple[Callable[..., tuple[object, ...]], str]] = {
 """The bounds that are lists: the function that reads each, and its placeholder in help texts."""
 
 
-def chosen_options(context: click.Context, settings: type[DataclassInstance]) -> dict[str, Any]:
-    """The values of the options that ``settings`` declares, but for those that have no effect.
-
-    Raises:
-        click.UsageError: if an option was given that needs another one.
-    """
-    return {
-        name: context.params[name]
-        for name, declared in options_of(settings).items()
-        if name in context.params and _has_effect(context, name, declared.needs)
-    }
-
-
 def _has_effect(context: click.Context, name: str, needs: Iterable[str]) -> bool:
     for need in needs:
         other, _, value = need.partition(" ")
@@ -110,39 +111,20 @@ def _has_effect(context: click.Context, name: str, needs: Iterable[str]) -> bool
         chosen = context.params[other]
         is_met = chosen in value.split(" or ") if value else chosen and chosen != "none"
         if not is_met:
-            refuse(given(context, [name]), f"needs --{need}")
+            refuse(given(name), f"needs --{need}")
             return False
     return True
 
 
-def bounds_from(context: click.Context) -> Bounds:
-    """The bounds that the options describe.
+def completed_setup(
+    chosen: Setup, bounds: Bounds, *, core: str | None = None, mutant: str | None = None
+) -> Setup:
+    """A setup from `settings_field`, with the rest of what it checks. Without ``--property``, all
+    properties are checked that the bounds give a meaning.
 
     Raises:
-        click.UsageError: if an option makes no sense, alone or with the others.
+        click.UsageError: if there is no such core or mutant, or both are given.
     """
-    try:
-        return Bounds(**chosen_options(context, Bounds))
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
-
-
-def setup_from(context: click.Context) -> Setup:
-    """The setup that the options describe.
-
-    Raises:
-        click.UsageError: if an option makes no sense, alone or with the others.
-    """
-    chosen, bounds = chosen_options(context, Setup), bounds_from(context)
-    try:
-        chosen["properties"] = chosen["properties"] or (
-            PROPERTY_NAMES if bounds.redirects else WITHOUT_REDIRECTS
-        )
-        return Setup(
-            bounds=bounds,
-            core=context.params.get("core"),
-            mutant=context.params.get("mutant"),
-            **chosen,
-        )
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
+    properties = chosen.properties or (PROPERTY_NAMES if bounds.redirects else WITHOUT_REDIRECTS)
+    with as_usage_error():
+        return replace(chosen, bounds=bounds, properties=properties, core=core, mutant=mutant)

@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import click
 from click.core import ParameterSource
 
 
-def given(context: click.Context, names: Iterable[str]) -> list[str]:
-    """The parameters among ``names`` that the command line sets, each as it is written there."""
+def given(*names: str) -> list[str]:
+    """Those of these parameters that the running command line sets, each as it is written there.
+
+    Raises:
+        KeyError: if the command has no parameter of one of the names.
+    """
+    context = click.get_current_context()
     written = {
         parameter.name: "/".join(parameter.opts + parameter.secondary_opts)
         for parameter in context.command.params
     }
+    asked = {name: written[name] for name in names}
     return [
-        written[name]
-        for name in names
-        if name in written and context.get_parameter_source(name) is ParameterSource.COMMANDLINE
+        words
+        for name, words in asked.items()
+        if context.get_parameter_source(name) is ParameterSource.COMMANDLINE
     ]
 
 
@@ -29,3 +36,12 @@ def refuse(options: list[str], reason: str) -> None:
     """
     if options:
         raise click.UsageError(f"{options[0]} {reason}")
+
+
+@contextmanager
+def as_usage_error() -> Iterator[None]:
+    """Report a `ValueError`, with which settings refuse their values, as a `click.UsageError`."""
+    try:
+        yield
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
