@@ -146,8 +146,10 @@ class Log:
 
     def configuration_index(self, until: Index) -> Index:
         """Index of the last configuration entry up to ``until``; the base's if there is none."""
-        held = range(min(until, self.last_index) - self.snapshot_index, 0, -1)
-        return self.snapshot_index + next((n for n in held if self.entries[n - 1].members), 0)
+        for held in range(min(until - self.snapshot_index, len(self.entries)), 0, -1):
+            if self.entries[held - 1].members:
+                return self.snapshot_index + held
+        return self.snapshot_index
 
     def members_at(self, index: Index) -> Members | None:
         """The members of the last configuration entry up to ``index``, or else of the base."""

@@ -8,15 +8,15 @@ The core is configured as in the mutant's bounds. Without a mutant, it is the un
 
 from __future__ import annotations
 
-import json
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from functools import lru_cache
-from typing import Any, cast, get_type_hints
+from typing import Any, NamedTuple, cast, get_type_hints
 
 import msgspec
 
 from model_check.kernel.network import Replayable
+from model_check.oracle.wire.memo import Memo
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant
@@ -25,6 +25,8 @@ from model_check.raft.own_core import mutant_named
 from model_check.raft.system import RaftNode
 from raft_ref import (
     Apply,
+    ClientRequest,
+    Entry,
     Follower,
     Leader,
     Members,
@@ -81,6 +83,16 @@ def configured(
     return mutant, bounds
 
 
+class _Place(NamedTuple):
+    """Where a server is."""
+
+    state: NodeState
+    pending: frozenset[int] | None
+    """The reads that clients wait for; a mutant may keep them anywhere, or forget them. None if
+    there are no reads."""
+    shown: _Part
+
+
 class _Servers:
     """All servers of the adapter."""
 
@@ -89,21 +101,24 @@ class _Servers:
         mutant, bounds = configured(count, init["options"], len(init.get("voters", ())) or None)
         core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
-        self._states = {node: self._node.initial(node) for node in range(1, count + 1)}
+        self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
         reports = {"applied", "redirect", "in_contact", "transferee"}
         reports |= {*all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
-        self._has_reads = "read" in reports
-        self._pending = dict.fromkeys(self._states, frozenset[int]())
-        """The reads that clients wait for; a mutant may keep them anywhere, or forget them."""
+        pending = frozenset[int]() if "read" in reports else None
+        self._initial = {
+            node: self._place(node, self._node.initial(node), pending) for node in self._configs
+        }
+        self._places = {**self._initial}
+        self._steps = Memo[Hashable, tuple[_Place, _Part]](most=1 << 14)
         self.init = {
             "name": mutant.id if mutant else "raft-ref's reference core",
             "unobservable": [],
             "unsupported": [],
             "reports": sorted(reports),
             "features": sorted(bounds.needed_features),
-            "states": [{"node": node, **self._shown(node)} for node in self._states],
+            "states": [{"node": node, **each.shown} for node, each in self._initial.items()],
         }
 
     def answer(self, request: _Part) -> _Part:
@@ -112,50 +127,62 @@ class _Servers:
         if request["type"] == "crash":
             return {}
         if request["type"] == "reset":
-            self._states[node] = self._node.initial(node)
-            self._pending[node] = frozenset()
-            return {"messages": [], **self._shown(node)}
-        event = _event(request)
-        (outcome,) = self._node.outcomes(node, self._states[node], event)
-        self._states[node] = outcome.state
+            self._places[node] = self._initial[node]
+            return {"messages": [], **self._initial[node].shown}
+        place, event = self._places[node], _event(request)
+        # The core is a function, and a checker repeats histories to return to a state.
+        key = node, place.shown["fingerprint"], request.get("payload", event)
+        if (known := self._steps.get(key)) is None:
+            known = self._step(node, place, event)
+            self._steps.add(key, known, size=1)
+        self._places[node], reply = known
+        return reply
+
+    def _step(self, node: int, place: _Place, event: ServerEvent) -> tuple[_Place, _Part]:
+        (outcome,) = self._node.outcomes(node, place.state, event)
         reply: _Part = {"messages": list(map(_message, outcome.messages))}
-        if self._has_reads:
-            reply["read_ready"] = self._answered(node, event, outcome.outputs)
+        pending = place.pending
+        if pending is not None:
+            pending, reply["read_ready"] = _answered(pending, event, outcome.outputs)
         for each in outcome.outputs:
             if isinstance(each, Restore):
                 reply["restored"] = {"index": each.index, "term": each.term}
         reply["applied"] = [
-            {"index": each.index, **cast(_Part, encode(each.entry))}
+            {"index": each.index, **_encoded(each.entry)}
             for each in outcome.outputs
             if isinstance(each, Apply)
         ]
-        if request["type"] == "propose":
+        if isinstance(event, ClientRequest):
             named = (each.leader for each in outcome.outputs if isinstance(each, NotLeader))
             reply["redirect"] = next(named, None)
-        return reply | self._shown(node)
+        if (outcome.state, pending) != place[:2]:
+            place = self._place(node, outcome.state, pending)
+        return place, reply | place.shown
 
-    def _answered(self, node: int, event: ServerEvent, outputs: Iterable[Output]) -> list[_Part]:
-        pending = set() if isinstance(event, Restart) else {*self._pending[node]}
-        pending |= {event.id} if isinstance(event, ReadRequest) else set()
-        answers = []
-        for each in outputs:
-            if isinstance(each, ReadReady) and each.id in pending:
-                answers.append({"read": each.id, "index": each.index})
-            if isinstance(each, ReadReady | ReadLost):
-                pending.discard(each.id)
-        self._pending[node] = frozenset(pending)
-        return answers
+    def _place(self, node: int, state: NodeState, pending: frozenset[int] | None) -> _Place:
+        config = self._configs[node]
+        shown = _view(state, pending, Members(config.servers) if config.changes_members else None)
+        if config.changes_members:
+            with self._core.in_force():
+                server = state.server if isinstance(state, DiskState) else state
+                shown["members"] = _encoded(members.members(config, server))
+        fingerprint = f"{state!r} {sorted(pending or ())}"
+        return _Place(state, pending, {"state": shown, "fingerprint": fingerprint})
 
-    def _shown(self, node: int) -> _Part:
-        state, pending = self._states[node], self._pending[node] if self._has_reads else None
-        if self._core.bounds.membership == "none":
-            return _view(state, pending, None)
-        config = self._core.bounds.config(node)
-        view = _view(state, pending, Members(config.servers))
-        with self._core.in_force():
-            server = state.server if isinstance(state, DiskState) else state
-            in_force = members.members(config, server)
-        return view | {"state": view["state"] | {"members": encode(in_force)}}
+
+def _answered(
+    pending: frozenset[int], event: ServerEvent, outputs: Iterable[Output]
+) -> tuple[frozenset[int], list[_Part]]:
+    """The reads that are pending after a step, and its answers."""
+    left = set() if isinstance(event, Restart) else {*pending}
+    left |= {event.id} if isinstance(event, ReadRequest) else set()
+    answers = []
+    for each in outputs:
+        if isinstance(each, ReadReady) and each.id in left:
+            answers.append({"read": each.id, "index": each.index})
+        if isinstance(each, (ReadReady, ReadLost)):
+            left.discard(each.id)
+    return frozenset(left), answers
 
 
 def _event(request: _Part) -> ServerEvent:
@@ -178,7 +205,11 @@ def _message(message: Message) -> _Part:
     return {**message_part(message), "payload": dumps(message)}
 
 
-@lru_cache(maxsize=1 << 14)
+@lru_cache(maxsize=1 << 12)
+def _encoded(value: Entry | Members) -> _Part:
+    return cast("_Part", encode(value))
+
+
 def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | None) -> _Part:
     """``everyone`` stands in for members that a snapshot lacks; None if they cannot change."""
     shown = _stored(state.persistent, everyone)
@@ -201,31 +232,31 @@ def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | 
             "round": reads.round,
             "expired": reads.expired,
         }
-    return {"state": shown, "fingerprint": f"{state!r} {sorted(pending or ())}"}
+    return shown
 
 
 def _stored(state: PersistentState, everyone: Members | None) -> _Part:
-    log = [encode(entry) for entry in state.log.entries]
+    log = [_encoded(entry) for entry in state.log.entries]
     base: _Part = {
         "snapshot_index": state.log.snapshot_index,
         "snapshot_term": state.log.snapshot_term,
     }
     if everyone is not None:
-        base["snapshot_members"] = encode(state.log.snapshot_members or everyone)
+        base["snapshot_members"] = _encoded(state.log.snapshot_members or everyone)
     return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log} | base
 
 
 def main() -> None:
     """Answer the requests on standard input."""
     servers = None
-    for request in map(json.loads, sys.stdin):
+    for request in map(msgspec.json.decode, sys.stdin):
         try:
             servers = servers or _Servers(request)
             fields = servers.init if request["type"] == "init" else servers.answer(request)
         except Exception as error:  # some bugs make the core raise
             fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}
         reply = {"type": f"{request['type']}_ok", "in_reply_to": request["msg_id"], **fields}
-        print(json.dumps(reply), flush=True)
+        print(msgspec.json.encode(reply).decode(), flush=True)
 
 
 if __name__ == "__main__":

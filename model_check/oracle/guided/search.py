@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Generic, cast
 
+from model_check.kernel.explore import without_garbage_collection
 from model_check.oracle.guided.environment import Environment
 from model_check.oracle.guided.rarity import Rarity
 from model_check.oracle.guided.rates import draw_rates
@@ -82,6 +83,7 @@ class GuidedSearch(Generic[M]):
         """Runs, each with what it was the first to reach."""
         self.reach = Reach()
 
+    @without_garbage_collection()
     def violating_run(self, steps: int) -> Run[M] | None:
         """The first run with a violation, until `reach` counts so many steps."""
         while (left := steps - self.reach.steps - self.reach.skipped) > 0:
