@@ -184,13 +184,13 @@ ASKS = sent("RequestVote", {"term": 2, "last_log_index": 0, "last_log_term": 0})
 def test_an_election_timer_is_reset_as_in_figure_2(
     learner: Learner, step: ForeignMoment, resets: bool
 ) -> None:
-    assert TimedAdapter(WITH_LEASES, learner).resets_timer(step) == resets
+    assert TimedAdapter(learner).resets_timer(step) == resets
 
 
 def test_an_unknown_message_resets_the_timer_if_the_leader_of_the_term_sent_it(
     learner: Learner,
 ) -> None:
-    servers, ping, gossip = TimedAdapter(WITH_LEASES, learner), sent("Ping", {}), sent("Gossip", {})
+    servers, ping, gossip = TimedAdapter(learner), sent("Ping", {}), sent("Gossip", {})
     servers.resets_timer(moment(LEADER, None, LEADER, ping))
     servers.resets_timer(moment(FOLLOWER, None, FOLLOWER, gossip))
     assert servers.resets_timer(moment(FOLLOWER, ping, FOLLOWER))
@@ -213,7 +213,7 @@ def test_a_leader_checks_its_quorum_on_an_election_timeout_unless_it_campaigns_o
     learner: Learner, monkeypatch: pytest.MonkeyPatch, on_timeout: ForeignStep, has_timer: bool
 ) -> None:
     monkeypatch.setattr(learner, "step", lambda _: on_timeout)
-    servers = TimedAdapter(WITH_LEASES, learner)
+    servers = TimedAdapter(learner)
     event = servers.timer_event(1, servers.states.number(LEADER), QuorumCheck())
     assert event == (ElectionTimeout() if has_timer else None)
 
