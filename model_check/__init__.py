@@ -68,6 +68,15 @@ mutant of your own (see `model_check.raft.own_core`):
 >>> result = check(Setup(bounds=Bounds(servers=2)), means=Means(engine="reference"))
 >>> result.exploration.verdict, result.exploration.states
 ('holds', 85)
+
+*Its states as a graph of networkx.* `state_graph` takes any small system:
+
+>>> from model_check import state_graph
+>>> print(state_graph(Setup(bounds=Bounds(servers=2)).system()))
+MultiDiGraph with 85 nodes and 572 edges
+
+*Your Raft under hypothesis.* `step_machine` and `adapter_machine` give a stateful test of a step
+function or an adapter.
 """
 
 from __future__ import annotations
@@ -89,6 +98,8 @@ if TYPE_CHECKING:
     from model_check.kernel.state_graph import GraphTooLarge as GraphTooLarge
     from model_check.kernel.state_graph import state_graph as state_graph
     from model_check.kernel.system import System as System
+    from model_check.oracle.stateful.machines import adapter_machine as adapter_machine
+    from model_check.oracle.stateful.machines import step_machine as step_machine
     from model_check.raft.bounds import Bounds as Bounds
     from model_check.raft.check import check as check
     from model_check.raft.setup import Setup as Setup
@@ -105,6 +116,7 @@ else:
         "model_check.kernel.network": "Fifo Once Replayable",
         "model_check.kernel.state_graph": "GraphTooLarge state_graph",
         "model_check.kernel.system": "Node Outcome System",
+        "model_check.oracle.stateful.machines": "adapter_machine step_machine",
         "model_check.raft.bounds": "Bounds",
         "model_check.kernel.means": "Means",
         "model_check.raft.check": "check",

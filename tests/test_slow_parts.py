@@ -51,7 +51,7 @@ def test_a_change_touches_the_parts_of_its_folder_and_no_others():
 
 def test_a_change_of_a_test_touches_the_parts_that_use_it():
     assert touched_by("tests/slow/ladder/test_new.py") == {"ladder"}
-    assert "cluster" in touched_by("tests/support/cluster_run.py")
+    assert "rules" in touched_by("tests/support/machines.py")
     assert "tlc" in touched_by("tests/spec/test_tla.py")
 
 

@@ -32,7 +32,8 @@ explored again, beyond the bounds, with the timeouts, requests and restarts of a
 breaking the same rule violates a property.
 
 **Without exhaustive exploration**, `play` takes runs of the core on the implementation, and
-`guided` takes random runs that follow what the implementation does. Both check every step.
+`guided` takes random runs that follow what the implementation does. Both check every step. So does
+`stateful`, in which hypothesis chooses the runs.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
 order of their modules. `coverage` decides whether finding nothing means anything, and `describe`

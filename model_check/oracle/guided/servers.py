@@ -70,6 +70,9 @@ class Servers(ABC, Generic[M]):
         """The same servers with one feature less, if that can be chosen."""
         return ()
 
+    def close(self) -> None:  # noqa: B027 - most have nothing to end
+        """End the servers."""
+
     @abstractmethod
     def restore(
         self, actions: Sequence[Action[EnvironmentEvent, M]], states: Sequence[NodeState]

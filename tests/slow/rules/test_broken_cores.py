@@ -5,6 +5,9 @@ from __future__ import annotations
 import pytest
 from hypothesis import Phase, given, settings
 
+import raft_ref
+from model_check import step_machine
+from spec.properties import PROPERTY_NAMES
 from tests.cluster.test_random_clusters import LeaderTerm, leader_terms, play
 from tests.core.test_broken_cores import Break
 from tests.support import broken_cores
@@ -12,11 +15,12 @@ from tests.support import broken_cores
 
 def find_by_random_runs(max_examples: int) -> None:
     """Play random runs with many leaders. Failures are not shrunk, since that takes long."""
+    machine = step_machine(raft_ref.step, only=PROPERTY_NAMES)
 
     @given(leader_terms(3))
     @settings(max_examples=max_examples, phases=[Phase.generate], derandomize=True, database=None)
     def leaders_come_and_go(history: list[LeaderTerm]) -> None:
-        play(3, history)
+        play(3, history, machine)
 
     leaders_come_and_go()
 
