@@ -60,7 +60,7 @@ def setup_of(command: tuple[str, ...], options: str, bounds: Bounds = TWO_OF_THR
 @pytest.mark.parametrize(
     ("declared", "complaint"),
     [
-        ({"reports": ["change"]}, "add joint_consensus or single_server_changes"),
+        ({"reports": ["change"]}, "add single_server_changes or joint_consensus"),
         ({"features": [SINGLE, "auto_leave"]}, "add joint_consensus to"),
         ({"features": [JOINT], "unobservable": ["log"]}, "does not provide log"),
         ({"features": [SINGLE, ON_APPLY]}, "does not provide applied"),
