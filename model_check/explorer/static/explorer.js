@@ -66,8 +66,8 @@ async function show(query, isNew) {
 
 /**
  * Scrolls the view below the picture to the current action, or else to where the reader had it.
- * @param {string | undefined} name of the view before
- * @param {number | undefined} top
+ * @param {string} [name] of the view before
+ * @param {number} [top]
  */
 function scrollView(name, top) {
   const view = document.getElementById("view");
@@ -135,6 +135,8 @@ document.addEventListener("click", (event) => {
     byId(rest).querySelector("a")?.focus();
   }
 });
+
+scrollView();
 
 addEventListener("popstate", () => go(location.search.slice(1), false));
 
