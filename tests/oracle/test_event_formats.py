@@ -29,9 +29,8 @@ from tests.support.event_formats import FORMATS
 from tests.support.every_kind import EVENTS
 from tests.support.paths import TESTS
 
-SAMPLES = {
-    name: EVENTS.get(kind.type, (WriteCompleted(),))[0] for name, kind in EVENT_KINDS.items()
-}
+BY_TYPE = {**EVENTS, WriteCompleted: (WriteCompleted(),)}
+SAMPLES = {name: BY_TYPE[kind.type][0] for name, kind in EVENT_KINDS.items()}
 MEMBERS = {"voters": [1, 3], "outgoing": [1], "learners": [2]}
 
 PUBLISHED = {
