@@ -144,11 +144,10 @@ def test_the_self_test_does_not_blame_the_adapter(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "mode",
     [
-        ["--stop-at-first", "--workers", "1"],
         ["play", "--schedules", "mutants", "--workers", "1"],
         ["explore", "--servers", "2", "--max-term", "1", "--max-log", "1", "--engine", "reference"],
     ],
-    ids=["ladder", "play", "explore"],
+    ids=["play", "explore"],
 )
 def test_conform_reports_a_short_run_that_can_be_replayed(
     mode: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]

@@ -1,0 +1,10 @@
+"""The large case of `tests.oracle.test_impossible_numbers`."""
+
+from __future__ import annotations
+
+from tests.oracle import test_impossible_numbers as small
+
+
+def test_the_ladder_reports_a_short_run_that_can_be_replayed(tmp_path, capsys):
+    ladder = ["--stop-at-first", "--workers", "1"]
+    small.test_conform_reports_a_short_run_that_can_be_replayed(ladder, tmp_path, capsys)
