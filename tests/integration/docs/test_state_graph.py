@@ -1,0 +1,9 @@
+"""The picture of the state graph is that of its page."""
+
+from __future__ import annotations
+
+from tests.support.write_state_graph import PICTURE, picture
+
+
+def test_the_picture_is_current() -> None:
+    assert PICTURE.read_text("utf-8") == picture(), "run python -m tests.support.write_state_graph"
