@@ -16,7 +16,7 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
 from raft_ref.entry import OURS
-from tests.integration.docs.test_docs import examples
+from tests.integration.docs.test_docs import Shown, examples
 from tests.integration.packaging.shell import UV, attempt, succeed
 from tests.support.markdown import FENCED, README
 from tests.support.paths import ROOT
@@ -54,7 +54,7 @@ def tool(repository, tmp_path_factory):
 
 
 def test_the_examples_of_the_readme_run_in_an_empty_directory(tool, tmp_path):
-    shown = list(examples(README))
+    shown = [each for each in examples(README) if isinstance(each, Shown)]
     assert len(shown) >= 3
     problems = (each.problem(attempt(each.command, tmp_path, **tool)) for each in shown)
     assert list(filter(None, problems)) == []
