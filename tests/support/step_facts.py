@@ -25,7 +25,7 @@ class StateFacts:
         self.terms = {self.base: log.snapshot_term} | {i: e.term for i, e in self.entries.items()}
         self.changes = {i: entry.members for i, entry in self.entries.items() if entry.members}
         self.last_change = max(self.changes, default=0)
-        self.writes = bool(hasattr(state, "disk") and state.disk.writes)
+        self.writes = bool(getattr(state, "disk", None) and state.disk.writes)
 
     def members(self, index: int):
         earlier = [members for at, members in self.changes.items() if at <= index]
