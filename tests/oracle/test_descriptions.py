@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import product
+from itertools import combinations, product
+from operator import ne
 
 from model_check.oracle import describe
+from model_check.oracle.traces import describe as of_traces
+from model_check.oracle.traces.belief import Belief
+from model_check.oracle.traces.steps import LogBase, LogChange, ObservedFields
 from raft_ref import Entry, Receive, ResetElectionTimer, Restore
+from spec.observation.shared_log import Chains
 from tests.support.arbitrary_steps import CONFIGURATIONS
 from tests.support.step_facts import arbitrary_facts
 
@@ -60,3 +65,38 @@ def test_the_changes_of_a_step_are_the_fields_that_differ() -> None:
                 pairs[f"{name}[S{peer}]"] = tuple(getattr(each, name).get(peer) for each in roles)
         named = [each.partition(": ")[0] for each in describe.changes(old.state, new.state)]
         assert sorted(named) == sorted(name for name, (one, other) in pairs.items() if one != other)
+
+
+def test_the_fields_of_a_trace_are_described_if_and_only_if_they_were_observed() -> None:
+    values = {
+        "current_term": (0, 1),
+        "voted_for": (None, 1),
+        "role": ("follower", "leader"),
+        "commit_index": (0, 1),
+        "log": (LogChange(1), LogChange(2), LogChange(1, (Entry(1, "a"),))),
+        "last_log_index": (0, 1),
+        "last_log_term": (0, 1),
+        "base": (LogBase(1, 1), LogBase(1, 2), LogBase(2, 1)),
+        "members": CONFIGURATIONS,
+    }
+    single = [{name: value} for name, some in values.items() for value in some]
+    text = lambda fields: of_traces.describe_observed_fields(ObservedFields(**dict(fields)))  # noqa: E731
+    assert_tells_apart(text, [(), *(tuple(each.items()) for each in single)])
+    assert text(()) == "nothing"
+    for one, other in combinations(single, 2):
+        assert one.keys() == other.keys() or text(one | other) == f"{text(one)}, {text(other)}"
+
+
+def test_a_belief_is_described_by_all_its_fields_and_a_change_by_those_that_differ() -> None:
+    chains = Chains()
+    entries = [(), (Entry(1, "a"),), (Entry(2, "a"),), (Entry(1, None, CONFIGURATIONS[0]),)]
+    logs = [chains.extended(chains.beginning(), *each) for each in entries]
+    values = product(logs, (0, 1), (None, 1), ("follower", "leader"), (0, 1), (0, 1))
+    beliefs = {each: Belief(*each[:-1], base=each[-1]) for each in values}
+    assert_tells_apart(lambda each: of_traces.describe_belief(beliefs[each]), beliefs)
+    first, *others = beliefs
+    changes = {each: of_traces.describe_change(beliefs[first], beliefs[each]) for each in beliefs}
+    assert_tells_apart(changes.get, beliefs)
+    assert changes[first] == "no change"
+    for each in others:
+        assert changes[each].count(", ") + 1 == sum(map(ne, first, each))
