@@ -20,7 +20,7 @@ SHOWN, EXAMINED = 3, 12
 
 
 @dataclass(frozen=True, slots=True)
-class Inbox:
+class Arrivals:
     """The messages that may arrive at a server."""
 
     shown: tuple[Choice, ...]
@@ -33,7 +33,7 @@ class Inbox:
     """The number of messages that are left out."""
 
 
-def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool) -> Inbox:
+def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool) -> Arrivals:
     """The messages to ``server``: all if ``whole``, and else those that are next."""
     flying, delivered = messages_for(position, server)
     count, on_link = len(flying) + len(delivered), Counter(each.message.source for each in flying)
@@ -53,7 +53,7 @@ def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool
         shown, delivered = shown[:SHOWN], []
     again = tuple(arrival_of(position, each) for each in delivered)
     more = count - len(shown) - len(without_effect) - len(blocked) - len(again)
-    return Inbox(tuple(shown), tuple(without_effect), tuple(blocked), again, more)
+    return Arrivals(tuple(shown), tuple(without_effect), tuple(blocked), again, more)
 
 
 def has_effect(position: LivePosition, message: AnyMessage, *, is_reply: bool = False) -> bool:

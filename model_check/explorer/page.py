@@ -10,7 +10,7 @@ from model_check.explorer.address import VIEWS, RunAddress, branch_tree
 from model_check.explorer.choices import Choice, events_at
 from model_check.explorer.comparison import core_beside
 from model_check.explorer.exports import replay_of
-from model_check.explorer.inbox import Inbox, inbox_of
+from model_check.explorer.inbox import Arrivals, inbox_of
 from model_check.explorer.moves import AddressError, Moves
 from model_check.explorer.run import LivePosition, RunAlarm, RunPosition, take
 from model_check.explorer.scenarios import SCENARIOS
@@ -21,7 +21,7 @@ from model_check.explorer.traces import TracedRun
 from model_check.oracle.describe import changes, server_name
 from model_check.pages.diagram import Diagram, diagram
 from model_check.pages.states import StateView, state_view
-from model_check.pages.timeline import Timeline, timeline
+from model_check.pages.timeline import TimelineDrawing, timeline
 from model_check.raft.vacuity import unexercised
 from raft_ref import NodeId
 from spec.observation.evidence import NO_EVIDENCE, VARIABLES
@@ -39,7 +39,7 @@ class ServerColumn:
     """What can happen to a server, and what is known of it."""
 
     events: tuple[Choice, ...]
-    inbox: Inbox
+    inbox: Arrivals
     evidence: tuple[str, ...]
 
 
@@ -164,7 +164,7 @@ class RunPage:
         """The last actions up to the position, in detail."""
         return self._drawn(diagram, most)
 
-    def timeline(self) -> Timeline:
+    def timeline(self) -> TimelineDrawing:
         """The last actions up to the position."""
         return self._drawn(timeline, IN_TIMELINE)
 

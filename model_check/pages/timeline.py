@@ -98,7 +98,7 @@ class Period:
 
 
 @dataclass(frozen=True, slots=True)
-class Timeline:
+class TimelineDrawing:
     """All elements of the drawing."""
 
     width: float
@@ -116,7 +116,7 @@ def timeline(
     hidden: Collection[str] = (),
     first: int = 1,
     headings: Mapping[int, str] = MappingProxyType({}),
-) -> Timeline:
+) -> TimelineDrawing:
     """Lay out ``run``. The arguments are those of `diagram`."""
     moments: Sequence[AnyMoment] = run.moments
     servers = len(run.initial)
@@ -146,7 +146,7 @@ def timeline(
         )
         dots.append(dot)
         free[server] = dot.right + (0 if is_folded else 2 * RADIUS)
-    return Timeline(
+    return TimelineDrawing(
         width=round(max(*free.values(), dots[-1].x + STEP if dots else LEFT)),
         height=TOP + row * servers,
         row=row,

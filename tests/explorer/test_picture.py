@@ -10,14 +10,14 @@ from model_check.explorer.address import VIEWS, parse_address
 from model_check.explorer.inbox import inbox_of
 from model_check.pages.logs import COLUMNS, log_table
 from model_check.pages.states import state_view
-from model_check.pages.timeline import Timeline
+from model_check.pages.timeline import TimelineDrawing
 from raft_ref import Entry, Log, NodeState, PersistentState
 from tests.support.explorer import PAGES, position_of
 
 ELECTED = "timeout-1.deliver-1.deliver-3"
 
 
-def timeline_of(query: str) -> Timeline:
+def timeline_of(query: str) -> TimelineDrawing:
     return PAGES.page(parse_address(query)).timeline()
 
 

@@ -25,8 +25,8 @@ from model_check.oracle.adapter.requests import (
     encode_request,
 )
 from model_check.oracle.adapter.states import StatePart
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
-from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.messages import MessagePart
 from model_check.oracle.wire.values import EntryPart
 from model_check.raft.bounds import Bounds
@@ -239,7 +239,7 @@ def test_a_known_payload_or_fingerprint_does_not_hide_a_difference() -> None:
 
 
 def test_a_memo_keeps_no_more_than_its_size() -> None:
-    memo = Memo[int, str](most=10)
+    memo = BoundedCache[int, str](most=10)
     for key in range(7):
         memo.add(key, "value", size=3)
         assert memo.get(key) == "value"

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, cast, get_type_hints
 import msgspec
 
 from model_check.kernel.network import Replayable
-from model_check.oracle.wire.memo import Memo
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant
@@ -111,7 +111,7 @@ class _Servers:
             node: self._place(node, self._node.initial(node), pending) for node in self._configs
         }
         self._places = {**self._initial}
-        self._steps = Memo[Hashable, tuple[_Place, _Part]](most=1 << 14)
+        self._steps = BoundedCache[Hashable, tuple[_Place, _Part]](most=1 << 14)
         self.init = {
             "name": mutant.id if mutant else "raft-ref's reference core",
             "unobservable": [],

@@ -19,8 +19,8 @@ from model_check.kernel.node import Outcome, T
 from model_check.oracle.adapter.declarations import BASIC_NAMES
 from model_check.oracle.adapter.replies import AppliedPart, EventReply, ProposeOk, ResetOk
 from model_check.oracle.adapter.states import ReadProgress, StatePart, StoredPart
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
-from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.messages import (
     ForeignMessage,
     MessagePart,
@@ -108,7 +108,9 @@ ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, Fo
 # --- states and replies --------------------------------------------------------------------------
 
 
-_STATES: Memo[str, tuple[StatePart, frozenset[str], ObservedState]] = Memo(most=1 << 22)
+_STATES: BoundedCache[str, tuple[StatePart, frozenset[str], ObservedState]] = BoundedCache(
+    most=1 << 22
+)
 """By fingerprint, which is only a hint here: a faulty adapter gives one to several states."""
 
 

@@ -17,12 +17,12 @@ from model_check.oracle.adapter.replies import (
     EventReply,
     ImpossibleReply,
 )
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (
     EventTypes,
     union_of,
 )
-from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.messages import message_in
 from model_check.oracle.wire.values import Natural, NodeNumber
 
@@ -88,7 +88,7 @@ _REPLY_TYPES: Mapping[type, type[EventReply]] = {
 """By the type of a request that causes an event. What a server is at its start, and so after a
 reset, is the adapter's responsibility."""
 _NUMBER = re.compile(rb'"in_reply_to" ?: ?([1-9][0-9]{0,15})')
-_KNOWN_REPLIES: Memo[tuple[type, bytes, bytes], AnyReply] = Memo(most=1 << 23)
+_KNOWN_REPLIES: BoundedCache[tuple[type, bytes, bytes], AnyReply] = BoundedCache(most=1 << 23)
 """By the type of the request, and the line before and after the number of the request."""
 
 

@@ -70,7 +70,7 @@ class Servers(ABC, Generic[M]):
         """The same servers with one feature less, if that can be chosen."""
         return ()
 
-    def close(self) -> None:  # noqa: B027 - most have nothing to end
+    def close(self) -> None:
         """End the servers."""
 
     @abstractmethod

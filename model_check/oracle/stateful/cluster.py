@@ -11,7 +11,7 @@ from model_check.oracle.describe import AnyReplay
 from model_check.oracle.guided.run import Run, RunMove, Sending
 from model_check.oracle.guided.servers import Servers
 from model_check.oracle.stateful.failure import add_evidence, failure_of
-from model_check.raft.strategies.cluster import Cluster, Envelope
+from model_check.raft.strategies.cluster import CheckedCluster, NumberedMessage
 from raft_ref import ChangeRequest, Leader, Members, NodeId, NodeState
 from raft_ref.disk import ServerEvent
 from raft_ref.event_kinds import EnvironmentEvent
@@ -39,7 +39,7 @@ class _NumberedRun:
     def __init__(self, servers: Servers[Any]) -> None:
         self.run: Run[Any] = Run(servers)
         self.sendings: list[Sending[Any]] = []
-        self.envelopes: dict[Sending[Any], Envelope] = {}
+        self.envelopes: dict[Sending[Any], NumberedMessage] = {}
         self.steps: list[RaftStep] = []
 
     def take(self, move: RunMove[Any]) -> None:
@@ -50,7 +50,7 @@ class _NumberedRun:
         while first and pending[first - 1].origin == last:
             first -= 1
         for sending in pending[first:]:
-            self.envelopes[sending] = Envelope(len(self.sendings), *sending.link)
+            self.envelopes[sending] = NumberedMessage(len(self.sendings), *sending.link)
             self.sendings.append(sending)
 
     def follow(self, other: _NumberedRun) -> None:
@@ -61,8 +61,8 @@ class _NumberedRun:
                 self.take(move._replace(sending=own))
 
 
-class RunCluster(Cluster):
-    """A `Cluster` of the servers that ``source`` gives. Call `close` at the end."""
+class RunCluster(CheckedCluster):
+    """A `CheckedCluster` of the servers that ``source`` gives. Call `close` at the end."""
 
     def __init__(self, source: Source) -> None:
         self._source, self._untried = source, [*source.fallbacks]
@@ -86,10 +86,10 @@ class RunCluster(Cluster):
         role = self._now.run.states[server - 1].role
         return isinstance(role, Leader) or "role" in self.unobserved
 
-    def under_way(self) -> list[Envelope]:
+    def under_way(self) -> list[NumberedMessage]:
         return [self._now.envelopes[each] for each in self._now.run.deliverable()]
 
-    def repeatable(self) -> list[Envelope]:
+    def repeatable(self) -> list[NumberedMessage]:
         return [self._now.envelopes[each] for each in self._now.run.delivered]
 
     def reached(self) -> list[str]:
@@ -112,10 +112,10 @@ class RunCluster(Cluster):
         else:
             self.occur(server, change_towards(goal, log, self._features))
 
-    def deliver(self, envelope: Envelope) -> None:
+    def deliver(self, envelope: NumberedMessage) -> None:
         self._take(RunMove(envelope.destination, None, self._now.sendings[envelope.number]))
 
-    def lose(self, envelope: Envelope) -> None:
+    def lose(self, envelope: NumberedMessage) -> None:
         sending = self._now.sendings[envelope.number]
         self._take(RunMove(envelope.destination, None, sending, is_loss=True))
 

@@ -2,5 +2,5 @@
 
 In reading order: `parts` derives types from the declarations of the core, `values`, `messages` and
 `events` are the parts that several formats share, and `decoding` checks a text against a type.
-`memo` spares a second translation of the same text.
+`cache` spares a second translation of the same text.
 """

@@ -9,8 +9,8 @@ from functools import lru_cache
 import msgspec
 from msgspec import Struct
 
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import decode_strictly
-from model_check.oracle.wire.memo import Memo
 from model_check.oracle.wire.parts import Format, value_of
 from model_check.oracle.wire.values import ConfigurationPart, EntryPart, NodeNumber, ProtocolPart
 from raft_ref import Entry, Members, Message, NodeId
@@ -62,7 +62,9 @@ class ForeignMessage:
     """The message as the adapter encodes it."""
 
 
-_MESSAGES: Memo[tuple[NodeId, str], tuple[MessagePart, ForeignMessage]] = Memo(most=1 << 22)
+_MESSAGES: BoundedCache[tuple[NodeId, str], tuple[MessagePart, ForeignMessage]] = BoundedCache(
+    most=1 << 22
+)
 """By destination and payload."""
 
 

@@ -27,7 +27,7 @@ MOST_HOPS = 24
 """An exchange ends after so many hops, even if the servers still answer each other."""
 
 
-class Envelope(NamedTuple):
+class NumberedMessage(NamedTuple):
     """One sending of a message. The sendings of a run are numbered from 0."""
 
     number: int
@@ -35,7 +35,7 @@ class Envelope(NamedTuple):
     destination: NodeId
 
 
-class Cluster(ABC):
+class CheckedCluster(ABC):
     """Servers and their network. Each action is checked, and raises `AssertionError` if it violates
     a property or a rule."""
 
@@ -60,11 +60,11 @@ class Cluster(ABC):
         """Whether it believes that it leads, or its role cannot be observed."""
 
     @abstractmethod
-    def under_way(self) -> list[Envelope]:
+    def under_way(self) -> list[NumberedMessage]:
         """The messages that can arrive for the first time, the oldest first."""
 
     @abstractmethod
-    def repeatable(self) -> list[Envelope]:
+    def repeatable(self) -> list[NumberedMessage]:
         """The messages that have arrived and can arrive again, the last arrival last."""
 
     @abstractmethod
@@ -80,11 +80,11 @@ class Cluster(ABC):
         """Ask a server for the next change on the way to ``goal``, or for ``goal`` itself."""
 
     @abstractmethod
-    def deliver(self, envelope: Envelope) -> None:
+    def deliver(self, envelope: NumberedMessage) -> None:
         """Deliver a message that is under way or repeatable."""
 
     @abstractmethod
-    def lose(self, envelope: Envelope) -> None:
+    def lose(self, envelope: NumberedMessage) -> None:
         """Lose a message that is under way on a link that keeps the order."""
 
     @abstractmethod
@@ -128,7 +128,7 @@ class Cluster(ABC):
                     self.deliver(envelope)
                 due = self._between(present, numbers) if self.keeps_order else []
 
-    def _between(self, servers: set[NodeId], numbers: range) -> list[Envelope]:
+    def _between(self, servers: set[NodeId], numbers: range) -> list[NumberedMessage]:
         return [
             each
             for each in self.under_way()
@@ -186,7 +186,9 @@ class Implementation(Protocol):
     optional: tuple[str, ...]
     """The features that a cluster may have or not."""
 
-    def start(self, servers: int, spare: int, batch: int, features: Collection[str]) -> Cluster:
+    def start(
+        self, servers: int, spare: int, batch: int, features: Collection[str]
+    ) -> CheckedCluster:
         """A new cluster with these of the optional features. If the members can change, up to
         ``spare`` servers are none at first. A message has at most ``batch`` entries, if that can be
         chosen."""

@@ -4,7 +4,7 @@ An exhaustive search checks all states, but only within small bounds. These runs
 many terms, long logs, crashes, partitions, and lost, late and repeated messages.
 
 `model_check.step_machine` and `model_check.adapter_machine` give the subclass for a step function
-or an adapter. The properties are asserted by the `Cluster`, after each action of a rule: an
+or an adapter. The properties are asserted by the `CheckedCluster`, after each action of a rule: an
 ``@invariant`` would miss a violation that the same rule repairs.
 """
 
@@ -19,7 +19,7 @@ from hypothesis import Phase, currently_in_test_context, event, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from model_check.raft.strategies.cluster import Cluster, Implementation
+from model_check.raft.strategies.cluster import CheckedCluster, Implementation
 from raft_ref import (
     ChangeRequest,
     Compact,
@@ -37,14 +37,14 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 
-Servers: TypeAlias = tuple[NodeId, ...]
+Group: TypeAlias = tuple[NodeId, ...]
 
 # What is drawn depends on the size of the cluster alone, never on its state. So a rule keeps its
 # meaning when hypothesis removes an earlier one. The simplest value of each strategy comes first.
 
 
 @cache
-def _groups(servers: range) -> st.SearchStrategy[Servers]:
+def _groups(servers: range) -> st.SearchStrategy[Group]:
     """Some of the servers; mostly none or a minority, without which the others can go on."""
     every = [each for size in range(len(servers)) for each in combinations(servers, size)]
     small = [each for each in every if 2 * len(each) < len(servers)]
@@ -93,7 +93,7 @@ class RaftMachine(RuleBasedStateMachine):
     """A cluster of `implementation`. In all rules, ``absent`` servers get and send no message."""
 
     implementation: ClassVar[Implementation]
-    cluster: Cluster
+    cluster: CheckedCluster
 
     def __init_subclass__(cls) -> None:
         # All failures are raised in one place, and their message is their explanation.
@@ -156,7 +156,7 @@ class RaftMachine(RuleBasedStateMachine):
             self.cluster.deliver(envelope)
 
     @rule(absent=groups, hops=hops)
-    def exchange(self, absent: Servers, hops: int | None) -> None:
+    def exchange(self, absent: Group, hops: int | None) -> None:
         """All messages under way arrive, however old."""
         self.cluster.exchange(absent, hops=hops)
 
@@ -172,7 +172,7 @@ class RaftMachine(RuleBasedStateMachine):
     # --- elections and replication -------------------------------------------------------------
 
     @rule(server=servers, absent=groups)
-    def elect(self, server: NodeId, absent: Servers) -> None:
+    def elect(self, server: NodeId, absent: Group) -> None:
         """A server stands for election."""
         self.cluster.elect(server, absent)
 
@@ -185,14 +185,14 @@ class RaftMachine(RuleBasedStateMachine):
         self.cluster.exchange((), since=since, hops=hops)
 
     @rule(requests=requests, absent=groups, hops=hops)
-    def replicate(self, requests: int, absent: Servers, hops: int | None) -> None:
+    def replicate(self, requests: int, absent: Group, hops: int | None) -> None:
         """Each leader, deposed or not, gets requests and reaches some servers."""
         for leader in self.cluster.leaders():
             self.cluster.replicate(leader, requests, absent, hops)
 
     @rule(server=servers, absent=groups, requests=requests, behind=groups, hops=hops)
     def lead(
-        self, server: NodeId, absent: Servers, requests: int, behind: Servers, hops: int | None
+        self, server: NodeId, absent: Group, requests: int, behind: Group, hops: int | None
     ) -> None:
         """A server stands for election, gets requests, and leaves some servers ``behind``."""
         self.cluster.elect(server, absent)
@@ -200,7 +200,7 @@ class RaftMachine(RuleBasedStateMachine):
 
     @rule(server=servers, requests=requests, behind=groups, hops=hops, unsent=requests)
     def succeed(
-        self, server: NodeId, requests: int, behind: Servers, hops: int | None, unsent: int
+        self, server: NodeId, requests: int, behind: Group, hops: int | None, unsent: int
     ) -> None:
         """Each leader gets requests that it cannot pass on, and a server takes over without them,
         as in Figure 8."""
@@ -221,14 +221,14 @@ class RaftMachine(RuleBasedStateMachine):
 
     @precondition(_takes(*map(type, TIMERS.values())))
     @rule(timer=st.sampled_from([*TIMERS]), absent=groups)
-    def timer(self, timer: str, absent: Servers) -> None:
+    def timer(self, timer: str, absent: Group) -> None:
         """A timer of an extension fires at all servers that are not absent."""
         for server in self._present(absent):
             self.cluster.occur(server, TIMERS[timer])
 
     @precondition(_takes(TransferRequest))
     @rule(settled=settled, to=servers, absent=groups, hops=hops)
-    def transfer(self, settled: bool, to: NodeId, absent: Servers, hops: int | None) -> None:
+    def transfer(self, settled: bool, to: NodeId, absent: Group, hops: int | None) -> None:
         """Each leader is asked to hand over."""
         for leader in self._leaders(settled):
             if leader != to:
@@ -236,7 +236,7 @@ class RaftMachine(RuleBasedStateMachine):
 
     @precondition(_takes(Compact))
     @rule(settled=settled, absent=groups, beyond=st.sampled_from([0, 0, -1, 1]))
-    def compact(self, settled: bool, absent: Servers, beyond: int) -> None:
+    def compact(self, settled: bool, absent: Group, beyond: int) -> None:
         """The servers are asked for a snapshot up to their commit index, or one next to it."""
         if settled:
             self.cluster.settle()
@@ -247,7 +247,7 @@ class RaftMachine(RuleBasedStateMachine):
 
     @precondition(_takes(ReadRequest))
     @rule(settled=settled, absent=groups, hops=hops)
-    def read(self, settled: bool, absent: Servers, hops: int | None) -> None:
+    def read(self, settled: bool, absent: Group, hops: int | None) -> None:
         """Each leader, deposed or not, gets a read."""
         for leader in self._leaders(settled):
             self._ask(leader, ReadRequest(0), absent, hops)
@@ -272,11 +272,11 @@ class RaftMachine(RuleBasedStateMachine):
     def change(
         self,
         settled: bool,
-        without: Servers,
+        without: Group,
         learner: bool,
         at_once: bool,
         times: int,
-        absent: Servers,
+        absent: Group,
         compacted: bool,
     ) -> None:
         """Each leader is asked some ``times`` to make voters of all servers but some, of which one
@@ -297,12 +297,12 @@ class RaftMachine(RuleBasedStateMachine):
         self,
         leader: NodeId,
         request: TransferRequest | ReadRequest,
-        absent: Servers,
+        absent: Group,
         hops: int | None,
     ) -> None:
         since = self.cluster.sent
         self.cluster.occur(leader, request)
         self.cluster.exchange({*absent} - {leader}, since=since, hops=hops)
 
-    def _present(self, absent: Servers) -> list[NodeId]:
+    def _present(self, absent: Group) -> list[NodeId]:
         return [each for each in self.cluster.servers if each not in absent]

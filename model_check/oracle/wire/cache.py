@@ -9,7 +9,7 @@ _K = TypeVar("_K", bound=Hashable)
 _V = TypeVar("_V")
 
 
-class Memo(Generic[_K, _V]):
+class BoundedCache(Generic[_K, _V]):
     """Values by key, up to a total size. When it is full, it begins again.
 
     Runs repeat their beginnings, so most replies, states and messages have been translated before.
