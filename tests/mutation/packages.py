@@ -6,6 +6,7 @@ from pathlib import Path
 
 from tests.support.paths import ROOT
 
+_EXTENSIONS = ("disk", "elections", "leases", "membership", "reads", "replication", "snapshots")
 _FINDINGS = ("confirm", "finding", "result")
 _CONFIRMING = ("escalation", "potential_violations", "replay", "witness")
 _LIVENESS_RESULTS = ("known", "mutants", "step_bugs", "table", "report", "text")
@@ -31,7 +32,7 @@ OWNERS: dict[str, str | None] = {
     **{f"spec/extensions/{name}/evidence.py": "monitor" for name in ("disk", "elections", "reads")},
     "spec/extensions/snapshots/compaction.py": "monitor",
     "spec/extensions/leases/clocks.py": "properties",
-    "spec/extensions/membership/milestones.py": "properties",
+    **{f"spec/extensions/{name}/milestones.py": "properties" for name in _EXTENSIONS},
     "spec/most_general": "most_general",
     "model_check/raft/most_general.py": "most_general",
     "model_check/oracle": "playing",
@@ -40,6 +41,7 @@ OWNERS: dict[str, str | None] = {
     "model_check/oracle/learn": "learning",
     **{f"model_check/oracle/learn/{name}.py": "confirming" for name in _CONFIRMING},
     "model_check/oracle/adapter": "protocol",
+    "model_check/oracle/wire": "protocol",
     "model_check/oracle/self_test": "protocol",
     "model_check/oracle/skeletons": None,  # templates for users
     "model_check/oracle/traces": "traces",

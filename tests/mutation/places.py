@@ -100,7 +100,7 @@ class Project:
         return self._parsed[file]
 
     def _is_in(self, file: str, code: str) -> bool:
-        return code in one_line(self.sources.get(file, ""))
+        return file in self.sources and code in one_line(self.sources[file])
 
     def _code(self, place: Place) -> str:
         return one_line(self._alone(place))

@@ -8,7 +8,8 @@ from __future__ import annotations
 import json
 import os
 import signal
-from collections.abc import Generator, Iterator
+from collections import defaultdict
+from collections.abc import Generator
 from pathlib import Path
 
 import coverage
@@ -39,11 +40,6 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(_Measurement(directory))
 
 
-def is_named_by(test: str, name: str) -> bool:
-    """Whether ``name`` is the id of ``test``, of its function, or of its file."""
-    return test == name or test.startswith((f"{name}::", f"{name}["))
-
-
 def _processor_seconds() -> float:
     return sum(os.times()[:4])
 
@@ -54,15 +50,14 @@ class _Selection:
 
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
-        by_id = {item.nodeid: item for item in items}
-
-        def named(name: str) -> Iterator[str]:
-            return iter([name]) if name in by_id else (i for i in by_id if is_named_by(i, name))
-
+        named = defaultdict(list)  # by the id of a test, of its function, and of its file
+        for item in items:
+            for name in {item.nodeid, item.nodeid.split("[")[0], item.nodeid.split("::")[0]}:
+                named[name].append(item)
         chosen = json.loads((self._directory / CHOSEN).read_text("utf-8"))
         ignored = json.loads((self._directory / IGNORED).read_text("utf-8"))
-        tests = (test for name in chosen for test in named(name) if test not in ignored)
-        items[:] = {test: by_id[test] for test in tests}.values()
+        found = dict.fromkeys(item for name in chosen for item in named[name])
+        items[:] = [item for item in found if item.nodeid not in ignored]
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if report.failed:  # the fault breaks an import

@@ -1,12 +1,13 @@
 """Which tests execute a line, and in which order they are best tried.
 
 To measure that takes longer than to run all tests. So a measurement keeps the source that it was
-made on, and still serves after code and tests have moved. Only new files of tests are added.
+made on, and still serves after code and tests have moved. Only new tests are added.
 """
 
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -28,7 +29,7 @@ NOT_MEASURED = ("tests/cluster/", "tests/explorer/", "tests/mutation/", "tests/d
 """Tests of other things than the code that judges. The last two read the source as text."""
 FILE_SECONDS = 0.4
 """An estimate of the time to collect the tests of a file."""
-_FILES = "files.json"
+_TEST = re.compile(r"^def (test_\w+)", re.MULTILINE)
 
 
 class _Measurement:
@@ -41,7 +42,17 @@ class _Measurement:
         lines = (directory / plugin.DURATIONS).read_text("utf-8").splitlines()
         timed = ((self._now(test), seconds) for test, seconds in map(json.loads, lines))
         self.seconds: dict[str, float] = {test: seconds for test, seconds in timed if test}
-        self.files = {*json.loads((directory / _FILES).read_bytes()), *map(_file, self.seconds)}
+        asked = json.loads((directory / plugin.CHOSEN).read_bytes())
+        self.functions = {*asked, *(test.partition("[")[0] for test in self.seconds)}
+        self._by_line = cache(self._read_lines)
+
+    def _read_lines(self, file: str) -> dict[int, set[str]]:
+        paths = (each for each in self._data.measured_files() if each.endswith(f"/{file}"))
+        return {
+            line: {now for test in tests if test and (now := self._now(test)) in self.seconds}
+            for path in paths
+            for line, tests in self._data.contexts_by_lineno(path).items()
+        }
 
     def around(self, change: Change) -> tuple[set[str], list[set[str]]]:
         """The tests that execute the changed code, and those of each line of its file.
@@ -51,12 +62,7 @@ class _Measurement:
         place = self._then.place_of(change) or self._then.place_of(replace(change, before=""))
         if place is None:
             return set(), []
-        paths = (each for each in self._data.measured_files() if each.endswith(f"/{place.file}"))
-        by_line = {
-            line: {now for test in tests if test and (now := self._now(test)) in self.seconds}
-            for path in paths
-            for line, tests in self._data.contexts_by_lineno(path).items()
-        }
+        by_line = self._by_line(place.file)
         text = self._then.sources[place.file].splitlines()
         changed = [n for n in place.lines if (t := one_line(text[n - 1])) and t in change.before]
         reaching = (set().union(*(by_line.get(n, ()) for n in ns)) for ns in (changed, place.lines))
@@ -72,9 +78,14 @@ class Reach:
         self._parts = [
             _Measurement(each, self._project) for each in sorted(directory.glob("[0-9]*"))
         ]
-        known = {file for part in self._parts for file in part.files}
-        wanted = (file for file in self._project.tests if not file.startswith(NOT_MEASURED))
-        if new := [file for file in wanted if file not in known]:
+        known = {function for part in self._parts for function in part.functions}
+        wanted = (
+            f"{file}::{name}"
+            for file, text in self._project.tests.items()
+            if not file.startswith(NOT_MEASURED)
+            for name in _TEST.findall(text)
+        )
+        if new := [function for function in wanted if function not in known]:
             added = directory / f"{len(self._parts):03}"
             with workspace.copy() as measured:
                 measure(measured, new, added, workers)
@@ -133,8 +144,8 @@ class Reach:
                     yield Change(file, place.function, "", "")
 
 
-def measure(workspace: Workspace, files: Sequence[str], directory: Path, workers: int) -> None:
-    """Run these files of tests under coverage.py; write the result into a new ``directory``.
+def measure(workspace: Workspace, tests: Sequence[str], directory: Path, workers: int) -> None:
+    """Run these tests under coverage.py; write the result into a new ``directory``.
 
     Raises:
         CannotMeasure: if no test was run.
@@ -142,14 +153,14 @@ def measure(workspace: Workspace, files: Sequence[str], directory: Path, workers
     directory.parent.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory(dir=directory.parent, prefix="partial") as partial:
         processes = [f"-n={workers}"] if workers > 1 else []
-        with workspace.pytest(*processes, f"--measure-into={partial}", *files) as process:
+        options = f"--measure-into={partial}", "--continue-on-collection-errors"
+        with workspace.chosen(Path(partial), tests, *processes, *options) as process:
             process.wait()  # a test that fails here is slowed down too much, which does no harm
         if not Path(partial, plugin.DURATIONS).exists():
             raise CannotMeasure("pytest ran no test under coverage.py; see that it collects them")
         combined = coverage.Coverage(data_file=Path(partial, plugin.COVERAGE), config_file=False)
         combined.combine()
         combined.save()
-        Path(partial, _FILES).write_text(json.dumps(list(files)), "utf-8")
         for folder in SOURCE_FOLDERS:
             compiled = shutil.ignore_patterns("__pycache__")
             shutil.copytree(workspace.root / folder, Path(partial, folder), ignore=compiled)

@@ -110,18 +110,14 @@ class Workspace:
 
     def first_failure(self, tests: Sequence[str], ignored: Collection[str] = ()) -> Failure | None:
         """The first of ``tests`` that fails, crashes or never ends; None if they all pass."""
-        named = dict.fromkeys(test.split("::")[0] for test in tests)
-        files = [file for file in named if (self.root / file).exists()]
-        if not files:
+        if not self._files(tests):
             return None
         with TemporaryDirectory() as name:
             directory = Path(name)
-            (directory / plugin.CHOSEN).write_text(json.dumps(list(tests)), "utf-8")
-            (directory / plugin.IGNORED).write_text(json.dumps(list(ignored)), "utf-8")
             started = directory / plugin.STARTED
             started.touch()
-            arguments = ["-x", f"--chosen-in={directory}", *files]
-            with self.pytest(*arguments, f"--basetemp={directory / 'tmp'}") as process:
+            options = "-x", f"--basetemp={directory / 'tmp'}"
+            with self.chosen(directory, tests, *options, ignored=ignored) as process:
                 code = _wait(process, started, PATIENCE + COMPILING * self.compiles)
             if code in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
                 return None
@@ -131,9 +127,19 @@ class Workspace:
         test = next((test for test in tests if test.startswith(f"{last[0]}::")), last[0])
         return Failure(test, code is not None)
 
-    def pytest(self, *arguments: str) -> AbstractContextManager[psutil.Popen]:
-        """Start pytest. It and its descendants end with the context."""
-        return self._python("-m", "pytest", "-q", "--tb=no", "-p", plugin.__name__, *arguments)
+    def chosen(
+        self, directory: Path, tests: Sequence[str], *options: str, ignored: Collection[str] = ()
+    ) -> AbstractContextManager[psutil.Popen]:
+        """Start pytest on ``tests``, which `plugin` reads from ``directory``. It and its
+        descendants end with the context."""
+        (directory / plugin.CHOSEN).write_text(json.dumps(list(tests)), "utf-8")
+        (directory / plugin.IGNORED).write_text(json.dumps(list(ignored)), "utf-8")
+        quiet = "-q", "--tb=no", "-p", plugin.__name__, f"--chosen-in={directory}"
+        return self._python("-m", "pytest", *quiet, *options, *self._files(tests))
+
+    def _files(self, tests: Sequence[str]) -> list[str]:
+        named = dict.fromkeys(test.split("::")[0] for test in tests)
+        return [file for file in named if (self.root / file).exists()]
 
     @contextmanager
     def _python(self, *arguments: str) -> Iterator[psutil.Popen]:
