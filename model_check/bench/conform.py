@@ -73,7 +73,10 @@ class OracleSpeed:
 
     command: Sequence[str]
     steps_per_second: float
-    """The speed of one worker on the unchanged core. Explorations are not counted."""
+    """The speed of the plain command on the unchanged core, with all processors. Explorations and
+    their share of the time are not counted."""
+    steps_per_second_of_one: float
+    """The same with one worker."""
     seconds: Sequence[float]
     """For each bug, the time until the command ended with its first finding, or gave up."""
     processor_seconds: Sequence[float]
@@ -116,24 +119,29 @@ def measure_oracles(
     """
     with TemporaryDirectory(prefix="raft-ref-") as directory:
         on_progress("the unchanged core")
-        speeds = [_steps_per_second(each, budget) for each in commands]
+        of_all = [_steps_per_second(each, budget, []) for each in commands]
+        of_one = [_steps_per_second(each, budget, ["--workers=1"]) for each in commands]
         tries = []
         for slip in slips:
             on_progress(f"a bug in {slip.function}")
             option = f"--option=mutant={slip.written(Path(directory))}"
             tries.append([_first_finding(each, budget, option) for each in commands])
     return [
-        OracleSpeed(command, speed, *map(list, zip(*own, strict=True)))
-        for command, speed, own in zip(commands, speeds, zip(*tries, strict=True), strict=True)
+        OracleSpeed(command, of_all[place], of_one[place], *map(list, zip(*own, strict=True)))
+        for place, (command, *own) in enumerate(zip(commands, *tries, strict=True))
     ]
 
 
-def _steps_per_second(command: Sequence[str], budget: float) -> float:
-    rungs = _conform(command, budget, ["--workers=1"]).rungs
-    runs = [each for each in rungs if each.bounds is None and each.size]
+def _steps_per_second(command: Sequence[str], budget: float, options: Iterable[str]) -> float:
+    started = time.monotonic()
+    report = _conform(command, budget, options)
+    elapsed = time.monotonic() - started
+    runs = [each for each in report.rungs if each.bounds is None and each.size]
     if not runs:
         raise BenchFailed(f"{' '.join(command)} finished no runs in {budget:g} s; give more")
-    return sum(each.size for each in runs) / sum(each.seconds for each in runs)
+    # Rungs may run side by side, so their seconds only say how the elapsed time was shared.
+    share = sum(each.seconds for each in runs) / sum(each.seconds for each in report.rungs)
+    return sum(each.size for each in runs) / (share * elapsed)
 
 
 def _first_finding(command: Sequence[str], budget: float, option: str) -> tuple[float, float, bool]:

@@ -101,6 +101,7 @@ def conform_table(speeds: Sequence[OracleSpeed]) -> Table:
     """A column for each installation, and their ratio if there are two."""
     rows: dict[str, list[float | None]] = {
         "judged steps a second": [each.steps_per_second for each in speeds],
+        "the same with one worker": [each.steps_per_second_of_one for each in speeds],
         f"bugs found, of {len(speeds[0].found)}": [sum(each.found) for each in speeds],
         "median seconds to the first finding": [each.median_seconds for each in speeds],
         "bugs found a processor minute": [

@@ -6,10 +6,13 @@ import inspect
 import json
 import shlex
 import sys
+from itertools import count
+from types import SimpleNamespace
 
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.bench import conform
 from model_check.bench.conform import SLIPS, OracleSpeed
 from model_check.cli import bench
 from model_check.cli.main import run
@@ -20,7 +23,7 @@ RELEASE = """
 import json, sys
 steps, finds = int(sys.argv[1]), sys.argv[2]
 has_bug = any("mutant=" in word and word.endswith(finds) for word in sys.argv[3:])
-played = {"bounds": None, "size": steps, "seconds": 2}
+played = {"bounds": None, "size": steps // (1 + ("--workers=1" in sys.argv)), "seconds": 2}
 explored = {"bounds": {}, "size": 10**6, "seconds": 1}
 print(json.dumps({"verdict": "violates" if has_bug else "conforms", "rungs": [played, explored]}))
 """
@@ -33,6 +36,7 @@ def release(steps, finds=""):
 @pytest.fixture(autouse=True)
 def _this(monkeypatch):
     monkeypatch.setattr(bench, "THIS", release(600))
+    monkeypatch.setattr(conform, "time", SimpleNamespace(monotonic=count(step=3).__next__))
 
 
 @pytest.mark.parametrize("slip", SLIPS, ids=lambda each: each.function)
@@ -52,6 +56,7 @@ def test_two_installations_are_compared_by_their_reports(tmp_path, capsys):
         (300, [True, True, True]),
         (100, [False, True, False]),
     ]
+    assert [each["steps_per_second_of_one"] for each in report["installations"]] == [150, 50]
     (line,) = (each for each in capsys.readouterr().out.splitlines() if "judged steps" in each)
     assert [word for word in line.split() if word.isdigit()] == ["300", "100", "3"]
 
@@ -60,7 +65,7 @@ def test_two_installations_are_compared_by_their_reports(tmp_path, capsys):
     ("found", "expected"), [((True, True, True), 2), ((False, True, True), 9), ((1, 0, 0), None)]
 )
 def test_a_bug_that_was_not_found_counts_as_the_slowest(found, expected):
-    assert OracleSpeed((), 1, (1, 2, 9), (1, 1, 1), found).median_seconds == expected
+    assert OracleSpeed((), 1, 1, (1, 2, 9), (1, 1, 1), found).median_seconds == expected
 
 
 @pytest.mark.parametrize(
