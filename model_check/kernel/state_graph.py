@@ -87,7 +87,7 @@ def state_graph(
     """
     import networkx as nx
 
-    _check_arguments(system, max_states)
+    _check_arguments(system, max_states, deadline)
     deadline, interned = deadline or Deadline(), InternedSystem(system)
     node = cast("InternedNode[S, E, O, M]", interned.node)
     original = cache(interned.original)
@@ -125,7 +125,7 @@ def state_graph(
     return graph
 
 
-def _check_arguments(system: object, max_states: object) -> None:
+def _check_arguments(system: object, max_states: object, deadline: object) -> None:
     if not isinstance(system, System):
         raise TypeError(
             f"state_graph takes a System, not {type(system).__name__}: give System(node, network, "
@@ -133,6 +133,10 @@ def _check_arguments(system: object, max_states: object) -> None:
         )
     if not isinstance(max_states, int) or max_states < 1:
         raise ValueError(f"max_states must be an integer of at least 1, not {max_states!r}")
+    if not isinstance(deadline, Deadline | None):
+        raise TypeError(
+            f"deadline must be a model_check.kernel.deadline.Deadline(seconds), not {deadline!r}"
+        )
 
 
 def _search(

@@ -122,3 +122,5 @@ def test_wrong_arguments_are_told() -> None:
         state_graph(Setup(bounds=Bounds()))
     with pytest.raises(ValueError, match="at least 1, not 0"):
         state_graph(SYSTEMS["once"], max_states=0)
+    with pytest.raises(TypeError, match=r"Deadline\(seconds\), not 5"):
+        state_graph(SYSTEMS["once"], deadline=5)

@@ -175,6 +175,15 @@ def test_an_exception_is_shown_with_its_place() -> None:
         run(step_machine(lambda config, state, event: None))
 
 
+def test_a_message_without_send_is_told() -> None:
+    def unwrapped(config, state, event):
+        done = raft_ref.step(config, state, event)
+        return Transition(done.state, tuple(getattr(it, "message", it) for it in done.outputs))
+
+    with pytest.raises(AssertionError, match=r"must put out Send\(RequestVote"):
+        run(step_machine(unwrapped))
+
+
 def test_hidden_state_is_not_blamed_on_raft() -> None:
     restarts = count()
 
@@ -232,6 +241,11 @@ def test_a_faulty_adapter_is_told(command, error, text) -> None:
         run(adapter_machine(command))
 
 
+def test_a_path_is_one_word(tmp_path) -> None:
+    with pytest.raises(AdapterFailed, match=r"cannot start .*my adapter"):
+        run(adapter_machine(tmp_path / "my adapter"))
+
+
 # --- wrong arguments -----------------------------------------------------------------------------
 
 
@@ -241,6 +255,8 @@ def test_a_faulty_adapter_is_told(command, error, text) -> None:
         ({"step": "./adapter"}, "for a command, use adapter_machine"),
         ({"step": lambda state, event: state}, r"function of \(config, state, event\)"),
         ({"features": ["prevote"]}, "features: there is no 'prevote'; did you mean 'pre_vote'"),
+        ({"features": {"pre_vote": False}}, "features must be a list of names"),
+        ({"ignore": None}, "ignore must be a list of names, not None"),
         ({"features": ["auto_leave"]}, "auto_leave needs joint_consensus"),
         ({"features": ["read_index"], "optional": ["lease_reads"]}, "exclude each other"),
         ({"servers": 0}, "servers must be a number from 1 to 9"),
@@ -262,6 +278,8 @@ def test_a_wrong_argument_of_step_machine_is_told(arguments, text) -> None:
         ({"command": raft_ref.step}, "for a function, use step_machine"),
         ({"command": ""}, "command is empty"),
         ({"options": {"pre_vote": True}}, "options must be a dict of strings"),
+        ({"command": "adapter 'fast"}, "command: cannot split .* No closing quotation"),
+        ({"step_timeout": None}, "step_timeout must be above 0, in seconds, not None"),
         ({"step_timeout": 0}, "step_timeout must be above 0"),
     ],
 )

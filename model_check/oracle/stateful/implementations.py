@@ -27,7 +27,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from model_check.raft.strategies.machines import RaftMachine
 from model_check.raft.system import RaftNode, StepFunction
-from raft_ref import Config, Event, NodeState, Transition
+from raft_ref import Config, Event, Message, NodeState, Transition
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP
 from spec.monitor.profiles import FALLBACKS, profile_named
 from spec.properties import FIGURE_3, PROPERTY_NAMES, properties_of
@@ -137,6 +137,10 @@ class _StepSetup(Setup):
             raise StepError(
                 f"step must return a raft_ref.Transition of a NodeState, not {result!r}"
             )
+        for output in result.outputs:
+            if isinstance(output, Message):
+                name = type(output).__name__
+                raise StepError(f"step must put out Send({name}(...)), not the message itself")
         return result
 
 

@@ -71,7 +71,7 @@ def step_machine(
 
 
 def adapter_machine(
-    command: str | Sequence[str | os.PathLike[str]],
+    command: str | os.PathLike[str] | Sequence[str | os.PathLike[str]],
     *,
     options: Mapping[str, str] | None = None,
     step_timeout: float = STEP_TIMEOUT,
@@ -87,7 +87,8 @@ def adapter_machine(
     the test fails with `AdapterFailed`.
 
     Args:
-        command: the words that start the adapter; a string is split as by a shell.
+        command: the words that start the adapter; a string is split as by a shell, and a path is
+            one word.
         options: what the adapter gets at ``init``, as with ``--option``.
         step_timeout: the seconds within which it must answer each request.
         servers: as for `step_machine`.
@@ -103,14 +104,12 @@ def adapter_machine(
     _require_hypothesis()
     from model_check.oracle.stateful.implementations import OfAdapter
 
-    if not step_timeout > 0:
-        raise ValueError(f"step_timeout must be above 0, not {step_timeout!r}")
     sizes = _sizes(servers)
     adapter = Adapter(
         command=_words(command),
         servers=sizes[0],
         options=_options(options or {}),
-        step_timeout=step_timeout,
+        step_timeout=_step_timeout(step_timeout),
     )
     setup = _setup(network, only, ignore, profile)
     return OfAdapter(setup, sizes, profile is None, adapter).machine()
@@ -133,7 +132,12 @@ def _check_signature(step: object) -> None:
 
 
 def _words(command: object) -> tuple[str, ...]:
-    words = shlex.split(command) if isinstance(command, str) else command
+    try:
+        words = shlex.split(command) if isinstance(command, str) else command
+    except ValueError as error:
+        raise ValueError(f"command: cannot split {command!r} into words: {error}") from None
+    if isinstance(words, os.PathLike):
+        words = [words]
     if not isinstance(words, Sequence) or not all(
         isinstance(it, str | os.PathLike) for it in words
     ):
@@ -154,6 +158,12 @@ def _options(options: object) -> tuple[tuple[str, str], ...]:
     return tuple(options.items())
 
 
+def _step_timeout(seconds: object) -> float:
+    if not isinstance(seconds, int | float) or not seconds > 0:
+        raise ValueError(f"step_timeout must be above 0, in seconds, not {seconds!r}")
+    return seconds
+
+
 def _sizes(servers: Any) -> tuple[int, ...]:
     sizes = tuple(servers) if isinstance(servers, Iterable) else (servers,)
     if not sizes or not all(type(each) is int and 1 <= each <= MOST_SERVERS for each in sizes):
@@ -163,7 +173,10 @@ def _sizes(servers: Any) -> tuple[int, ...]:
     return tuple(sorted({*sizes}))
 
 
-def _names(argument: str, given: Iterable[str], known: Collection[str]) -> frozenset[str]:
+def _names(argument: str, given: object, known: Collection[str]) -> frozenset[str]:
+    # The keys of {"pre_vote": False} would turn the feature on.
+    if isinstance(given, Mapping) or not isinstance(given, Iterable):
+        raise TypeError(f"{argument} must be a list of names, not {given!r}")
     names = frozenset([given] if isinstance(given, str) else given)
     for name in sorted(names.difference(known), key=str):
         close = get_close_matches(str(name), known, n=1)
