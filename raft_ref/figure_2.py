@@ -53,17 +53,19 @@ Differences from Figure 2, and decisions that Figure 2 leaves open:
    which has fewer entries than an earlier one, lower it.
 3. ``next_index`` never backs off below ``match_index + 1``: a rejection that would require it is
    stale.
-4. Heartbeats carry the entries that the follower has not acknowledged. Raft retries an RPC until it
-   is answered (§5.3); since messages can be lost, heartbeats are that retry. RequestVote is not
-   sent again in the same term: the next election timeout sends it in a new term (§5.2).
-5. A client's request is answered twice: at once with `Appended`, which tells the driver which entry
-   to wait for, and after `Apply`, once the entry is committed (§5.3). The driver sends the second
-   answer.
+4. Heartbeats carry entries from ``next_index`` on. Raft retries an RPC until it is answered (§5.3);
+   since messages can be lost, heartbeats are that retry. RequestVote is not sent again in the same
+   term: the next election timeout sends it in a new term (§5.2).
+5. A client's request is answered twice: at once with `Appended`, which tells the caller of `step`
+   which entry to wait for, and after `Apply`, once the entry is committed (§5.3). The caller sends
+   the second answer.
 6. A new leader does not append a no-op entry (§8), so entries of older terms stay uncommitted until
    the next client request, unless `extensions.noop` is on.
 7. `NotLeader` names only a leader of the current term, never one of an earlier term (§8).
 8. A leader ignores AppendEntries of its own term, and acknowledgements of entries that it does not
    have. Neither occurs if all servers obey Raft.
+9. The caller keeps the timers. A server asks for a `ResetElectionTimer` when it starts an election,
+   grants a vote, hears from the leader of its term, or steps down as leader (§5.2).
 
 Some extensions change a rule from within, so `election` and `replication` call them. These are all
 such calls. On a first reading, take each for what it gives in Figure 2:
@@ -133,7 +135,7 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
             adopted = election.adopt_term(state, message.term)
             return adopted.followed_by(receive(config, adopted.state, message))
         case Restart():
-            # Only the persistent state survives. The server is a follower, and both indexes are 0.
+            # Only the persistent state survives: a follower, with commitIndex and lastApplied at 0.
             return Transition(NodeState(state.persistent))
         case _:
             kind = type(event.message if isinstance(event, Receive) else event).__name__

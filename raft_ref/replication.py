@@ -59,8 +59,8 @@ def known_leader(state: NodeState) -> NodeId | None:
 def handle_heartbeat_timeout(config: Config, state: NodeState) -> Transition:
     """Figure 2, Leaders: repeat AppendEntries during idle periods, to prevent elections (§5.2).
 
-    A heartbeat carries the entries that the follower has not acknowledged, so it is also the retry
-    of §5.3. A non-leader ignores the timeout.
+    A heartbeat carries entries from ``next_index`` on, so it is also the retry of §5.3. A
+    non-leader ignores the timeout.
     """
     if not isinstance(state.role, Leader):
         return Transition(state)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
+from numbers import Real
 from typing import TYPE_CHECKING
 
 from model_check.kernel.contracts import T
@@ -60,8 +61,13 @@ def check_least(settings: DataclassInstance) -> None:
 
     Raises:
         ValueError: if one is below its least value.
+        TypeError: if one is no number.
     """
     for name, declared in options_of(type(settings)).items():
         value = getattr(settings, name)
-        if declared.least is not None and value is not None and value < declared.least:
+        if declared.least is None or value is None:
+            continue
+        if not isinstance(value, Real):
+            raise TypeError(f"{name} must be a number, not {value!r}")
+        if value < declared.least:
             raise ValueError(f"{name} must be at least {declared.least}, not {value}")

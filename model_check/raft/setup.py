@@ -70,6 +70,8 @@ class Setup:
 
     def __post_init__(self) -> None:
         check_least(self)
+        if self.network not in (networks := get_args(NetworkName)):
+            raise ValueError(f"no network {self.network!r}; there are {', '.join(networks)}")
         unknown = [name for name in self.properties if name not in PROPERTY_NAMES]
         if unknown:
             raise ValueError(f"no property {unknown[0]!r}; there are {', '.join(PROPERTY_NAMES)}")

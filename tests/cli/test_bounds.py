@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import fields
+from typing import get_args
 
 import click
 import pytest
@@ -10,7 +11,9 @@ import pytest
 from model_check.cli.check import check_command
 from model_check.cli.conform import conform_explore_command
 from model_check.cli.main import run
+from model_check.cli.trace import PROFILE_OF
 from model_check.kernel.option import Option, options_of
+from model_check.oracle.traces.files import TraceFormat
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
 
@@ -84,3 +87,14 @@ def test_an_option_is_refused_without_the_one_that_it_needs(
     value = default if isinstance(default, str) else "1"
     assert run(["check", option, *(() if is_flag else (value,)), *without]) == 2
     assert f"needs --{need}" in capsys.readouterr().err
+
+
+def test_a_setting_of_the_wrong_kind_is_refused_by_name():
+    with pytest.raises(TypeError, match="servers must be a number, not '2'"):
+        Bounds(servers="2")
+    with pytest.raises(ValueError, match="no network 'tcp'; there are replayable, once, fifo"):
+        Setup(bounds=Bounds(), network="tcp")
+
+
+def test_each_trace_format_has_a_default_profile():
+    assert PROFILE_OF.keys() == {*get_args(TraceFormat)}
