@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Self
@@ -114,8 +114,7 @@ class ForeignSubject(Subject[Finding]):
             return RungResult.skipped(rung, "the adapter has failed")
         try:
             if rung.steps and self.tested.failure is None:
-                with suppress(AdapterFailed):  # its fingerprints may omit something
-                    return self._guided(rung, ignored, deadline, shortcuts=True)
+                return _with_shortcuts(partial(self._guided, rung, ignored, deadline))
             if rung.steps:
                 return self._guided(rung, ignored, deadline, shortcuts=False)
             setup = self._setup_for(rung.bounds if rung.plan else self._adapted(rung), ignored)
@@ -225,6 +224,31 @@ class ForeignSubject(Subject[Finding]):
             max_term=bounds.max_term + initial.current_term,
             max_log=bounds.max_log + initial.log.last_index + no_ops,
         )
+
+
+def _with_shortcuts(guided: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:
+    """The result of ``guided`` with shortcuts; without them, if they cause a failure.
+
+    Raises:
+        AdapterFailed: also if the failure does not recur. Fingerprints that omit something mislead
+            the same search at the same request each time, so they do not explain it.
+    """
+    try:
+        return guided(shortcuts=True)
+    except AdapterFailed as failed:
+        first = failed
+    exact = guided(shortcuts=False)
+    if exact.faults or exact.incomplete:
+        return exact
+    try:
+        again = guided(shortcuts=True)
+    except AdapterFailed as failed:
+        if failed.request == first.request:
+            return exact
+    else:
+        if again.faults or again.incomplete:
+            return again
+    raise first
 
 
 def _has_no_op(step: RecordedStep) -> bool:

@@ -10,6 +10,8 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import foreign_subject
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
@@ -36,3 +38,24 @@ def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
         assert (result(), subject.failure) == (expected, None)
     assert taken
     assert (expected[0], bool(expected[2])) == (None, bool(options))
+
+
+@pytest.mark.parametrize("failing", [{1: "a"}, {1: "a", 3: "b"}], ids=["once", "elsewhere"])
+def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatch):
+    def flaky(servers, *arguments):
+        if servers not in started:
+            started.append(servers)
+        if request := failing.get(len(started)):
+            raise AdapterFailed("by chance", request)
+        return deliver(servers, *arguments)
+
+    started, deliver = [], AdapterServers.deliver
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    monkeypatch.setattr(AdapterServers, "deliver", flaky)
+    command = sys.executable, str(PEERS / "toy/adapter.py")
+    adapter = Adapter(command=command, servers=3, step_timeout=10)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    rung = replace(rung_named("adapter", "random-1"), steps=50)
+    with foreign_subject(setup, Deadline()) as subject:
+        assert subject.search(rung, frozenset(), Deadline()).incomplete == "the adapter has failed"
+    assert (subject.failure.reason, subject.failure.request) == ("by chance", "a")
