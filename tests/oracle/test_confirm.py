@@ -10,6 +10,7 @@ import pytest
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.player import Player
@@ -20,7 +21,7 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import ElectionTimeout
-from tests.oracle.test_conform import MISBEHAVING
+from tests.oracle.test_conform import MISBEHAVING, TOY
 from tests.oracle.test_findings import with_last_outcome
 
 TIMEOUT = Occur(1, ElectionTimeout())
@@ -64,6 +65,16 @@ def test_a_played_run_does_not_depend_on_fingerprints():
         state = replace(run.last[0], commit_index=2)
         with pytest.raises(AdapterFailed, match=r"state.commit_index: 0, before: 2$"):
             player.confirm(with_last_outcome(run, state=state))
+
+
+def test_a_played_run_does_not_depend_on_the_order_of_messages_to_different_servers():
+    setup = setup_of()
+    with player_of(replace(setup, adapter=replace(setup.adapter, command=TOY))) as player:
+        run = player.take([TIMEOUT]).run
+        first, second = map(ForeignSend, run.moments[-1].outcome.messages)
+        player.confirm(with_last_outcome(run, outputs=(second, first)))
+        with pytest.raises(AdapterFailed, match=r"messages\[0\].to: 2, before: 3"):
+            player.confirm(with_last_outcome(run, outputs=(second, second)))
 
 
 def test_a_played_step_must_fail_again_but_not_in_the_same_words():

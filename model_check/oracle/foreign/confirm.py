@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
+from operator import attrgetter
 from typing import TypeAlias
 
 from model_check.oracle.adapter.cluster import Adapter
@@ -23,7 +24,7 @@ from model_check.oracle.describe import describe_action, describe_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.step import kind_of_failure, step_in_outcome
+from model_check.oracle.foreign.step import ForeignStep, kind_of_failure, step_in_outcome
 from raft_ref import NodeId
 
 Histories: TypeAlias = Callable[[NodeId, ObservedState], Sequence[ForeignEvent]]
@@ -80,8 +81,15 @@ def _change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: bool) -> s
         return f"it failed the first time: {before.failure}"
     first, second = (step_in_outcome(each) for each in (before, now))
     if not is_exact:
-        second = replace(second, state=replace(second.state, fingerprint=first.state.fingerprint))
+        first, second = _essential(first), _essential(second)
     return "" if first == second else difference(first, second) or "the replies differ"
+
+
+def _essential(step: ForeignStep) -> ForeignStep:
+    """``step`` without what no played run depends on: the fingerprint, and the order of messages to
+    different servers, which no network keeps."""
+    by_link = tuple(sorted(step.messages, key=attrgetter("destination")))
+    return replace(step, state=replace(step.state, fingerprint=""), messages=by_link)
 
 
 def _not_deterministic(run: ForeignReplay, change: str) -> str:
