@@ -197,20 +197,24 @@ def updated_evidence(
         event = Receive(as_append_entries(event.message))
     message = event.message if isinstance(event, Receive) else None
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
-    removes = evidence.sent_timeout_now is not None and _removes_voter(before, after, evidence)
+    removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
     election_step = elections.ElectionStep(event, message, after, sent, asked, removes)
     evidence = _with_expiring(evidence, election_step)
     return _with_event(evidence, event, after, is_same_term=is_same_term)
 
 
-def _removes_voter(before: MonitorState, after: NodeState, evidence: Evidence) -> bool:
-    """Whether a configuration is settled in a leader's step, in which a voter has no vote."""
+def _removes_target(before: MonitorState, after: NodeState, evidence: Evidence) -> bool:
+    """Whether a configuration is settled in a leader's step, in which the target of its transfer
+    has no vote. If the leader does not report a target, any voter may be it."""
     if not isinstance(after.role, Leader):
         return False
     first, last = before.settled_index, _settled_index(after, evidence)
     if first == last:
         return False
     old, new = before.members_at(first), after.log.members_at(last) or before.default_members
+    role = before.state.role
+    if isinstance(role, Leader) and role.transferee is not None and new.is_voter(role.transferee):
+        return False
     return not all(map(new.is_voter, old.voters | old.outgoing))
 
 

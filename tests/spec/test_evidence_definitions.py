@@ -95,6 +95,8 @@ def _(s, old):
     removed = s.old.settled != s.new.settled and {*first.voters, *first.outgoing}.difference(
         *last.halves
     )
+    if any(getattr(s.old.state.role, "transferee", None) in half for half in last.halves):
+        removed = False
     ends = s.on in ("TransferTimeout", "QuorumCheck", "ElectionTimeout", "TransferRequest")
     return s.new.leads and not removed and bool(s.out("TimeoutNow") or (old and not ends))
 

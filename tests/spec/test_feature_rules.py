@@ -191,11 +191,18 @@ LEGAL: dict[str, History] = {
 
 @pytest.mark.parametrize("is_late", [False, True])
 @pytest.mark.parametrize(
-    ("voters", "broken"), [({1, 3}, []), ({1, 2, 3}, ["TRANSFER-TARGET"])], ids=["removed", "kept"]
+    ("voters", "target", "broken"),
+    [
+        ({1, 3}, None, []),
+        ({1, 3}, 2, []),
+        ({1, 2}, 2, ["TRANSFER-TARGET"]),
+        ({1, 2, 3}, None, ["TRANSFER-TARGET"]),
+    ],
+    ids=["removed", "reported-and-removed", "another-removed", "kept"],
 )
-def test_a_leader_may_abandon_a_transfer_once_a_voter_is_removed(voters, broken, is_late):
+def test_a_leader_may_abandon_a_transfer_once_a_voter_is_removed(voters, target, broken, is_late):
     change = Entry(1, None, Members(frozenset(voters)))
-    changing = server(vote=1, role=LEADER, log=(change,))
+    changing = server(vote=1, role=replace(LEADER, transferee=target), log=(change,))
     settled = replace(changing, commit_index=1)
     applied = Apply(1, change)
     if is_late:

@@ -31,8 +31,8 @@ class ElectionStep(NamedTuple):
     sent: Sequence[Message]
     checked: Sequence[NodeId]
     """The peers, if the event is a quorum check."""
-    removes_voter: bool
-    """Whether a leader commits, and puts into effect, a change that takes a server's vote."""
+    removes_target: bool
+    """Whether a leader commits, and puts into effect, a change that may take its target's vote."""
 
 
 def pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
@@ -77,7 +77,7 @@ def transfer_abandoned(value: bool, step: ElectionStep) -> bool:
 def sent_timeout_now(value: bool, step: ElectionStep) -> bool:
     """From a leader's TimeoutNow until any timer that may end the transfer, another request, or a
     change that may have taken the target's vote: etcd then abandons the transfer."""
-    if not isinstance(step.after.role, Leader) or step.removes_voter:
+    if not isinstance(step.after.role, Leader) or step.removes_target:
         return False
     if any(isinstance(message, TimeoutNow) for message in step.sent):
         return True

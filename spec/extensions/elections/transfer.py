@@ -26,8 +26,8 @@ from spec.rule_forms import Mismatch, rule
 )
 def transfer_target(step: ObservedStep) -> Mismatch | None:
     """A leader sends TimeoutNow only to a voter that has acknowledged its whole log, then appends
-    nothing until the transfer times out or a voter is removed, and after a timeout no longer turns
-    clients away."""
+    nothing until the transfer times out or its target may have been removed, and after a timeout no
+    longer turns clients away."""
     # A leader may step down in the step in which it hands over.
     leader = replace(step.after, state=step.before.state) if step.steps_down else step.after
     for request in step.sent(TimeoutNow):
