@@ -224,6 +224,22 @@ def test_a_field_of_a_message_is_not_taken_for_the_number_of_the_request() -> No
         decoded(nested(8), 8, in_reply_to=7)
 
 
+def test_the_order_of_its_fields_does_not_distinguish_a_message() -> None:
+    def sent(fields: dict[str, Any]) -> object:
+        return foreign_message(decoded(changed("messages.0.fields", fields), 7).messages[0], 2)
+
+    first = sent({"a": [{"x": 1, "y": 2}], "b": 1})
+    assert sent({"a": [{"x": 1, "y": 2}], "b": True}) != first  # it replaces the first in the cache
+    assert {first} == {sent({"b": 1, "a": [{"x": 1, "y": 2}]})}
+    assert {first} == {sent({"a": [{"y": 2, "x": 1}], "b": 1})}
+
+
+def test_long_commands_count_towards_the_size_of_the_known_states() -> None:
+    part = decoded(changed("state.log", [{"term": 1, "command": "x" * (1 << 20)}]), 7).state
+    first, *_ = (observed_state(part, str(number), BASIC_NAMES) for number in range(9))
+    assert observed_state(part, "0", BASIC_NAMES) is not first
+
+
 def test_a_known_payload_or_fingerprint_does_not_hide_a_difference() -> None:
     replies = [REPLY, changed("messages.0.fields.a", 2), changed("state.commit_index", 1)]
     parts = [decoded(each, 7) for each in replies]

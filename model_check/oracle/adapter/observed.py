@@ -124,7 +124,7 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
     if known is not None and known[0] == part and (known[1] is provided or known[1] == provided):
         return known[2]
     state = _translated(part, fingerprint, provided)
-    size = 500 + len(fingerprint) + 50 * (len(state.log.entries) + len(state.waiting))
+    size = 500 + len(fingerprint) + len(msgspec.json.encode(part))
     _STATES.add(fingerprint, (part, provided, state), size)
     return state
 

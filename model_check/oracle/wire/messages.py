@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import lru_cache
 
 import msgspec
@@ -56,10 +56,22 @@ class ForeignMessage:
     source: NodeId
     destination: NodeId
     kind: str
-    fields: str
+    fields: str = field(compare=False)
     """Its fields as a JSON object, for readers and for the rules."""
     payload: str
     """The message as the adapter encodes it."""
+    _sorted_fields: bytes | str = field(init=False, repr=False)
+    """Compared in place of `fields`: the members of a JSON object have no order."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "_sorted_fields", _with_sorted_keys(self.fields))
+
+
+def _with_sorted_keys(text: str) -> bytes | str:
+    try:
+        return msgspec.json.encode(msgspec.json.decode(text), order="sorted")
+    except (msgspec.MsgspecError, UnicodeError, RecursionError):  # such as a number beyond a float
+        return text
 
 
 _MESSAGES: BoundedCache[tuple[NodeId, str], tuple[MessagePart, ForeignMessage]] = BoundedCache(
