@@ -64,7 +64,7 @@ class Project:
                 place.file == change.file,
             )
             for file, text in self.sources.items()
-            if f"def {name}(" in text or file.endswith(f"/{file_name}")
+            if f"{name}(" in text or file.endswith(f"/{file_name}")
             if self._is_in(file, change.before)
             for place in self.functions(file)
             if change.before in self._code(place)
@@ -123,4 +123,5 @@ def _functions(file: str, body: list[ast.stmt], prefix: str) -> Iterator[Place]:
 
 
 def _last(function: str) -> str:
-    return function.rpartition(".")[2]
+    """The name without its class. A private function may become public when it moves."""
+    return function.rpartition(".")[2].lstrip("_")

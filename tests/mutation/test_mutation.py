@@ -193,6 +193,7 @@ def test_a_fault_in_a_kernel_clears_what_numba_has_compiled(tmp_path: Path) -> N
     [
         ({"spec/new.py": SOURCE}, ("spec/new.py", "Judge.check")),
         ({"spec/new.py": SOURCE.replace("Judge", "Other")}, ("spec/new.py", "Other.check")),
+        ({"spec/new.py": SOURCE.replace("check", "_check")}, ("spec/new.py", "Judge._check")),
         ({JUDGE: SOURCE.replace("check", "count")}, (JUDGE, "Judge.count")),
         ({JUDGE: SOURCE, "spec/copy.py": SOURCE}, (JUDGE, "Judge.check")),
         ({"spec/one.py": SOURCE, "spec/two.py": SOURCE}, None),
