@@ -113,7 +113,7 @@ class ForeignSubject(Subject[Finding]):
         if self.failure is not None and rung.is_exploration:
             return RungResult.skipped(rung, "the adapter has failed")
         try:
-            if rung.steps and self.tested.failure is None:
+            if rung.steps and self.tested.failure is None and not _repeats_whole_runs(rung):
                 return _with_shortcuts(partial(self._guided, rung, ignored, deadline))
             if rung.steps:
                 return self._guided(rung, ignored, deadline, shortcuts=False)
@@ -224,6 +224,12 @@ class ForeignSubject(Subject[Finding]):
             max_term=bounds.max_term + initial.current_term,
             max_log=bounds.max_log + initial.log.last_index + no_ops,
         )
+
+
+def _repeats_whole_runs(rung: Rung) -> bool:
+    """Shortcuts undo whatever fingerprints omit, such as a count of stale messages. So some rungs
+    take none."""
+    return rung.depth != "quick" and rung.bounds.servers == 3
 
 
 def _with_shortcuts(guided: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:

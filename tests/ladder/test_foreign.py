@@ -59,3 +59,14 @@ def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatc
     with foreign_subject(setup, Deadline()) as subject:
         assert subject.search(rung, frozenset(), Deadline()).incomplete == "the adapter has failed"
     assert (subject.failure.reason, subject.failure.request) == ("by chance", "a")
+
+
+def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    monkeypatch.delattr(Shortcuts, "to")
+    command = sys.executable, str(PEERS / "toy/adapter.py")
+    adapter = Adapter(command=command, servers=3, step_timeout=10)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    rung = replace(rung_named("adapter", "random-8"), steps=200)
+    with foreign_subject(setup, Deadline()) as subject:
+        assert subject.search(rung, frozenset(), Deadline()).size == 200
