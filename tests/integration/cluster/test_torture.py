@@ -224,7 +224,7 @@ def slowly(_outcome, _traces):
 
 cluster_torture.judgements = slowly
 for each in cluster_torture._judging(None, Path(sys.argv[1]), TortureScale()):
-    click.echo("\\n".join(cluster_torture._described(each)))
+    click.echo("\\n".join(cluster_torture.judgement_lines(each)))
 """
 
 
