@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import lru_cache
 
 import msgspec
@@ -49,22 +49,32 @@ MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
 implementation sends hints."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class ForeignMessage:
     """A message between foreign servers."""
 
     source: NodeId
     destination: NodeId
     kind: str
-    fields: str = field(compare=False)
+    fields: str
     """Its fields as a JSON object, for readers and for the rules."""
     payload: str
     """The message as the adapter encodes it."""
-    _sorted_fields: bytes | str = field(init=False, repr=False)
-    """Compared in place of `fields`: the members of a JSON object have no order."""
 
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "_sorted_fields", _with_sorted_keys(self.fields))
+    def __eq__(self, other: object) -> bool:
+        """The members of a JSON object have no order, so that of `fields` does not count."""
+        return (
+            isinstance(other, ForeignMessage)
+            and (self.payload, self.source, self.destination, self.kind)
+            == (other.payload, other.source, other.destination, other.kind)
+            and (
+                self.fields == other.fields
+                or _with_sorted_keys(self.fields) == _with_sorted_keys(other.fields)
+            )
+        )
+
+    def __hash__(self) -> int:
+        return hash((self.source, self.destination, self.payload))
 
 
 def _with_sorted_keys(text: str) -> bytes | str:
