@@ -29,7 +29,9 @@ def run_clusters(examples: int, steps: int = 30) -> Counter[str]:
     with any of the other features."""
     reached: Counter[str] = Counter()
     for kind in sorted(MEMBERSHIP):
-        machine = step_machine(raft_ref.step, features=[kind], optional=FEATURES, profile="paper")
+        machine = step_machine(
+            raft_ref.step, features=[kind], optional=[*FEATURES], profile="paper"
+        )
         reached += run(machine, examples // 2, steps)
     return reached
 
