@@ -56,7 +56,7 @@ class EventKind:
     word: str
     """Its name in text: in schedules, scripts and addresses of the explorer."""
     summary: str
-    """What happens, for the JSON schemas."""
+    """Its description in the JSON schemas."""
     renamed_argument: str = ""
     """The name of its field in JSON, if that differs from the name in the class."""
 
@@ -76,7 +76,7 @@ class EventKind:
 
     @property
     def argument_kind(self) -> Kind | None:
-        """What that field identifies, if it is such a number or text."""
+        """The `Kind` of that field, if it has one."""
         shape = self.argument and self.argument.shape
         return shape.kind if isinstance(shape, Scalar) else None
 

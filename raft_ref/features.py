@@ -17,7 +17,7 @@ Topic: TypeAlias = Literal["sending", "log", "elections", "snapshots", "reads", 
 
 @dataclass(frozen=True, slots=True)
 class Feature:
-    """What the rest of the code must know about a feature. Events and fields have the names that
+    """The record from which lists of features are derived. Events and fields have the names that
     adapters and traces give them."""
 
     name: str

@@ -186,7 +186,7 @@ class CheckOptions:
     )
 
     def setup(self) -> Setup:
-        """What to explore.
+        """The system to explore.
 
         Raises:
             click.UsageError: if there is no such core or mutant, or both are given.

@@ -271,7 +271,7 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
 
 
 def _prepared(options: _SearchOptions) -> ForeignSetup:
-    """What to judge, once it is clear that the results can be written."""
+    """The setup to judge. It first checks that the results can be written."""
     options.sinks.require_usable()
     require_writable(options.schedule_path)
     return options.setup_within(options.bounds)

@@ -36,7 +36,7 @@ of the position; those drawn in detail; those in the picture."""
 
 @dataclass(frozen=True, slots=True)
 class ServerColumn:
-    """What can happen to a server, and what is known of it."""
+    """The possible moves of a server, and the facts shown about it."""
 
     events: tuple[Choice, ...]
     inbox: Arrivals

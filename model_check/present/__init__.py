@@ -1,2 +1,2 @@
-"""What all reports and texts share, and those of ``check``, ``conform`` and ``trace``: `text` for
+"""Shared parts of all output, and the output of ``check``, ``conform`` and ``trace``: `text` for
 terminals, `json` reports, test files for pytest, and state graphs."""

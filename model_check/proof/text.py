@@ -66,6 +66,6 @@ def describe_step(number: int, step: StepResult) -> str:
 
 
 def describe_end(step: StepResult) -> str:
-    """What the servers have committed after the last action."""
+    """A line with each server's committed entries after the last action."""
     committed = ", ".join(f"S{each} {step.committed(each)}" for each in sorted(SERVERS))
     return f"  committed entries in the end: {committed}"

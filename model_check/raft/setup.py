@@ -1,4 +1,4 @@
-"""What a check is about: the core, its bounds, the network, and what must hold."""
+"""The setup of a check: the core, its bounds, the network, and the properties."""
 
 from __future__ import annotations
 

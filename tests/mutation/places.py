@@ -56,7 +56,7 @@ class Project:
                 if place.function == change.function and change.before in self._code(place):
                     return place
         name, file_name = _last(change.function), PurePosixPath(change.file).name
-        likeness = {
+        similarity = {
             place: (
                 _last(place.function) == name,
                 place.file.endswith(f"/{file_name}"),
@@ -69,8 +69,8 @@ class Project:
             for place in self.functions(file)
             if change.before in self._code(place)
         }
-        best = [place for place, each in likeness.items() if each == max(likeness.values())]
-        return best[0] if len(best) == 1 and any(likeness[best[0]]) else None
+        best = [place for place, each in similarity.items() if each == max(similarity.values())]
+        return best[0] if len(best) == 1 and any(similarity[best[0]]) else None
 
     def fault(self, change: Change) -> Fault | None:
         """The fault that makes ``change`` where its code is now; None if the code is gone."""

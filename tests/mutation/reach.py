@@ -33,7 +33,7 @@ _TEST = re.compile(r"^def (test_\w+)", re.MULTILINE)
 
 
 class _Measurement:
-    """What `measure` has written into one directory, with the present ids of the tests."""
+    """The output of `measure` in one directory, with the present ids of the tests."""
 
     def __init__(self, directory: Path, now: Project) -> None:
         self._then, self._now = Project(directory), cache(now.test)

@@ -20,7 +20,7 @@ Command = TypeVar("Command", bound=Callable[..., None])
 
 
 class Fate(StrEnum):
-    """What became of a fault."""
+    """The result of testing a fault."""
 
     KILLED = "killed"
     NEVER_ENDS = "never ends"
@@ -68,7 +68,7 @@ class KillerSearch:
         """The tests that have failed without a fault, or only once with one. They kill nothing."""
 
     def fate(self, fault: Fault) -> tuple[Fate, str | None]:
-        """What becomes of ``fault``, and the test that kills it."""
+        """The fate of ``fault``, and the test that kills it."""
         with self._clean.copy(fault) as faulty:
             for batch in self._batches(fault):
                 if batch is None:

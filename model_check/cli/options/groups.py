@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
 Parameter: TypeAlias = Callable[[Callable[..., Any]], Callable[..., Any]]
-"""What `click.option` and `click.argument` return."""
+"""A decorator of `click.option` or `click.argument`."""
 
 _G = TypeVar("_G", bound="DataclassInstance")
 _P = ParamSpec("_P")

@@ -1,4 +1,4 @@
-"""What every way of checking an implementation shares, from a reply to a confirmed finding.
+"""The code shared by all checks of an implementation, from a reply to a confirmed finding.
 
 In reading order: a `reader` turns a reply into a `step`. `servers` makes such steps those of a
 system's nodes, and `live_servers` takes them on a running process. A run that violates something is

@@ -22,7 +22,7 @@ from spec.monitor.run import RuleViolation
 
 @dataclass(frozen=True, kw_only=True)
 class ForeignResult(ABC):
-    """What was checked of an implementation, and what was found."""
+    """The coverage and the findings of a check of an implementation."""
 
     setup: ForeignSetup
     name: str
