@@ -200,7 +200,7 @@ def updated_evidence(
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
     election_step = elections.ElectionStep(event, message, after, sent, asked, removes)
     evidence = _with_expiring(evidence, election_step)
-    return _with_event(evidence, event, after, is_same_term=is_same_term)
+    return _with_event(evidence, taken_part(event, log), after, is_same_term=is_same_term)
 
 
 def _removes_target(before: MonitorState, after: NodeState, evidence: Evidence) -> bool:
@@ -234,7 +234,7 @@ def _with_event(
 ) -> Evidence:
     """No other event than the arrival of a message changes the variables of messages."""
     if isinstance(event, Receive):
-        return _with_message(evidence, _taken_part(event.message, after.log), after)
+        return _with_message(evidence, event.message, after)
     if not isinstance(event, ObservedEvent):
         raise TypeError(f"{type(event).__name__} is no kind of event")
     if isinstance(event, UnknownMessage) and (
@@ -250,18 +250,11 @@ def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
 
     A leader may send any part of its log at any time. So this is as if it had sent no more.
     """
-    if not isinstance(event, Receive):
-        return event
-    taken = _taken_part(event.message, log)
-    return event if taken is event.message else Receive(taken)
-
-
-def _taken_part(message: Message, log: Log) -> Message:
-    if isinstance(message, AppendEntries):
-        taken = log.last_index - message.prev_log_index
-        if 0 < taken < len(message.entries):
-            return replace(message, entries=message.entries[:taken])
-    return message
+    if isinstance(event, Receive) and isinstance(request := event.message, AppendEntries):
+        taken = log.last_index - request.prev_log_index
+        if 0 < taken < len(request.entries):
+            return Receive(replace(request, entries=request.entries[:taken]))
+    return event
 
 
 def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evidence:
