@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from raft_ref import HeartbeatTimeout
+from raft_ref import Apply, Entry, HeartbeatTimeout, NotLeader, ReadLost, ReadReady, Restore
 from spec.properties import ALL_PROPERTIES, LogTermOrder
 from spec.properties.changes import changes_in, is_affected
 from spec.property_forms import HistoryProperty, PairProperty, Step
@@ -43,6 +43,16 @@ def test_a_step_that_matters_to_a_property_affects_it(seed):
     pairs = [(item, step) for step in steps for item in ALL_PROPERTIES if matters(item, step)]
     assert {item for item, _ in pairs} == {*ALL_PROPERTIES}
     assert [pair for pair in pairs if not is_affected(pair[0], changes_in(pair[1]))] == []
+
+
+@pytest.mark.parametrize(
+    "output", [Apply(2, Entry(1, "a")), Restore(2, 1), NotLeader(2), ReadReady(1, 0), ReadLost(1)]
+)
+def test_an_output_alone_affects_the_properties_that_it_matters_to(output):
+    step = Step(1, server(), HeartbeatTimeout(), server(), (output,))
+    concerned = [item for item in ALL_PROPERTIES if matters(item, step)]
+    assert concerned
+    assert [item for item in concerned if not is_affected(item, changes_in(step))] == []
 
 
 def test_a_step_without_an_effect_affects_no_property():
