@@ -17,6 +17,7 @@ import spec
 
 SAMPLES: dict[str, object] = {
     "str": "a reason",
+    "bytes": b"a line",
     "int": 3,
     "ScheduleVerdict": "unexpected",
     "NodeId": 2,

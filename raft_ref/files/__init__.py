@@ -1,0 +1,12 @@
+"""The one way in for the files that users bring.
+
+It knows nothing of Raft, and is not part of the core.
+
+- `limits` and `errors`: how large a file may be, and how a problem is reported.
+- `finding`: from arguments to files, with directories and rotated logs.
+- `sources`: from a file to numbered lines of UTF-8, whatever its encoding and compression.
+- `records`: from lines to JSON objects, whatever `loggers` have put around and between them.
+- `syntax`: why a text is no JSON.
+- `documents`: files that are read whole, as text, JSON or TOML.
+- `text`: the way out, for what users have written.
+"""

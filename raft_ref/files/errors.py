@@ -1,0 +1,57 @@
+"""The error of a file that cannot be read."""
+
+from __future__ import annotations
+
+from raft_ref.files.limits import MAX_NESTING
+from raft_ref.files.text import abridged, printable, shortened
+
+
+class InputError(ValueError):
+    """A file cannot be read. The message is one line of text.
+
+    >>> print(InputError("a comma is missing", "add it", file="a.json", number=3, line=b"[1 2]"))
+    a.json, line 3: a comma is missing; add it. The line: [1 2]
+
+    Args:
+        cause: what is wrong.
+        remedy: what to do.
+        file: the name of the file, if it is known.
+        number: that of the line, from 1; 0 if the error is about the whole file.
+        line: its text, which is shown shortened.
+        column: the index of the byte in ``line`` that must be among those shown.
+    """
+
+    def __init__(
+        self,
+        cause: str,
+        remedy: str = "",
+        *,
+        file: str = "",
+        number: int = 0,
+        line: bytes = b"",
+        column: int = 0,
+    ) -> None:
+        place = ", ".join(filter(None, (printable(file), f"line {number}" if number else "")))
+        message = f"{place}: " * bool(place) + abridged(cause) + f"; {remedy}" * bool(remedy)
+        super().__init__(f"{message}. The line: {excerpt(line, column)}" if line else message)
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self).__new__, (type(self), *self.args)  # the message is complete
+
+
+class NotText(InputError):
+    """A file is binary, or packed in a way that is not read."""
+
+
+TOO_DEEP = (
+    f"it is nested more than {MAX_NESTING} levels deep, which is the limit",
+    "write deep values as strings",
+)
+"""The cause and the remedy."""
+
+
+def excerpt(line: bytes, column: int = 0) -> str:
+    """The part of a line around the byte with the index ``column``."""
+    start = max(0, column - 500)
+    text = line[start : column + 500].decode(errors="replace")
+    return shortened(text, around=len(line[start:column].decode(errors="replace")))

@@ -1,0 +1,39 @@
+"""The limits on input, which ``docs/reference/input-files.md`` states."""
+
+from __future__ import annotations
+
+from itertools import accumulate
+
+MAX_LINE = 64 << 20
+"""The most bytes of a line or a record, unpacked; also of blank lines in a row."""
+MAX_DOCUMENT = 64 << 20
+"""The most bytes of a JSON file that is read whole, unpacked."""
+MAX_TEXT = 4 << 20
+"""The most bytes of a file that people type: a schedule in text, a profile, settings."""
+MAX_NESTING = 100
+"""The most arrays, objects or tables inside one another."""
+MAX_SERVERS = 1000
+"""The most servers in a trace."""
+MAX_RUN_SERVERS = 100
+"""The most servers in a file that is run: a schedule, a report or a test vector."""
+
+_OTHERS = bytes(set(range(256)) - set(b'"[]{}'))
+_DEPTH = {**dict.fromkeys(b"[{", 1), **dict.fromkeys(b"]}", -1)}
+
+
+def size(count: int) -> str:
+    """A limit in bytes, for a message."""
+    return f"{count >> 20} MiB"
+
+
+def brackets(json: bytes) -> bytes:
+    """The brackets and braces of a JSON text that are outside its strings."""
+    unescaped = json.replace(b"\\\\", b"").replace(b'\\"', b"") if b"\\" in json else json
+    return b"".join(unescaped.translate(None, _OTHERS).replace(b'""', b"").split(b'"')[::2])
+
+
+def is_too_deep(json: bytes) -> bool:
+    """Whether a JSON text, which may be incomplete, is nested deeper than `MAX_NESTING`."""
+    if json.count(b"[") + json.count(b"{") <= MAX_NESTING:
+        return False
+    return any(map(MAX_NESTING.__lt__, accumulate(map(_DEPTH.__getitem__, brackets(json)))))

@@ -1,0 +1,91 @@
+"""What loggers and container runtimes do to a line."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from raft_ref.files.sources import decoded
+
+# fmt: off
+LOGGER_FIELDS = frozenset({
+    "ts", "t", "time", "timestamp", "datetime", "date", "asctime", "created", "msecs", "instant",
+    "timemillis", "relativecreated", "level", "lvl", "levelname", "levelno", "levelvalue",
+    "loglevel", "severity", "priority", "v", "msg", "message", "caller", "source", "src", "file",
+    "filename", "pathname", "line", "lineno", "linenumber", "func", "funcname", "function",
+    "module", "modulepath", "class", "method", "target", "logger", "loggername", "loggerfqcn",
+    "name", "component", "service", "app", "thread", "threadid", "threadname", "threadpriority",
+    "taskname", "goroutine", "pid", "process", "processname", "host", "hostname", "pod",
+    "container", "stream", "stack", "stacktrace", "excinfo", "endofbatch", "contextmap", "mdc",
+    "span", "spans", "spanid", "traceid", "tags", "version", "ecsversion", "servicename",
+    "loglogger", "processthreadname", "seq",
+})
+# fmt: on
+"""The fields that loggers add to an object, as `plain` spells them."""
+
+_SEPARATORS = str.maketrans("", "", "_-. @")
+_COLOURS = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+_CRI = re.compile(rb"\d{4}-\d\d-\d\dT\S{8,30} (stdout|stderr) ([PF])(?: |$)")
+
+
+def plain(name: str) -> str:
+    """A name without what its spellings differ in: letter case and separators.
+
+    >>> plain("voted_for") == plain("VotedFor") == plain("voted-for")
+    True
+    """
+    return name.translate(_SEPARATORS).lower()
+
+
+def is_logger_field(name: str) -> bool:
+    """Whether loggers add a field of this name."""
+    return name in LOGGER_FIELDS or name.startswith("_") or plain(name) in LOGGER_FIELDS
+
+
+def cleaned(line: bytes) -> str:
+    """A line as text, without colours, and without the zeros that a crash leaves in a file."""
+    text = decoded(line.replace(b"\0", b""))
+    return _COLOURS.sub("", text) if "\x1b" in text else text
+
+
+class Piece(NamedTuple):
+    """What a container runtime has logged: a line of its program, or a part of a long one."""
+
+    stream: str
+    text: bytes
+    is_last: bool
+
+
+def piece_of_line(line: bytes) -> Piece | None:
+    """The piece in a line of Kubernetes' container runtime interface, if it is one."""
+    found = _CRI.match(line)
+    return found and Piece(found[1].decode(), line[found.end() :], found[2] == b"F")
+
+
+def piece_of_object(value: Mapping[str, Any]) -> Piece | None:
+    """The piece in an object of Docker's json-file driver or of journalctl, if it is one."""
+    match value:
+        case {"log": str(text), "stream": str(stream)}:
+            # Collectors that pass Docker's objects on may drop the line end.
+            is_last = text.endswith("\n") or len(text) < 4000 or value.get("logtag") == "F"
+            return Piece(stream, _bytes(text.rstrip("\r\n")), is_last)
+        case {"MESSAGE": str() | list() as message}:
+            is_split = value.get("_LINE_BREAK") == "line-max"
+            is_partial = value.get("CONTAINER_PARTIAL_MESSAGE") == "true"
+            is_last = value.get("CONTAINER_PARTIAL_LAST") == "true" or not (is_split or is_partial)
+            writer = value.get("CONTAINER_ID") or value.get("_PID")
+            return Piece(str(writer), _bytes(message), is_last)
+        case _:
+            return None
+
+
+def _bytes(message: str | list[Any]) -> bytes:
+    """The journal gives a message that has control characters as an array of its bytes."""
+    if isinstance(message, str):
+        return message.encode(errors="backslashreplace")
+    try:
+        return bytes(message)
+    except (TypeError, ValueError):
+        return json.dumps(message).encode()

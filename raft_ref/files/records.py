@@ -1,0 +1,254 @@
+"""Finds the JSON objects of a format, its *records*, in a file.
+
+A clean line is one record, and costs one call of the format's strict decoder. Only if that fails is
+the line searched: for a record after a logger's prefix, inside its object or in a quoted string,
+for several in an array, and for one that goes on in the next lines.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
+
+from raft_ref.files.errors import TOO_DEEP, InputError
+from raft_ref.files.limits import MAX_LINE, MAX_NESTING, brackets, is_too_deep, size
+from raft_ref.files.loggers import Piece, cleaned, piece_of_line, piece_of_object
+from raft_ref.files.sources import InputFile
+from raft_ref.files.syntax import NotJson, parse_at, syntax_problem
+
+T = TypeVar("T")
+
+_OPENING = re.compile(r'\{\s*(?:\\*"|$)')
+"""Where an object may begin. Other braces are those of a logger's prefix."""
+_BEGINS = re.compile(rb'[\s\[,]*\{\s*(?:"|$)')
+_GOES_ON = re.compile(rb'[\s"\]},]|\{\s*$')
+_PUNCTUATION = " \t[],\x1a\x1e"
+_MOST_LAYERS = 4
+"""The most strings around a record, as when Docker wraps a line in which slog quotes it."""
+
+
+@dataclass(frozen=True, slots=True)
+class RecordFormat(Generic[T]):
+    """How the records of a format are known."""
+
+    decode: Callable[[bytes], T]
+    """Decodes a clean record, and raises `ValueError` for anything else."""
+    is_record: Callable[[dict[str, Any]], bool]
+    """Whether an object is meant as a record, valid or not."""
+    hint: re.Pattern[str]
+    """Is found in text that is meant as a record. If it has none, that is an error."""
+
+
+class Loose(NamedTuple):
+    """A record that the strict decoder has not accepted: its reader must mend it, or refuse it."""
+
+    value: dict[str, Any]
+    line: bytes
+    """The line that it was found in."""
+
+
+@dataclass(slots=True)
+class Skipped:
+    """The lines of a file that have given no record."""
+
+    count: int = 0
+    """The number of other lines, such as those that a program logs for people."""
+    first: tuple[int, bytes] | None = None
+    """The first of them, after its number."""
+    cut: tuple[int, bytes] | None = None
+    """The line in whose middle the file ends, after its number."""
+
+
+def records(
+    source: InputFile, form: RecordFormat[T], skipped: Skipped
+) -> Iterator[tuple[int, T | Loose]]:
+    """The records of a file, each after the number of its line; ``skipped`` gets the other lines.
+
+    Raises:
+        InputError: if a line seems to have a record but is no JSON, and as `InputFile` does.
+        OSError: if the file cannot be read.
+    """
+    decode, search = form.decode, _Search(source, form, skipped)
+    unfinished, shallow = search.unfinished, 2 * MAX_NESTING
+    for number, line in source.lines():
+        if not unfinished:
+            try:
+                # With a prefix, the record mostly begins at the first brace.
+                record = decode(line if line[0] == 123 else search.after_prefix(line))
+            except (ValueError, RecursionError):
+                pass
+            else:
+                if len(line) <= shallow or not is_too_deep(line):
+                    yield number, record
+                    continue
+        yield from search.add(number, line)
+    yield from search.finish()
+
+
+@dataclass(slots=True)
+class _BegunRecord:
+    """The beginning of a record."""
+
+    number: int
+    parts: list[bytes] = field(default_factory=list)
+    length: int = 0
+    depth: int = 0
+
+
+_Found: TypeAlias = Iterator[tuple[int, Any]]
+
+
+class _Search:
+    """The slow path."""
+
+    def __init__(self, source: InputFile, form: RecordFormat[Any], skipped: Skipped) -> None:
+        self._source, self._form, self._skipped = source, form, skipped
+        self.unfinished: dict[str | None, _BegunRecord] = {}
+        """By stream: a line that a container runtime has split. At None: an indented object."""
+
+    def after_prefix(self, line: bytes) -> bytes:
+        """The line from its first brace on, unless what is before that may matter."""
+        start = line.find(b"{")
+        prefix = line[:start]
+        return line if start < 0 or b" P " in prefix or b'"' in prefix else line[start:]
+
+    def add(self, number: int, line: bytes) -> _Found:
+        """The records that end in the next line."""
+        if None in self.unfinished and not _GOES_ON.match(line):
+            yield from self._release(None)
+        if None in self.unfinished or (_BEGINS.match(line) and _depth(line) > 0):
+            begun = self._hold(None, number, line + b"\n")
+            begun.depth += _depth(line)
+            if begun.depth <= 0 or begun.depth > MAX_NESTING:
+                yield from self._release(None)
+        elif piece := piece_of_line(line):
+            yield from self._add_piece(number, piece)
+        else:
+            yield from self._search(number, line)
+
+    def finish(self) -> _Found:
+        """The records that are left at the end of the file."""
+        for stream in list(self.unfinished):
+            yield from self._release(stream, is_at_end=True)
+        if self._source.is_truncated and self._skipped.cut is None:
+            self._skipped.cut = self._source.count + (not self._source.is_open_ended), b""
+
+    def _hold(self, stream: str | None, number: int, part: bytes) -> _BegunRecord:
+        begun = self.unfinished.setdefault(stream, _BegunRecord(number))
+        begun.parts.append(part)
+        begun.length += len(part)
+        if begun.length > MAX_LINE:
+            cause = f"the record is longer than {size(MAX_LINE)}, which is the limit"
+            raise self._source.error(cause, "write one record a line", begun.number, begun.parts[0])
+        return begun
+
+    def _release(self, stream: str | None, *, is_at_end: bool = False) -> _Found:
+        begun = self.unfinished.pop(stream)
+        text = b"".join(begun.parts).removesuffix(b"\n")
+        # A line that has its line end was written whole, so it is mistyped, not cut off.
+        may_be_cut = is_at_end and (stream is not None or self._source.is_open_ended)
+        return self._search(begun.number, text, may_be_cut=may_be_cut)
+
+    def _add_piece(self, number: int, piece: Piece) -> _Found:
+        line = piece.text
+        if not piece.is_last or piece.stream in self.unfinished:
+            begun = self._hold(piece.stream, number, line)
+            if not piece.is_last:
+                return
+            del self.unfinished[piece.stream]
+            number, line = begun.number, b"".join(begun.parts)
+        try:
+            found = None if is_too_deep(line) else [(number, self._form.decode(line))]
+        except (ValueError, RecursionError):
+            found = None
+        yield from found or self._search(number, line, layer=1)
+
+    def _search(
+        self, number: int, line: bytes, *, layer: int = 0, may_be_cut: bool = False
+    ) -> _Found:
+        text, has_any = cleaned(line), False
+        try:
+            for value in self._objects(text, layer):
+                has_any = True
+                if isinstance(value, Piece):
+                    yield from self._add_piece(number, value)
+                else:
+                    yield number, Loose(value, line)
+        except NotJson as error:
+            is_last = self._source.is_open_ended and number == self._source.count
+            if not (error.is_cut and (may_be_cut or is_last)):
+                raise self._not_json(number, error) from None
+            self._skipped.cut = number, line
+            return
+        except RecursionError:
+            raise self._source.error(*TOO_DEEP, number, line) from None
+        if not has_any and text.strip(_PUNCTUATION):
+            self._skipped.count += 1
+            self._skipped.first = self._skipped.first or (number, line)
+
+    def _objects(self, text: str, layer: int) -> Iterator[dict[str, Any] | Piece]:
+        """The records in a text; in its outermost layer also the pieces.
+
+        Raises:
+            NotJson: if some of it is meant as a record.
+            RecursionError: if that is nested too deep.
+        """
+        end, is_parsed = 0, False
+        while opening := _OPENING.search(text, end):
+            start = opening.start()
+            if opening[0].endswith('\\"'):  # within a string, as in msg="{\"event\": ...}"
+                start = _opening_quote(text, end, start)
+            try:
+                value, end = parse_at(text, start)
+            except NotJson as error:
+                is_bare = layer == 0 and not text[:start].strip(_PUNCTUATION)
+                if is_bare or self._form.hint.search(text, start):
+                    raise
+                if layer == 0 and error.is_cut and self._source.is_open_ended:
+                    raise
+                break
+            is_parsed = True
+            piece = piece_of_object(value) if layer == 0 and isinstance(value, dict) else None
+            yield from [piece] if piece else self._within(value, layer)
+        if self._form.hint.search(text, end) and not (is_parsed and "{" not in text[end:]):
+            raise syntax_problem(text, end)
+
+    def _within(self, value: object, layer: int) -> Iterator[dict[str, Any] | Piece]:
+        if isinstance(value, dict) and self._form.is_record(value):
+            yield value
+        elif isinstance(value, dict | list):
+            for each in value.values() if isinstance(value, dict) else value:
+                if isinstance(each, dict | list) or (isinstance(each, str) and "{" in each):
+                    yield from self._within(each, layer)
+        elif isinstance(value, str) and layer < _MOST_LAYERS:
+            try:
+                yield from self._objects(value, layer + 1)
+            except NotJson as error:
+                error.is_cut = False  # the string around it is whole
+                raise
+
+    def _not_json(self, number: int, error: NotJson) -> InputError:
+        more, line, column = error.place
+        return self._source.error(error.cause, error.remedy, number + more, line, column)
+
+
+def _depth(line: bytes) -> int:
+    """The number of objects that a line opens and does not close."""
+    outside = brackets(line)
+    return outside.count(b"{") - outside.count(b"}")
+
+
+def _opening_quote(text: str, start: int, inside: int) -> int:
+    """The index of the quote that begins the string around an index; else that index."""
+    quote = text.rfind('"', start, inside)
+    while quote > start and text[quote - 1] == "\\":
+        quote = text.rfind('"', start, quote)
+    return inside if quote < 0 else quote
+
+
+def as_json(value: object) -> bytes:
+    """A mended record, for the strict decoder."""
+    return json.dumps(value).encode()
