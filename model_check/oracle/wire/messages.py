@@ -117,13 +117,17 @@ def understood(message: ForeignMessage) -> Message | None:
     Raises:
         AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
     """
-    message_type = MESSAGE_TYPES.get(message.kind)
+    fields = message.fields.encode()
+    return decoded_message(message.source, message.destination, message.kind, fields)
+
+
+def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes) -> Message | None:
+    """Like `understood`, for a message without a payload whose fields are the JSON ``text``."""
+    message_type = MESSAGE_TYPES.get(kind)
     if message_type is None:
         return None
-    fields = decode_strictly(message.fields.encode(), _FIELD_DECODERS[message.kind])
-    found: Message = value_of(
-        message_type, fields, source=message.source, destination=message.destination
-    )
+    fields = decode_strictly(text, _FIELD_DECODERS[kind])
+    found: Message = value_of(message_type, fields, source=source, destination=destination)
     return found
 
 

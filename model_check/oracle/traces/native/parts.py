@@ -42,7 +42,7 @@ from model_check.oracle.traces.steps import (
     elided,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
-from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.oracle.wire.messages import decoded_message
 from model_check.oracle.wire.parts import value_of
 from raft_ref import (
     AppendEntries,
@@ -161,10 +161,10 @@ class Parts:
         if part.kind == kind_name(InstallSnapshot):
             return self._snapshot(place, source, destination, decode_strictly(text, _SNAPSHOT))
         try:
-            fields = text.decode()
+            text.decode()
         except UnicodeDecodeError as error:
             raise AdapterProtocolError(str(error)) from None
-        known = understood(ForeignMessage(source, destination, part.kind, fields, ""))
+        known = decoded_message(source, destination, part.kind, text)
         return OpaqueMessage(source, destination, part.kind) if known is None else known
 
     def _snapshot(
