@@ -45,6 +45,7 @@ from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
+from raft_ref.files.finding import files_in
 from spec.monitor.profiles import PAPER, PROFILES, Profile
 
 _MODES = {
@@ -88,7 +89,7 @@ class _Subject:
         type=click.Path(exists=True, path_type=Path),
         multiple=True,
         help="Step through a trace; may be repeated for the files of several servers. A directory, "
-        "such as that of raft-ref cluster run, stands for all .ndjson files below it.",
+        "such as that of raft-ref cluster run, stands for all files below it.",
     )
     at: str | None = option_field(
         "--at", metavar="ADDRESS", help="Begin at the address of a page that was shared."
@@ -228,15 +229,8 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
 
 
 def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    files: list[Path] = []
-    for path in subject.trace:
-        below = sorted((*path.rglob("*.ndjson"), *path.rglob("*.ndjson.gz")))
-        if path.is_dir() and not below:
-            raise click.ClickException(f"there is no .ndjson file below {path}")
-        # Beside the traces of its servers, a cluster may keep the history of its clients.
-        files += [each for each in below if each.name.startswith("trace")] or below or [path]
     try:
-        trace = read_trace(files, subject.format)
+        trace = read_trace(files_in(subject.trace), subject.format)
     except OSError as error:
         raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
     run = traced_run(trace, subject.profile or PROFILES[PROFILE_OF[subject.format]])

@@ -21,8 +21,10 @@ from model_check.kernel.worker_processes import ClusterUnavailable, RayMissing
 from raft_ref.entry.github import annotate_failure
 from raft_ref.entry.installation import how_to_add
 from raft_ref.entry.systems import UnsupportedSystem
+from raft_ref.files.errors import InputError
 from spec.monitor.profiles import ProfileError
 
+_REFUSALS = (CheckpointError, ClusterUnavailable, InputError, ProfileError, UnsupportedSystem)
 _PLACES = {
     "check": "model_check.cli.check:check_command",
     "check replay": "model_check.cli.check:check_replay_command",
@@ -117,7 +119,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         complain(f"raft-ref: cannot be explored: {error}")
     except RayMissing as error:
         complain(f"raft-ref: {error}: {how_to_add('ray')}")
-    except (CheckpointError, ClusterUnavailable, ProfileError, UnsupportedSystem) as error:
+    except _REFUSALS as error:
         complain(f"raft-ref: {error}")
     except OSError as error:  # such as a full disk under standard output
         _silence_stdout()

@@ -58,7 +58,7 @@ def trace_command(
     """Check a recorded trace: does Raft allow what the servers did?
 
     FILE is a trace; - is standard input. If each server wrote a trace of its own, give them all, or
-    their directory. Names that end in .gz are decompressed.
+    their directory. Files may be compressed or rotated, and have a logger's lines.
 
     Every step is checked against the rules, up to the first violation. A trace may leave things
     out: it conforms if any behavior that obeys the rules explains it.
@@ -67,8 +67,6 @@ def trace_command(
     4 inconclusive.
     """
     require_writable(json_path)
-    if len(set(paths)) < len(paths):
-        raise click.UsageError("a file is given twice")
     deadline = deadline_of(max_seconds)
     try:
         with _temporary_files(), enforced(deadline), deadline.phase("reading the trace"):

@@ -196,7 +196,10 @@ MOVED: dict[str, Homes] = {
         "model_check.oracle.traces.describe: describe_belief",
     ),
     "model_check.traces.doubts": "model_check.oracle.traces.inconclusive",
-    "model_check.traces.etcd": "model_check.oracle.traces.etcd.reader: read Line=LoggedLine",
+    "model_check.traces.etcd": (
+        "model_check.oracle.traces.etcd.reader: read",
+        "model_check.oracle.traces.etcd.variants: Line=LoggedLine",
+    ),
     "model_check.traces.etcd_lines": (
         "model_check.oracle.traces.etcd.lines: * MOST_DIGITS=MAX_DIGITS MOST_ENTRIES=MAX_ENTRIES "
         "told_by=message_of"

@@ -43,6 +43,10 @@ class NotText(InputError):
     """A file is binary, or packed in a way that is not read."""
 
 
+class PackedFile(NotText):
+    """A file is packed in a way that is not read."""
+
+
 TOO_DEEP = (
     f"it is nested more than {MAX_NESTING} levels deep, which is the limit",
     "write deep values as strings",

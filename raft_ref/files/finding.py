@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from pathlib import Path
+from typing import TypeAlias
 
 from raft_ref.files.errors import InputError
 
-_DATE = r"\d{4}-?[01]\d-?[0-3]\d(?:[-T_.:]?\d+)*Z?"
-_AFTER = re.compile(rf"(?P<log>.+?)(?:[-._](?P<date>{_DATE})|\.(?P<age>\d{{1,4}}))")
+_DATE = r"\d{4}-?[01]\d-?[0-3]\d[-T_.:0-9]*?Z?"
+_MARK = rf"(?P<log>.+?)(?:[-._](?P<date>{_DATE})|(?P<sign>[-._])(?P<age>[0-9]{{1,4}}))"
+_AFTER = re.compile(f"{_MARK}(?P<suffix>)")
 """As logrotate, Python, Docker and the kubelet name them: s1.log.2, s1.log-20240131."""
-_WITHIN = re.compile(rf"(.+?)(?:[-._](?P<date>{_DATE})|\.(?P<age>\d{{1,4}}))(\.[A-Za-z]+)")
+_WITHIN = re.compile(rf"{_MARK}(?P<suffix>\.[A-Za-z]+)")
 """As lumberjack, log4j and logback do: s1-2024-01-31T10-00-00.000.log, s1.2.log."""
+_Order: TypeAlias = tuple[int, list[tuple[int, str]]]
 
 
 def files_in(paths: Iterable[Path]) -> list[Path]:
@@ -65,28 +68,48 @@ def _natural(name: str) -> list[tuple[int, str]]:
     return [(int(number or -1), text) for number, text in parts]
 
 
-def logs_of(files: Iterable[Path]) -> list[list[Path]]:
+def logs_of(
+    files: Sequence[Path], begins_log: Callable[[Path], bool] = lambda _: False
+) -> list[list[Path]]:
     """The files, grouped into logs. A log that was rotated has several, with the oldest first.
 
+    Most loggers give the oldest file the highest number. The order is the opposite if
+    ``begins_log`` holds of the file with the lowest, and not of that with the highest.
+
     >>> names = "a.log a.log.1 a.log.10.gz b.log b-2024-01-31.log".split()
-    >>> [[each.name for each in log] for log in logs_of(map(Path, names))]
+    >>> [[each.name for each in log] for log in logs_of([*map(Path, names)])]
     [['a.log.10.gz', 'a.log.1', 'a.log'], ['b-2024-01-31.log', 'b.log']]
+
+    Raises:
+        InputError: if a file is there both compressed and as it is.
     """
-    logs: dict[Path, list[tuple[object, Path]]] = {}
+    names: dict[Path, Path] = {}
     for file in files:
-        name, order = _rotation(file.name.removesuffix(".gz"))
-        logs.setdefault(file.parent / name, []).append((order, file))
-    return [[file for _, file in sorted(parts)] for parts in logs.values()]
+        name = file.parent / file.name.removesuffix(".gz")
+        if names.setdefault(name, file) != file:
+            cause = f"a file is given twice, also as {names[name]}"
+            raise InputError(cause, "give only one of them", file=str(file))
+    logs: dict[Path, list[tuple[_Order, Path]]] = {}
+    for name, file in names.items():
+        log, order = _rotation(name, names)
+        logs.setdefault(log, []).append((order, file))
+    return [_in_order(sorted(parts), begins_log) for parts in logs.values()]
 
 
-def _rotation(name: str) -> tuple[str, tuple[int, list[tuple[int, str]]]]:
-    """The name of the log that a file is part of, and the key that sorts its parts by time."""
-    if found := _WITHIN.fullmatch(name):
-        log = found[1] + found[4]
-    elif found := _AFTER.fullmatch(name):
-        log = found["log"]
-    else:
-        return name, (2, [])
+def _in_order(parts: list[tuple[_Order, Path]], begins_log: Callable[[Path], bool]) -> list[Path]:
+    dated, numbered, present = ([file for order, file in parts if order[0] == n] for n in range(3))
+    if len(numbered) > 1 and begins_log(numbered[-1]) and not begins_log(numbered[0]):
+        numbered.reverse()
+    return dated + numbered + present
+
+
+def _rotation(file: Path, files: Container[Path]) -> tuple[Path, _Order]:
+    """The log that a file is part of, and the key that sorts its parts by time."""
+    found = _WITHIN.fullmatch(file.name) or _AFTER.fullmatch(file.name)
+    log = file.parent / (found["log"] + found["suffix"]) if found else file
+    # Files such as node-1.log are those of servers, unless they stand beside node.log.
+    if found is None or (found["sign"] in ("-", "_") and log not in files):
+        return file, (2, [])
     if found["date"]:
         return log, (0, _natural(found["date"]))
     return log, (1, [(-int(found["age"]), "")])

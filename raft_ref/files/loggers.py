@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from raft_ref.files.sources import decoded
@@ -30,6 +31,7 @@ _COLOURS = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 _CRI = re.compile(rb"\d{4}-\d\d-\d\dT\S{8,30} (stdout|stderr) ([PF])(?: |$)")
 
 
+@lru_cache(maxsize=4096)
 def plain(name: str) -> str:
     """A name without what its spellings differ in: letter case and separators.
 

@@ -15,7 +15,7 @@ from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 
 from raft_ref.files.errors import TOO_DEEP, InputError
 from raft_ref.files.limits import MAX_LINE, MAX_NESTING, brackets, is_too_deep, size
-from raft_ref.files.loggers import Piece, cleaned, piece_of_line, piece_of_object
+from raft_ref.files.loggers import Piece, cleaned, is_logger_field, piece_of_line, piece_of_object
 from raft_ref.files.sources import InputFile
 from raft_ref.files.syntax import NotJson, parse_at, syntax_problem
 
@@ -58,6 +58,8 @@ class Skipped:
     """The number of other lines, such as those that a program logs for people."""
     first: tuple[int, bytes] | None = None
     """The first of them, after its number."""
+    strange: tuple[int, bytes] | None = None
+    """The first of them that is an object without any field of a logger."""
     cut: tuple[int, bytes] | None = None
     """The line in whose middle the file ends, after its number."""
 
@@ -188,6 +190,8 @@ class _Search:
         if not has_any and text.strip(_PUNCTUATION):
             self._skipped.count += 1
             self._skipped.first = self._skipped.first or (number, line)
+            if self._skipped.strange is None and _is_strange(text):
+                self._skipped.strange = number, line
 
     def _objects(self, text: str, layer: int) -> Iterator[dict[str, Any] | Piece]:
         """The records in a text; in its outermost layer also the pieces.
@@ -196,25 +200,27 @@ class _Search:
             NotJson: if some of it is meant as a record.
             RecursionError: if that is nested too deep.
         """
-        end, is_parsed = 0, False
+        end, has_any, hinted = 0, False, None
         while opening := _OPENING.search(text, end):
             start = opening.start()
             if opening[0].endswith('\\"'):  # within a string, as in msg="{\"event\": ...}"
                 start = _opening_quote(text, end, start)
+            hinted = hinted or self._form.hint.search(text, end, start)
             try:
                 value, end = parse_at(text, start)
             except NotJson as error:
-                is_bare = layer == 0 and not text[:start].strip(_PUNCTUATION)
-                if is_bare or self._form.hint.search(text, start):
-                    raise
-                if layer == 0 and error.is_cut and self._source.is_open_ended:
+                is_bare = opening[0].endswith('"') and not text[:start].strip(_PUNCTUATION)
+                is_last = error.is_cut and self._source.is_open_ended
+                if (layer == 0 and (is_bare or is_last)) or self._form.hint.search(text, start):
                     raise
                 break
-            is_parsed = True
             piece = piece_of_object(value) if layer == 0 and isinstance(value, dict) else None
-            yield from [piece] if piece else self._within(value, layer)
-        if self._form.hint.search(text, end) and not (is_parsed and "{" not in text[end:]):
-            raise syntax_problem(text, end)
+            for each in [piece] if piece else self._within(value, layer):
+                has_any = True
+                yield each
+        rest = self._form.hint.search(text, end)
+        if (rest and "{" in text[end:]) or ((rest or hinted) and not has_any):
+            raise syntax_problem(text, end if rest else len(text))
 
     def _within(self, value: object, layer: int) -> Iterator[dict[str, Any] | Piece]:
         if isinstance(value, dict) and self._form.is_record(value):
@@ -239,6 +245,14 @@ def _depth(line: bytes) -> int:
     """The number of objects that a line opens and does not close."""
     outside = brackets(line)
     return outside.count(b"{") - outside.count(b"}")
+
+
+def _is_strange(text: str) -> bool:
+    try:
+        value = json.loads(text.strip(_PUNCTUATION))
+    except (ValueError, RecursionError):
+        return False
+    return isinstance(value, dict) and not any(map(is_logger_field, value))
 
 
 def _opening_quote(text: str, start: int, inside: int) -> int:

@@ -15,7 +15,7 @@ from itertools import chain
 from operator import itemgetter
 from pathlib import Path
 
-from raft_ref.files.errors import InputError, NotText
+from raft_ref.files.errors import InputError, NotText, PackedFile
 from raft_ref.files.limits import MAX_LINE, size
 
 _CHUNK = 1 << 18
@@ -59,6 +59,7 @@ class InputFile:
         """Whether the last line has no line end. It is set before that line is given."""
         self.is_truncated = False
         """Whether the compressed data ends early, as if its writer was killed."""
+        self._recent: list[bytes] = []
 
     def error(
         self, cause: str, remedy: str = "", number: int = 0, line: bytes = b"", column: int = 0
@@ -69,6 +70,11 @@ class InputFile:
     def lines(self) -> Iterator[tuple[int, bytes]]:
         """The lines that are not blank, without their ends, each after its number."""
         return chain.from_iterable(self._batches())
+
+    def recent_line(self, number: int) -> bytes:
+        """A line that `lines` has just given, for a message; empty if it is no longer at hand."""
+        back = self.count - number
+        return self._recent[-1 - back] if 0 <= back < len(self._recent) else b""
 
     def chunks(self) -> Iterator[bytes]:
         """The text in pieces, in which every line ends with a line feed alone."""
@@ -103,7 +109,7 @@ class InputFile:
                 blank = 0
                 yield self._numbered(text)
                 continue
-            blank += len(text)
+            blank, self._recent = blank + len(text), []
             self.count += text.count(b"\n") + 1
             if blank > MAX_LINE:
                 cause = f"more than {size(MAX_LINE)} of blank lines in a row, which is the limit"
@@ -115,7 +121,7 @@ class InputFile:
     def _numbered(self, text: bytes) -> Iterator[tuple[int, bytes]]:
         if codecs.BOM_UTF8[0] in text:  # files that were joined have marks in their middle
             text = text.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
-        lines = text.split(b"\n")
+        self._recent = lines = text.split(b"\n")
         numbered = enumerate(lines, self.count + 1)
         self.count += len(lines)
         if any(map(bytes.isspace, lines)):
@@ -179,7 +185,7 @@ class InputFile:
     def _require_text(self, head: bytes) -> None:
         for offset, magic, packing in _PACKINGS:
             if head.startswith(magic, offset):
-                raise NotText(f"it is packed with {packing}", "unpack it first", file=self.name)
+                raise PackedFile(f"it is packed with {packing}", "unpack it first", file=self.name)
         # A log may have zeros where a crash or a rotation has left a hole.
         shown = head.replace(b"\0", b"")
         controls = len(shown) - len(shown.translate(None, _CONTROLS))

@@ -61,7 +61,7 @@ def syntax_problem(text: str, start: int) -> NotJson:
         except NotJson as error:
             return error
     cause = "it has the fields of a record, but no whole JSON object"
-    return NotJson(cause, "log each record as JSON, in one line", text, start)
+    return NotJson(cause, "log each record as JSON, in one line", text, 0)
 
 
 def _explained(text: str, start: int, error: json.JSONDecodeError) -> NotJson:

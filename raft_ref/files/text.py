@@ -40,11 +40,11 @@ def abridged(text: str, most: int = 600) -> str:
     return printable(text if len(text) <= most else f"{text[:half]} ... {text[-half:]}")
 
 
-def listed(items: Collection[object], most: int = 10) -> str:
+def listed(items: Collection[object], most: int = 10, width: int = 80) -> str:
     """The first items, `shortened` and separated by commas, and the number of the others.
 
     >>> listed(range(1, 6), 3)
     '1, 2, 3 and 2 more'
     """
-    shown = ", ".join(shortened(str(each), 80) for each in islice(items, most))
+    shown = ", ".join(shortened(str(each), width) for each in islice(items, most))
     return shown if len(items) <= most else f"{shown} and {len(items) - most:,} more"

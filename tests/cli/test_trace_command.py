@@ -35,6 +35,8 @@ def test_a_conforming_trace(capsys: pytest.CaptureFixture[str]) -> None:
     assert capsys.readouterr().out.splitlines() == [
         "conforms: Raft allows every step, and nothing is violated",
         "  servers      S1, S2, S3",
+        f"  read         305 lines of {path}",
+        "  steps        S1 54, S2 53, S3 79",
         "  allowed      186 of 186 steps, up to line 305",
         "  profile      paper",
     ]
@@ -106,7 +108,7 @@ def test_several_files(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> No
     assert report["last_allowed"]["file"] in paths
     Path(paths[1]).write_bytes(b"".join([first.replace(b"[1,2,3]", b"[1,2,3,4]")]))
     assert run(["trace", *paths]) == 2
-    assert f"line 1 of {paths[1]}: another first line" in capsys.readouterr().err
+    assert f"{paths[1]}, line 1: another first line" in capsys.readouterr().err
 
 
 def test_a_directory_of_compressed_files(
@@ -118,8 +120,8 @@ def test_a_directory_of_compressed_files(
     code, report = report_on(capsys, str(tmp_path))
     assert (code, report["steps_allowed"], len(report["files"])) == (0, 63, 3)
     next(tmp_path.iterdir()).write_bytes(b"{}\n")
-    assert run(["trace", str(tmp_path)]) == 2
-    assert "is not compressed with gzip, as its name says" in capsys.readouterr().err
+    assert run(["trace", str(tmp_path)]) == 4
+    assert "has no line of a trace, and there is none of server" in capsys.readouterr().out
 
 
 def test_an_empty_directory(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -160,11 +162,11 @@ def test_the_format_of_etcd(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
 @pytest.mark.parametrize(
     ("content", "complaint"),
     [
-        (b"", "malformed: the trace is empty"),
-        (b"x\n", "malformed: line 1: JSON is malformed"),
-        (b'{"event": {"nid": "1"}}\n', "(or is it --format etcd?)"),
-        (b"\xff\xfe\n", "malformed: line 1:"),
-        (b"[" * 100_000, "malformed: line 1:"),
+        (b"", "trace.ndjson: the trace is empty"),
+        (b"x\n", "trace.ndjson, line 1: the trace is empty: no line is a JSON object"),
+        (b'{"event": {"nid": "1", "state": {}}}\n', "(or is it --format etcd?)"),
+        (b"\xff\xfe\n", "trace.ndjson: the trace is empty"),
+        (b'{"a": ' + b"[" * 100_000, "trace.ndjson, line 1: it is nested more than 100 levels"),
     ],
 )
 def test_a_malformed_trace(

@@ -257,13 +257,16 @@ def test_recorded_lines_match_the_schema() -> None:
         ([], "the trace is empty"),
         ([HEAD], "the trace has no events"),
         ([START], "line 1: the first line must name all servers"),
-        ([HEAD, START, HEAD], "line 3: a second first line; give each file as an argument"),
+        ([HEAD, START, {**HEAD, "servers": [1]}], "line 3: another first line than before"),
         ([{}], "line 1: Object missing required field `format`"),
         ([{**HEAD, "version": 2}], "line 1: version 2 of the format is not known"),
         ([{**HEAD, "servers": [1, 1]}], "line 1: server 1 is named twice"),
         ([{**HEAD, "servers": ["1", 1]}], "line 1: server 1 is named twice"),
         ([{**HEAD, "servers": []}], "line 1: Expected `array` of length >= 1"),
-        ([HEAD, {"event": "stop", "server": 1}], "line 2: Invalid value 'stop' - at `$.event`"),
+        (
+            [HEAD, {"event": "stop", "server": 1}],
+            "line 2: 'stop' is not known as event; write one of start, ",
+        ),
         (
             [HEAD, {**START, "server": 3}],
             "line 2: the first line does not name server 3, only 1, 2",
@@ -328,9 +331,9 @@ def test_a_malformed_trace_is_refused_with_the_line(lines: list[Json], complaint
     assert complaint in str(raised.value)
 
 
-def test_a_blank_first_line_is_refused() -> None:
-    with pytest.raises(TraceError, match="line 1: the first line must name all servers"):
-        reader.read(placed([b"\n", json.dumps(HEAD).encode()]))
+def test_a_blank_first_line_is_skipped() -> None:
+    lines = [b"\n", json.dumps(HEAD).encode(), json.dumps(START).encode()]
+    assert len(reader.read(placed(lines)).steps) == 1
 
 
 def test_a_log_cannot_change_beyond_its_end() -> None:
@@ -381,10 +384,9 @@ def test_a_garbled_trace_gets_a_verdict_or_is_refused(seed: int, data: st.DataOb
 # --- traces that contradict themselves ------------------------------------------------------------
 
 
-@pytest.mark.parametrize("way", [{"from": 2, "to": 1}, {"from": 1, "to": 1}])
-def test_a_server_sends_only_its_own_messages_to_others(way: Json) -> None:
+def test_a_server_sends_only_its_own_messages() -> None:
     with pytest.raises(TraceError, match="line 4: server 1 sends a message from"):
-        verdict_on(one_step(event="send", message={**way, **GRANT}))
+        verdict_on(one_step(event="send", message={"from": 2, "to": 1, **GRANT}))
 
 
 def test_an_applied_entry_is_in_the_log() -> None:

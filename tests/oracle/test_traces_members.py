@@ -86,6 +86,8 @@ def test_a_learner_in_the_first_line_is_not_counted(
         "conforms: Raft allows every step, and nothing is violated",
         "  servers      S1 is a, S2 is b, S3 is c",
         "  learners     S4 is d (no vote)",
+        f"  read         20 lines of {path}",
+        "  steps        S1 6, S2 3, S3 1, S4 2",
         "  allowed      12 of 12 steps, up to line 20",
         "  profile      paper",
     ]
@@ -272,14 +274,6 @@ def test_a_leader_without_a_vote_of_an_earlier_term_is_ignored() -> None:
             lambda lines: with_head(lines, servers=["a", "b"]),
             "line 4: the first line does not name server 'c', only 'a', 'b'; add a server without "
             'a vote to "learners"',
-        ),
-        (
-            lambda lines: [
-                *lines,
-                lines[-1].replace(b'"d"', b"4"),
-                lines[-1].replace(b'"d"', b'"4"'),
-            ],
-            "line 14: '4' was written 4 before; use one of them",
         ),
     ],
 )

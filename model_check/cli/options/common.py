@@ -12,6 +12,8 @@ import click
 from model_check.cli.options.usage import refuse
 from model_check.cli.options.values import CountOption
 from model_check.present.text.runs import Rendering
+from raft_ref.files.errors import InputError
+from raft_ref.files.finding import files_in
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 _T = TypeVar("_T")
@@ -50,13 +52,13 @@ def with_ids(ids: tuple[str, ...], known: Mapping[str, _T], kind: str, listed_by
     return [known[each] for each in ids or known]
 
 
-def _files(path: Path) -> Sequence[Path]:
-    if not path.is_dir():
-        return [path]
-    files = sorted(file for file in path.iterdir() if file.is_file() and file.name[0] != ".")
-    if not files:
-        raise click.BadParameter(f"directory {str(path)!r} has no files")
-    return files
+def _files(_context: object, _argument: object, paths: Sequence[Path]) -> tuple[Path, ...]:
+    try:
+        return tuple(files_in(paths))
+    except InputError as error:
+        raise click.UsageError(str(error)) from None
+    except OSError as error:
+        raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
 
 
 files_argument = click.argument(
@@ -65,10 +67,10 @@ files_argument = click.argument(
     nargs=-1,
     required=True,
     type=click.Path(exists=True, allow_dash=True, path_type=Path),
-    callback=lambda _, __, paths: tuple(file for path in paths for file in _files(path)),
+    callback=_files,
 )
 """Files to read, as arguments; ``-`` is standard input, and a directory stands for the files in
-it."""
+it, at any depth."""
 
 
 def jobs_option(help_text: str) -> Callable[[_F], _F]:

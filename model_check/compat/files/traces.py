@@ -11,18 +11,22 @@ A first line with neither ``unobserved`` nor claims is valid in both releases, a
 
 from __future__ import annotations
 
-from codecs import BOM_UTF8
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import Any
 
-import msgspec
+from msgspec import UnsetType, structs
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.traces.claims import STEP_NAMES, Claims
 from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.steps import Place, PlacedLines, Trace, TraceError
+from model_check.oracle.traces.native.lines import AnyTraceLine, ObservedFieldsPart, StartLine
+from model_check.oracle.traces.native.reader import PlacedRecords, read_records
+from model_check.oracle.traces.native.variants import Variants, is_header
+from model_check.oracle.traces.steps import Place, Trace, TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
+from raft_ref.files.records import Loose
 
 _IMPLIED = STEP_NAMES | {"send"}
 _BARE = frozenset({"format", "version", "servers"})
@@ -34,29 +38,34 @@ _UNOBSERVED = (
 
 
 def read_upgraded(
-    files: Sequence[Iterator[tuple[Place, bytes]]], read: Callable[[PlacedLines], Trace]
+    logs: Sequence[Iterator[tuple[Place, AnyTraceLine | Loose]]], variants: Variants
 ) -> Trace:
-    """The trace that ``read`` finds in the lines of ``files``, once they have the present form.
+    """The trace in the records of some logs, once they have the present form.
 
     Raises:
         TraceError: if they are not a trace.
     """
-    begun = [(first, rest) for rest in files if (first := next(rest, None)) is not None]
-    found = [_object(line) for (_, line), _ in begun]
+    begun = [(first, rest) for rest in logs if (first := next(rest, None)) is not None]
+    found = [_header_in(record, variants) for (_, record), _ in begun]
     notes: list[str] = []
     headers = _agreed(found, notes)
 
-    def lines() -> PlacedLines:
-        for ((place, line), rest), header, before in zip(begun, headers, found, strict=True):
-            present = _with_claims(place, header)
-            yield place, line if present == before else msgspec.json.encode(present)
-            yield from map(_with_snapshot_term, rest) if "unobserved" in header else rest
+    def upgraded(number: int) -> PlacedRecords:
+        first, rest = begun[number]
+        present = Loose(_with_claims(first[0], headers[number]), b"")
+        if present.value == found[number]:
+            return chain([first], rest)
+        lines = (
+            (place, present if _header_in(record, variants) == found[number] else record)
+            for place, record in chain([first], rest)
+        )
+        return map(_with_snapshot_term, lines) if "unobserved" in headers[number] else lines
 
-    trace = read(lines())
+    trace = read_records(map(upgraded, range(len(begun))), variants)
     if "unobserved" not in headers[0]:
-        return replace(trace, notes=tuple(notes))
+        return replace(trace, notes=(*trace.notes, *notes))
     claims = {server: _as_in_d06e224(each) for server, each in trace.claims.items()}
-    return replace(trace, claims=claims, notes=(_UNOBSERVED,))
+    return replace(trace, claims=claims, notes=(*trace.notes, _UNOBSERVED))
 
 
 def _as_in_d06e224(claims: Claims) -> Claims:
@@ -64,18 +73,17 @@ def _as_in_d06e224(claims: Claims) -> Claims:
     return replace(claims, ignores_apply_order=True)
 
 
-def _object(line: bytes) -> dict[str, Any]:
-    """Empty if ``line`` is no JSON object; the reader then says what is wrong."""
-    try:
-        return msgspec.json.decode(line.removeprefix(BOM_UTF8), type=dict[str, Any])
-    except (ValueError, RecursionError):
-        return {}
+def _header_in(record: AnyTraceLine | Loose, variants: Variants) -> dict[str, Any]:
+    """Empty if ``record`` is no first line; the reader then says what is wrong."""
+    if isinstance(record, Loose) and is_header(record.value):
+        return variants.header(record.value)
+    return {}
 
 
 def _agreed(headers: list[dict[str, Any]], notes: list[str]) -> list[dict[str, Any]]:
     """The same first line for all files, if they differ only by the release that began them."""
     others = [each for each in headers if each.keys() != _BARE]
-    if not others or len(others) == len(headers):
+    if not others or len(others) == len(headers) or not all(headers):
         return headers
     model = others[0]
     if any(each != model for each in others):
@@ -106,13 +114,17 @@ def _with_claims(place: Place, header: dict[str, Any]) -> dict[str, Any]:
     return {"synchronous": True, **rest, "complete": sorted(complete)}
 
 
-def _with_snapshot_term(placed: tuple[Place, bytes]) -> tuple[Place, bytes]:
+def _with_snapshot_term(
+    placed: tuple[Place, AnyTraceLine | Loose],
+) -> tuple[Place, AnyTraceLine | Loose]:
     """In d06e224, a start could leave out the term of its snapshot, which was then 0."""
-    place, line = placed
-    found = _object(line) if b'"snapshot_index"' in line else {}
-    match found:
-        case {"event": "start", "state": {"snapshot_index": _} as state}:
-            return place, msgspec.json.encode(found | {"state": {"snapshot_term": 0, **state}})
+    place, record = placed
+    match record:
+        case StartLine(state=ObservedFieldsPart(snapshot_index=int(), snapshot_term=UnsetType())):
+            state = structs.replace(record.state, snapshot_term=0)
+            return place, structs.replace(record, state=state)
+        case Loose({"event": "start", "state": {"snapshot_index": _} as shown} as value, line):
+            return place, Loose(value | {"state": {"snapshot_term": 0, **shown}}, line)
         case _:
             return placed
 

@@ -5,6 +5,9 @@ fields of a server's state. A trace conforms if Raft allows at least one run tha
 everything it shows. So a missing field or line can hide a fault, but never causes a false
 accusation.
 
+**Files.** `files` finds the lines of a trace among others, and keeps an account of what was read
+(`reading`). Lines that are spelt otherwise than the format says are rewritten (`spelling`).
+
 **Steps.** A reader turns lines into a `Trace` of steps (`steps`). Each step has a cause, and what
 was observed of the server's state, messages and applied entries. `delivery` puts the steps of all
 servers in an order in which each message is sent before it arrives, and detects messages that were

@@ -105,7 +105,10 @@ class Delivery:
         """The messages sent before the first step of a trace: none that it knows."""
         # A server that was killed may have sent messages whose lines were still in memory. In a
         # trace of one file, nothing comes after them.
+        logs = trace.reading.logs
+        cut = {logs.get(place.file) for place in trace.torn}
         torn = {place.file for place in trace.torn if place.file}
+        torn |= {file for file, log in logs.items() if log in cut}
         terms = (
             (step.server, step.observed.current_term)
             for step in trace.steps.starts

@@ -1,26 +1,35 @@
-"""Reads traces from files.
-
-A file may end in the middle of a line, where its server was killed, and may be compressed.
-"""
+"""Reads traces from files, and keeps the account of what was read."""
 
 from __future__ import annotations
 
-import gzip
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
-from typing import Literal, TypeAlias, assert_never
-
-import click
-import msgspec
+from typing import Any, Literal, TypeAlias, assert_never
 
 from model_check.compat.files.traces import read_upgraded
-from model_check.oracle.traces.etcd.reader import read as read_etcd
-from model_check.oracle.traces.native.reader import read as read_native
-from model_check.oracle.traces.steps import Place, Trace, TraceError
+from model_check.oracle.traces.etcd import variants as etcd
+from model_check.oracle.traces.etcd.reader import read_records as read_etcd
+from model_check.oracle.traces.native.variants import Variants, is_header
+from model_check.oracle.traces.reading import FileRead
+from model_check.oracle.traces.steps import EmptyTrace, Place, Trace, TraceError
+from raft_ref.files.errors import InputError, NotText, PackedFile, excerpt
+from raft_ref.files.finding import logs_of
+from raft_ref.files.records import Loose, RecordFormat, Skipped, records
+from raft_ref.files.sources import InputFile
+from raft_ref.files.text import abridged, listed, printable
 
 TraceFormat: TypeAlias = Literal["raft-ref", "etcd"]
+
+_SET_ASIDE = ".incomplete"
+"""The suffix of a trace that a live server has given up, and that does not go with others."""
+_NO_LOGS = frozenset(
+    {".md", ".rst", ".html", ".toml", ".yaml", ".yml", ".png", ".svg", ".py", ".sh", ".go", ".pem"}
+    | {".db", ".db-wal", ".db-shm", ".lock", ".pid", ".key", _SET_ASIDE}
+)
+"""The suffixes of files that nobody expects to be read."""
 
 
 def read_trace(paths: Sequence[Path], trace_format: TraceFormat) -> Trace:
@@ -30,55 +39,144 @@ def read_trace(paths: Sequence[Path], trace_format: TraceFormat) -> Trace:
         TraceError: if the files are not a trace in this format.
         OSError: if a file cannot be read.
     """
-    torn: list[Place] = []
-    files = [_placed(path, str(path) if len(paths) > 1 else "", torn) for path in paths]
-    match trace_format:
-        case "etcd":
-            trace = read_etcd(chain(*files))
-        case "raft-ref":
-            try:
-                trace = read_upgraded(files, read_native)
-            except TraceError as error:
-                if any(b'"nid"' in line for _, line in _placed(paths[0], "", [])):
-                    raise TraceError(f"{error} (or is it --format etcd?)") from None
-                raise
-        case _:
-            assert_never(trace_format)
-    return replace(trace, torn=tuple(torn))
-
-
-def _placed(path: Path, file: str, torn: list[Place]) -> Iterator[tuple[Place, bytes]]:
-    """The lines of a file, whose name in places is ``file``. A line that is cut off is left out,
-    and its place is added to ``torn``."""
-    place = Place(0, file)
+    variants = Variants()
     try:
-        for number, line in enumerate(_lines(path), start=1):
-            place = Place(number, file)
-            if number > 1 and _is_torn(line):
-                torn.append(place)
-            else:
-                yield place, line
-    except EOFError:  # the compressed data ends early, in the next line
-        torn.append(replace(place, number=place.number + 1))
-    except gzip.BadGzipFile:
-        raise TraceError(f"{path} is not compressed with gzip, as its name says") from None
+        files = _TraceFiles(paths, etcd.FORMAT if trace_format == "etcd" else variants.format)
+        return files.added_to(_read(files, trace_format, variants))
+    except InputError as error:
+        raise TraceError(str(error)) from None
 
 
-def _lines(path: Path) -> Iterable[bytes]:
-    if path.suffix == ".gz":
-        with gzip.open(path) as compressed:
-            yield from compressed
-    else:
-        with click.open_file(str(path), "rb") as lines:
-            yield from lines
+def _read(files: _TraceFiles, trace_format: TraceFormat, variants: Variants) -> Trace:
+    try:
+        match trace_format:
+            case "etcd":
+                return read_etcd(chain.from_iterable(files.logs()))
+            case "raft-ref":
+                return read_upgraded(files.logs(), variants)
+            case _:
+                assert_never(trace_format)
+    except TraceError as error:
+        raise TraceError(files.explained(error, trace_format)) from None
 
 
-def _is_torn(line: bytes) -> bool:
-    """Whether a line is the beginning of a JSON object, and the last one of its file."""
-    if line.endswith(b"\n") or not line.startswith(b"{"):
+class _OpenFile:
+    """A file of a trace, while it is read."""
+
+    def __init__(self, path: Path, log: Path) -> None:
+        self.file, self.skipped = InputFile(path), Skipped()
+        self.log = InputFile(log).name
+        self.records = 0
+        self.unread: str | None = None
+
+    @property
+    def account(self) -> FileRead:
+        """What was read of it."""
+        first, unread = self.skipped.first, self.unread
+        if not self.records:  # its lines are not shown, since it may be any file, such as a key
+            has_lines = self.skipped.count or self.skipped.cut
+            first, unread = None, unread or ("has no line of a trace" if has_lines else "is empty")
+        shown = first and (first[0], excerpt(first[1]))
+        return FileRead(self.file.name, self.log, self.records, self.skipped.count, shown, unread)
+
+    @property
+    def may_be_log(self) -> bool:
+        """Whether it has given nothing, but may have the lines of a server in some other form."""
+        path = self.file.path
+        is_other = path.suffix in _NO_LOGS or path.name.upper().startswith("README")
+        return not (self.records or is_other) and bool(self.unread or self.skipped.count)
+
+
+class _TraceFiles:
+    """The files of one trace."""
+
+    def __init__(self, paths: Sequence[Path], form: RecordFormat[Any]) -> None:
+        self._form, self._is_one = form, len(paths) == 1
+        self._logs = [
+            [_OpenFile(path, log[0]) for path in log] for log in logs_of(paths, self._begins_log)
+        ]
+        self._files = list(chain.from_iterable(self._logs))
+
+    def _begins_log(self, path: Path) -> bool:
+        with suppress(InputError):
+            for _, first in records(InputFile(path), self._form, Skipped()):
+                if self._form is etcd.FORMAT:
+                    return etcd.is_start(first)
+                return isinstance(first, Loose) and is_header(first.value)
         return False
-    try:
-        msgspec.json.decode(line)
-    except msgspec.DecodeError:
-        return True
-    return False
+
+    def logs(self) -> list[Iterator[tuple[Place, Any]]]:
+        """The records of each log, with their places."""
+        return [self._records(log) for log in self._logs]
+
+    def _records(self, log: Sequence[_OpenFile]) -> Iterator[tuple[Place, Any]]:
+        rank = 0
+        for each in log:
+            name, last = self._name(each), 0
+            if each.file.path.suffix == _SET_ASIDE and not self._is_one:
+                each.unread = "was set aside by its server, and can only be checked alone"
+                continue
+            try:
+                for number, record in records(each.file, self._form, each.skipped):
+                    if number <= last:
+                        rank += 1
+                    last = number
+                    each.records += 1
+                    yield Place(number, name, rank=rank), record
+            except NotText as error:
+                if self._is_one or len(log) > 1 or isinstance(error, PackedFile):
+                    raise
+                each.unread = "is not a text file"
+            cut = each.skipped.cut
+            if cut and each is not log[-1]:
+                cause = "the file is cut off here, and its log goes on in a later file"
+                raise each.file.error(cause, "join the files, or leave out the later ones", *cut)
+            rank += 1
+
+    def _name(self, each: _OpenFile) -> str:
+        """The name of a file in places."""
+        return "" if self._is_one else each.file.name
+
+    def explained(self, error: TraceError, trace_format: TraceFormat) -> str:
+        """The message of a reader's error, with the file and, if it is at hand, the line."""
+        message, other = str(error), "raft-ref" if trace_format == "etcd" else "etcd"
+        mark = b'"raft-ref"' if trace_format == "etcd" else b'"nid"'
+        head, _, cause = message.partition(": ")
+        for each in self._files:
+            number = head.removeprefix("line ").removesuffix(f" of {self._name(each)}")
+            first = each.skipped.first or each.skipped.cut
+            if isinstance(error, EmptyTrace) and first and (self._is_one or mark in first[1]):
+                number, line, cause = str(first[0]), first[1], message
+            elif number.isdecimal():
+                line = each.file.recent_line(int(number))
+            else:
+                continue
+            cause += f" (or is it --format {other}?)" * (mark in line)
+            return str(each.file.error(cause, "", int(number), line))
+        return f"{listed([each.file.name for each in self._files], 3)}: {abridged(message)}"
+
+    def added_to(self, trace: Trace) -> Trace:
+        """The trace of these files, with what was read of them."""
+        cut = ((each, each.skipped.cut) for each in self._files if not each.unread)
+        reading = replace(
+            trace.reading,
+            files=tuple(each.account for each in self._files),
+            doubt=trace.reading.doubt or next(self._doubts(trace), None),
+        )
+        torn = tuple(Place(line[0], self._name(each)) for each, line in cut if line)
+        return replace(trace, reading=reading, torn=torn)
+
+    def _doubts(self, trace: Trace) -> Iterator[str]:
+        silent = [trace.names[each] for each in sorted(trace.listed - set(trace.steps.by_server))]
+        for each in self._files:
+            if each.records and each.skipped.strange:
+                number, line = each.skipped.strange
+                yield (
+                    f"at {Place(number, self._name(each))}: an object is neither a line of the "
+                    f"trace nor a logger's: correct it, or remove it. The line: {excerpt(line)}"
+                )
+            if silent and each.may_be_log:
+                yield (
+                    f"{printable(each.file.name)} {each.account.unread}, and there is none of "
+                    f"server {listed(silent)}: convert the file, or leave it out"
+                )

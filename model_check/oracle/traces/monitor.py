@@ -90,7 +90,9 @@ class TraceMonitor:
             self.trace, self.profile, self.delivery, self.servers, cluster
         )
         self.lookahead = Lookahead(self.trace)
-        self.reads = TracedReads(self.delivery, self.trace.is_chronological)
+        self.reads = TracedReads(
+            self.delivery, self.trace.is_chronological, self.trace.reading.logs
+        )
 
     def check(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         """Check the next step; None if Raft allows it, or it is a potential violation."""

@@ -9,7 +9,7 @@ used, never an estimated state. So no missing line can cause an accusation.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -38,6 +38,8 @@ class TracedReads:
 
     delivery: Delivery
     is_chronological: bool
+    logs: Mapping[str, str] = field(default_factory=dict)
+    """By file: the log that it is part of."""
     _commits: dict[NodeId, list[ShownCommit]] = field(default_factory=dict)
     """By server: the highest commit in its earlier lines, and all in those of its last step."""
     _heard: dict[NodeId, ShownCommit] = field(default_factory=lambda: defaultdict(ShownCommit))
@@ -87,11 +89,14 @@ class TracedReads:
         self._commits[step.server] = [max(self._commits.get(step.server, [ShownCommit()])), *shown]
 
     def _above(self, read: Place) -> Iterator[ShownCommit]:
-        """The commits in earlier lines of the same file, if that means that they were earlier."""
+        """The commits in earlier lines of the same log, if that means that they were earlier."""
         for shown in self._commits.values() if self.is_chronological else ():
             yield from (
-                each for each in shown if each.place.file == read.file and each.place < read
+                each for each in shown if each.place < read and self._is_beside(each.place, read)
             )
+
+    def _is_beside(self, one: Place, other: Place) -> bool:
+        return self.logs.get(one.file, one.file) == self.logs.get(other.file, other.file)
 
 
 def _shown_commits(step: TraceStep) -> Iterator[ShownCommit]:

@@ -11,6 +11,7 @@ from typing import TypeAlias, assert_never
 from msgspec import UNSET, UnsetType
 
 from model_check.oracle.traces.claims import ALL_CLAIMS, NO_CLAIMS, Claims
+from model_check.oracle.traces.reading import Reading
 from model_check.oracle.traces.spilling import SpillingList
 from raft_ref import (
     AppendEntries,
@@ -45,10 +46,16 @@ class TraceError(ValueError):
     """A trace cannot be read. The message says where, what was found, and what was expected."""
 
 
+class EmptyTrace(TraceError):
+    """No line is one of a trace."""
+
+
 @dataclass(frozen=True, slots=True, order=True)
 class Place:
     """The place of a line in a trace."""
 
+    rank: int = field(default=0, kw_only=True)
+    """It rises where the number does not: in the next file of a log, and within a line."""
     number: int
     """The number of the line, from 1."""
     file: str = ""
@@ -331,11 +338,17 @@ class Trace:
     """The servers that have steps in the trace, and are no members at first."""
     notes: tuple[str, ...] = ()
     """Remarks on how it was read, as sentences."""
+    reading: Reading = field(default_factory=Reading)
 
     @property
     def listed(self) -> frozenset[NodeId]:
         """All servers that may have steps."""
         return self.servers | self.learners | self.joining
+
+    @property
+    def steps_by_server(self) -> dict[NodeId, int]:
+        """The number of steps of each server that may have some."""
+        return {each: len(self.steps.by_server.get(each, ())) for each in sorted(self.listed)}
 
     @property
     def changes_members(self) -> bool:

@@ -72,7 +72,7 @@ class TraceVerdict:
             return f"at {first.step.place}: {first.name} may be broken: {first.explanation}"
         if self.inconclusive is not None:
             return f"at {self.inconclusive.step.place}: {self.inconclusive.reason}"
-        return None
+        return self.trace.reading.doubt
 
     @property
     def verdict(self) -> TraceJudgement:

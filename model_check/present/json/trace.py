@@ -76,6 +76,35 @@ class InconclusivePart(ReportPart, frozen=True, kw_only=True):
     event: str
 
 
+class TraceFilePart(ReportPart, frozen=True, kw_only=True):
+    """A file that was given, or found in a directory."""
+
+    name: str
+    lines: Count
+    """The lines of the trace in it, with its first line."""
+    other_lines: Count
+    """The lines that are not the trace's, such as those that a program logs for people."""
+    first_other_line: Positive | None
+    unread: str | None
+    """If it has no line of the trace: why, as the rest of a sentence that begins with its name."""
+
+
+class ReadingPart(ReportPart, frozen=True, kw_only=True):
+    """What was read, and what was not understood."""
+
+    files: Sequence[TraceFilePart]
+    """In the order in which they were read."""
+    steps_by_server: Mapping[str, Count]
+    """By the number of each server of the first line."""
+    other_kinds: Mapping[str, Count]
+    """The kinds of messages and events that the rules cannot read, with their numbers of lines."""
+    ignored_fields: Sequence[str]
+    """The fields that are not the format's, such as those of a logger."""
+    doubt: str | None
+    """Why something that was not understood may hide a violation. Unless it is null, the trace
+    does not conform."""
+
+
 class TraceFilesReport(Report, frozen=True, kw_only=True):
     """A report on a trace."""
 
@@ -108,6 +137,7 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
     """The servers that have steps, and are no members at first."""
     unlisted: ServerNames
     """Other senders and receivers of messages, likewise; they have no vote."""
+    read: ReadingPart
     lines: Count
     torn: Sequence[TracePlacePart]
     """Last lines of files that were cut off in the middle, and left out."""
@@ -143,6 +173,7 @@ def trace_report(
         learners=_names(trace, trace.learners),
         joining=_names(trace, trace.joining),
         unlisted=_names(trace, trace.unlisted),
+        read=_reading(trace),
         lines=trace.lines,
         torn=[_place(place) for place in trace.torn],
         steps=len(trace.steps),
@@ -162,6 +193,27 @@ def malformed_report(
     """The report of a trace that cannot be read."""
     return MalformedTraceReport(
         files=[str(path) for path in paths], format=trace_format, reason=reason
+    )
+
+
+def _reading(trace: Trace) -> ReadingPart:
+    reading = trace.reading
+    files = [
+        TraceFilePart(
+            name=each.name,
+            lines=each.records,
+            other_lines=each.other_lines,
+            first_other_line=each.first_other[0] if each.first_other else None,
+            unread=each.unread,
+        )
+        for each in reading.files
+    ]
+    return ReadingPart(
+        files=files,
+        steps_by_server={str(server): count for server, count in trace.steps_by_server.items()},
+        other_kinds=dict(reading.other_kinds),
+        ignored_fields=reading.ignored_fields,
+        doubt=reading.doubt,
     )
 
 

@@ -12,21 +12,31 @@ from model_check.oracle.traces.describe import (
     describe_sent,
     describe_step,
 )
-from model_check.oracle.traces.steps import Trace
+from model_check.oracle.traces.steps import Place, Trace
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.present.text.departures import describe_departures
 from model_check.present.text.summary import as_rows
 from raft_ref import NodeId
+from raft_ref.files.text import abridged, listed, shortened
 from spec.rules import RULES_BY_ID
+
+_LONGEST = 2000
+"""The most characters of a line."""
+_MOST_NOTES = 10
 
 
 def trace_lines(verdict: TraceVerdict) -> Iterator[str]:
     """The verdict, what it rests on, and the step that Raft forbids, if there is one."""
+    return (abridged(line, _LONGEST) for line in _lines(verdict))
+
+
+def _lines(verdict: TraceVerdict) -> Iterator[str]:
     trace, violation = verdict.trace, verdict.violation
     yield _headline(verdict)
     last = "" if verdict.last is None else f", up to {verdict.last}"
     rows = [
         *_server_rows(trace),
+        *_reading_rows(trace),
         ("allowed", f"{verdict.matched:,} of {len(trace.steps):,} steps{last}"),
         ("profile", verdict.profile.name + describe_departures(verdict.profile)),
     ]
@@ -40,8 +50,7 @@ def trace_lines(verdict: TraceVerdict) -> Iterator[str]:
     for rule, lacking in trace.unjudged.items():
         needed = (f"complete {each}" if each in EVENT_NAMES else each for each in lacking)
         yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
-    for place in trace.torn:
-        yield f"note: {place} is cut off in the middle, and was left out"
+    yield from (f"note: {each}" for each in _notes_on_files(verdict))
     yield from (f"note: {each}" for each in trace.notes)
     if verdict.potential_violations:
         claims = trace.claims_of(verdict.potential_violations[0].step.server)
@@ -60,6 +69,36 @@ def _server_rows(trace: Trace) -> Iterator[tuple[str, str]]:
     ):
         if servers:
             yield name, _describe_servers(trace, servers) + note
+
+
+def _reading_rows(trace: Trace) -> Iterator[tuple[str, str]]:
+    reading = trace.reading
+    read = [each for each in reading.files if each.records]
+    if read:
+        of_each = [f"{each.name} ({each.records:,})" for each in read]
+        files = f"{len(read):,} files: {listed(of_each, width=300)}" if read[1:] else read[0].name
+        yield "read", f"{sum(each.records for each in read):,} lines of {files}"
+    steps = trace.steps_by_server.items()
+    yield "steps", listed([f"{server_name(server)} {count:,}" for server, count in steps], 20)
+    if firsts := [(each.name, *each.first_other) for each in read if each.first_other]:
+        count, (file, number, line) = sum(each.other_lines for each in read), firsts[0]
+        others = "1 other line," if count == 1 else f"{count:,} other lines, such as"
+        yield "skipped", f"{others} {Place(number, file if read[1:] else '')}: {line}"
+    kinds = Counter(reading.other_kinds).most_common()
+    yield "other kinds", listed([f"{shortened(kind, 60)} ({count:,})" for kind, count in kinds])
+    if reading.ignored_fields:
+        yield "ignored", f"the fields {listed(reading.ignored_fields, 20)}"
+
+
+def _notes_on_files(verdict: TraceVerdict) -> Iterator[str]:
+    trace = verdict.trace
+    notes = [f"{each.name} {each.unread}" for each in trace.reading.files if each.unread]
+    notes += [f"{place} is cut off in the middle, and was left out" for place in trace.torn]
+    yield from notes[:_MOST_NOTES]
+    if notes[_MOST_NOTES:]:
+        yield f"{len(notes) - _MOST_NOTES:,} more notes on files are in the report of --json"
+    if trace.reading.doubt not in (None, verdict.reason):
+        yield str(trace.reading.doubt)
 
 
 def _describe_potential(violations: Sequence[TraceViolation]) -> str:
@@ -109,11 +148,11 @@ def _details(violation: TraceViolation) -> Iterator[str]:
 
 def _describe_servers(trace: Trace, servers: Iterable[NodeId]) -> str:
     named = ((server, trace.names[server]) for server in sorted(servers))
-    names = (
+    names = [
         server_name(server) if name == str(server) else f"{server_name(server)} is {name}"
         for server, name in named
-    )
-    return ", ".join(names)
+    ]
+    return listed(names, 20)
 
 
 def _describe_gaps(trace: Trace) -> str:

@@ -15,6 +15,7 @@ from model_check.oracle.traces.steps import (
     TraceError,
     elided,
 )
+from model_check.oracle.wire.values import Natural
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -35,22 +36,22 @@ MAX_ENTRIES = 1 << 20
 class HardState(Struct, frozen=True):
     """The persistent state of a server, which etcd calls the hard state, and its commit index."""
 
-    term: int
+    term: Natural
     vote: str
-    commit: int
+    commit: Natural
 
 
 class EtcdMessage(Struct, frozen=True, rename={"source": "from", "log_term": "logTerm"}):
     """A message."""
 
     type: str
-    term: int
+    term: Natural
     source: str
     to: str
     entries: int
-    log_term: int
-    index: int
-    commit: int
+    log_term: Natural
+    index: Natural
+    commit: Natural
     reject: bool
 
 
@@ -83,7 +84,7 @@ class EtcdEvent(Struct, frozen=True):
     nid: str
     state: HardState
     role: str
-    log: int
+    log: Natural
     conf: tuple[tuple[str, ...], ...] = ()
     """The voters in the server's configuration; if it is joint, the new ones, then the old ones."""
     msg: EtcdMessage | None = None
@@ -99,6 +100,27 @@ PlacedEvent: TypeAlias = tuple[Place, EtcdEvent]
 
 STARTING = ("InitState", "ApplyConfChange", "Ready", "BecomeFollower")
 """The events of a server that starts."""
+
+EVENT_WORDS = frozenset(
+    {*STARTING, "BecomeCandidate", "BecomeLeader", "Commit", "Replicate", "ChangeConf"}
+    | {
+        way + message
+        for way in ("Send", "Receive")
+        for request in ("AppendEntries", "RequestVote")
+        for message in (f"{request}Request", f"{request}Response", "Snapshot")
+    }
+)
+"""The names of all events."""
+TYPE_OF = {
+    "RequestVote": "MsgVote",
+    "RequestVoteReply": "MsgVoteResp",
+    "AppendEntries": "MsgApp",
+    "AppendEntriesReply": "MsgAppResp",
+    "InstallSnapshot": "MsgSnap",
+}
+"""The type of a message, by the paper's name."""
+TYPES = frozenset({*TYPE_OF.values(), "MsgHeartbeat", "MsgHeartbeatResp"})
+"""The types of the messages that the rules can read."""
 
 ROLES: dict[str, RoleName] = {
     "StateFollower": "follower",

@@ -26,21 +26,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-import msgspec
-from msgspec import UNSET, Struct, UnsetType
-
 from model_check.oracle.traces.claims import ALL_CLAIMS
 from model_check.oracle.traces.etcd.applying import AppliedConfigurations
 from model_check.oracle.traces.etcd.changes import with_explicit_changes
 from model_check.oracle.traces.etcd.configurations import Configurations
 from model_check.oracle.traces.etcd.lines import MAX_DIGITS, EtcdEvent, PlacedEvent, number_of
 from model_check.oracle.traces.etcd.steps import StepAssembler
+from model_check.oracle.traces.etcd.variants import EtcdWords, event_in
+from model_check.oracle.traces.reading import Reading
 from model_check.oracle.traces.spilling import SpillingDict, SpillingList
 from model_check.oracle.traces.steps import (
+    EmptyTrace,
     Place,
     PlacedLines,
     Trace,
-    TraceError,
     TraceStep,
     TraceSteps,
 )
@@ -50,30 +49,30 @@ from raft_ref import (
     Term,
 )
 from raft_ref.features import MEMBERSHIP
-
-
-class LoggedLine(Struct, frozen=True):
-    """A line as etcd's logger writes it, among lines without events."""
-
-    event: EtcdEvent | UnsetType = UNSET
-
+from raft_ref.files.records import Loose
 
 _CLAIMS = replace(ALL_CLAIMS, complete=ALL_CLAIMS.complete - {"apply"}, ignores_apply_order=True)
-_LINE = msgspec.json.Decoder(LoggedLine)
-_BARE = msgspec.json.Decoder(EtcdEvent)
 
 
 def read(lines: PlacedLines) -> Trace:
-    """The trace in ``lines``. Lines without events are skipped.
+    """The trace in ``lines``, each a JSON object. Lines without events are skipped.
 
     Raises:
         TraceError: if there are no events, or they contradict each other.
     """
-    found = SpillingList(
-        (place, event) for place, line in lines if (event := _event(place, line)) is not None
-    )
+    return read_records((place, event_in(place, line)) for place, line in lines if b'"nid"' in line)
+
+
+def read_records(records: Iterable[tuple[Place, EtcdEvent | Loose]]) -> Trace:
+    """The trace of these events.
+
+    Raises:
+        TraceError: if there are none, or they contradict each other.
+    """
+    words = EtcdWords()
+    found = SpillingList((place, words.event(place, record)) for place, record in records)
     if not found:
-        raise TraceError(
+        raise EmptyTrace(
             "no line has an event of etcd's, which writes them if it is built with the tag with_tla"
         )
     servers = _first_configuration(event for _, event in found)
@@ -89,6 +88,7 @@ def read(lines: PlacedLines) -> Trace:
         claims=dict.fromkeys(steps.by_server, _CLAIMS),
         features=MEMBERSHIP | {"members_on_apply"},
         joining=frozenset(steps.by_server) - servers,
+        reading=Reading(other_kinds=words.unknown, doubt=words.doubt),
     )
 
 
@@ -105,17 +105,6 @@ def _steps(found: SpillingList[PlacedEvent]) -> Iterator[TraceStep]:
         yield from assembler.take_steps()
     for assembler in assemblers.values():
         yield from assembler.take_steps(at_end=True)
-
-
-def _event(place: Place, line: bytes) -> EtcdEvent | None:
-    """The event of a line; None if it has none."""
-    if b'"nid"' not in line:
-        return None
-    try:
-        found = _LINE.decode(line).event
-        return _BARE.decode(line) if isinstance(found, UnsetType) else found
-    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-        raise TraceError(f"{place}: not an event as etcd writes it: {error}") from None
 
 
 def _first_configuration(events: Iterable[EtcdEvent]) -> frozenset[NodeId]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -9,6 +10,7 @@ from typing import Any
 import msgspec
 from msgspec import UNSET, UnsetType
 
+from model_check.oracle.traces.native.kinds import OtherKinds
 from model_check.oracle.traces.native.lines import (
     EVENT_LINES,
     NAMED_REQUEST_FIELDS,
@@ -23,9 +25,11 @@ from model_check.oracle.traces.native.lines import (
     ObservedFieldsPart,
     ObservedMessagePart,
     ReceiveLine,
+    SendLine,
     StartLine,
     UnmodelledLine,
 )
+from model_check.oracle.traces.spelling import UnknownWord, kind_spelt, respelt, shape_of
 from model_check.oracle.traces.steps import (
     Cause,
     ElidedEntries,
@@ -40,9 +44,10 @@ from model_check.oracle.traces.steps import (
     TraceError,
     UnmodelledEvent,
     elided,
+    source_of,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
-from model_check.oracle.wire.messages import decoded_message
+from model_check.oracle.wire.messages import MESSAGE_FIELDS, MESSAGE_TYPES, decoded_message
 from model_check.oracle.wire.parts import value_of
 from raft_ref import (
     AppendEntries,
@@ -50,7 +55,11 @@ from raft_ref import (
     Entry,
     InstallSnapshot,
     NodeId,
+    RequestVote,
 )
+from raft_ref.files.loggers import plain
+from raft_ref.files.records import as_json
+from raft_ref.files.text import listed, shortened
 from raft_ref.schema import Kind
 from raft_ref.tracing import kind_name
 from raft_ref.types import Members
@@ -59,6 +68,22 @@ _ELIDED = msgspec.json.Decoder(ElidedEntriesFields)
 _REQUEST: msgspec.json.Decoder[Any] = msgspec.json.Decoder(NAMED_REQUEST_FIELDS)
 _SNAPSHOT = msgspec.json.Decoder(NamedSnapshotFields)
 _OBJECT = msgspec.json.Decoder(dict[str, msgspec.Raw])
+_VALUES = msgspec.json.Decoder(dict[str, Any])
+_SNAPSHOT_KIND = kind_name(InstallSnapshot)
+_FIELDS = {
+    **MESSAGE_FIELDS,
+    "AppendEntries": NAMED_REQUEST_FIELDS,
+    _SNAPSHOT_KIND: NamedSnapshotFields,
+}
+_SENDERS = ("candidateid", "leaderid")
+"""The fields of Figure 2 that repeat the source of a message."""
+_REPLIES: dict[type, str] = {
+    RequestVote: "RequestVoteReply",
+    AppendEntries: "AppendEntriesReply",
+    ElidedEntries: "AppendEntriesReply",
+}
+_NOBODY = frozenset({0, -1, "", "0", "-1"})
+_NUMERAL = re.compile(r"0|-?[1-9][0-9]{0,19}")
 
 UNMODELLED_KINDS = {
     "InstallSnapshot": "snapshot of another kind than raft.InstallSnapshot",
@@ -67,6 +92,7 @@ UNMODELLED_KINDS = {
     "PreVoteReply": "pre-vote of another kind than raft.PreVoteReply",
 }
 """By kind of message: the feature that it belongs to, which the rules do not cover."""
+_OF_EXTENSIONS = frozenset({*UNMODELLED_KINDS, "TimeoutNow"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,6 +108,11 @@ class Parts:
     """The names of all servers of the first line, in its order."""
     initial: NamedMembers | None = None
     """The members according to the first line; None if they cannot change."""
+    ignored: dict[str, None] = field(default_factory=dict)
+    """It adds the fields that it leaves out."""
+    kinds: OtherKinds = field(default_factory=OtherKinds)
+    notes: dict[str, None] = field(default_factory=dict)
+    """Remarks on names that are written in two ways."""
     numbers: dict[Name, NodeId] = field(init=False)
     """By name: first those of the first line, then other addresses in the order of their lines."""
 
@@ -91,25 +122,36 @@ class Parts:
 
     def number(self, place: Place, name: Name) -> NodeId:
         """The number of a server, which the first line must name."""
-        number = self.numbers.get(name, 0)
+        number = self.numbers.get(name) or self._alike(name)
         if not 1 <= number <= len(self.names):
-            among = ", ".join(map(repr, self.names))
+            among = listed([repr(each) for each in self.names])
             raise TraceError(
-                f"{place}: the first line does not name server {name!r}, only {among}; add a "
-                'server without a vote to "learners", or to "joining"'
+                f"{place}: the first line does not name server {shortened(repr(name))}, only "
+                f'{among}; add a server without a vote to "learners", or to "joining"'
             )
         return number
 
     def address(self, place: Place, name: Name) -> NodeId:
         """The number of a source, destination or candidate, whether the first line names it or
         not."""
-        number = self.numbers.get(name)
-        if number is None:
-            alike = next((known for known in self.numbers if str(known) == str(name)), None)
-            if alike is not None:
-                raise TraceError(f"{place}: {name!r} was written {alike!r} before; use one of them")
+        number = self.numbers.get(name) or self._alike(name)
+        if not number:
             number = self.numbers[name] = len(self.numbers) + 1
         return number
+
+    def _alike(self, name: Name) -> NodeId:
+        """The number of 1 for "1", and of "1" for 1; 0 if there is none."""
+        other: Name = str(name)
+        if isinstance(name, str) and _NUMERAL.fullmatch(name):
+            other = int(name)
+        number = self.numbers.get(other, 0)
+        if number:
+            self.notes[f"{name!r} was written {other!r} before; both name the same server"] = None
+        return number
+
+    def is_nobody(self, name: Name) -> bool:
+        """Whether a name stands for no server, as in a language without null."""
+        return name in _NOBODY and name not in self.numbers and not self._alike(name)
 
     def cause(self, place: Place, server: NodeId, line: AnyStepLine) -> Cause:
         """The cause of the step that a line begins."""
@@ -140,32 +182,79 @@ class Parts:
             raise TraceError(
                 f"{place}: a message to server {part.destination!r} arrives at another server"
             )
-        if part.kind in UNMODELLED_KINDS:
-            return UnmodelledEvent(UNMODELLED_KINDS[part.kind])
+        if isinstance(message, OpaqueMessage) and _kind(part.kind) in UNMODELLED_KINDS:
+            return UnmodelledEvent(UNMODELLED_KINDS[_kind(part.kind)])
         return MessageArrival(message)
+
+    def sent(self, place: Place, server: NodeId, line: SendLine, cause: Cause) -> ObservedMessage:
+        """The message that a server sends in a step with this cause."""
+        message, part = self.message(place, line.message), line.message
+        if source_of(message) != server:
+            raise TraceError(
+                f"{place}: server {line.server!r} sends a message from {part.source!r} to "
+                f"{part.destination!r}; log a message as sent only at its source"
+            )
+        if isinstance(message, OpaqueMessage) and isinstance(cause, MessageArrival):
+            due = _REPLIES.get(type(cause.message))
+            if due and message.destination == source_of(cause.message):
+                self.kinds.add_answer(place, part.kind, due)
+        return message
 
     def message(self, place: Place, part: ObservedMessagePart) -> ObservedMessage:
         """A message, as far as it was logged."""
         source = self.address(place, part.source)
         destination = self.address(place, part.destination)
         text = bytes(part.fields)
-        if part.kind == "AppendEntries" and "entry_count" in decode_strictly(text, _OBJECT):
-            return _elided(source, destination, decode_strictly(text, _ELIDED))
-        if part.kind == "AppendEntries":
+        kind = part.kind if part.kind in MESSAGE_TYPES else _kind(part.kind)
+        if kind in MESSAGE_TYPES:
+            try:
+                message = self._understood(place, source, destination, kind, text)
+            except AdapterProtocolError as error:
+                mended = self._mended(place, source, destination, kind, text)
+                if mended is None and kind == part.kind:
+                    raise AdapterProtocolError(f"{error} in the {kind}") from None
+                message = mended or OpaqueMessage(source, destination, part.kind)
+            if not isinstance(message, OpaqueMessage):
+                self.kinds.understood.add(kind)
+                return message
+        self.kinds.add(place, part.kind, text, is_extension=kind in _OF_EXTENSIONS)
+        return OpaqueMessage(source, destination, part.kind)
+
+    def _understood(
+        self, place: Place, source: NodeId, destination: NodeId, kind: str, text: bytes
+    ) -> ObservedMessage:
+        if kind == "AppendEntries":
+            if b"entry_count" in text and "entry_count" in decode_strictly(text, _OBJECT):
+                return _elided(source, destination, decode_strictly(text, _ELIDED))
             shown = decode_strictly(text, _REQUEST)
             entries = tuple(self.entry(place, each) for each in shown.entries)
             request: AppendEntries = value_of(
                 AppendEntries, shown, source=source, destination=destination, entries=entries
             )
             return request
-        if part.kind == kind_name(InstallSnapshot):
+        if kind == _SNAPSHOT_KIND:
             return self._snapshot(place, source, destination, decode_strictly(text, _SNAPSHOT))
+        message = decoded_message(source, destination, kind, text)
+        assert message is not None
+        return message
+
+    def _mended(
+        self, place: Place, source: NodeId, destination: NodeId, kind: str, text: bytes
+    ) -> ObservedMessage | None:
+        """A message whose fields are spelt otherwise; None if that is not what is wrong."""
         try:
-            text.decode()
-        except UnicodeDecodeError as error:
-            raise AdapterProtocolError(str(error)) from None
-        known = decoded_message(source, destination, part.kind, text)
-        return OpaqueMessage(source, destination, part.kind) if known is None else known
+            found = decode_strictly(text, _VALUES)
+            senders = [name for name in found if plain(name) in _SENDERS]
+            fields = {name: each for name, each in found.items() if name not in senders}
+            is_elided = kind == "AppendEntries" and "entrycount" in map(plain, fields)
+            shape = shape_of(ElidedEntriesFields if is_elided else _FIELDS[kind])
+            message = self._understood(
+                place, source, destination, kind, as_json(respelt(fields, shape))
+            )
+        except (AdapterProtocolError, UnknownWord):
+            return None
+        self.ignored.update(dict.fromkeys(senders))
+        return message
 
     def _snapshot(
         self, place: Place, source: NodeId, destination: NodeId, fields: NamedSnapshotFields
@@ -217,7 +306,7 @@ class Parts:
         vote: NodeId | UnsetType | None
         match part.voted_for:
             case int() | str() as name:
-                vote = self.address(place, name)
+                vote = None if self.is_nobody(name) else self.address(place, name)
             case nobody_or_unset:
                 vote = nobody_or_unset
         return ObservedFields(
@@ -231,6 +320,13 @@ class Parts:
             base=self._shown_base(place, part, is_start=is_start),
             members=self._members(place, part.members) if part.members else None,
         )
+
+
+def _kind(text: str) -> str:
+    """The kind that a text spells. Only with the prefix are an extension's fields the core's."""
+    kind = kind_spelt(text) or text
+    is_ours = text[:5].lower() == "raft." and f"raft.{kind}" in MESSAGE_TYPES
+    return f"raft.{kind}" if is_ours else kind
 
 
 def _require_complete(place: Place, part: ObservedFieldsPart) -> None:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from codecs import BOM_UTF8
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
+from itertools import groupby
+from typing import Any, TypeAlias, TypeVar
 
 import msgspec
 from msgspec import UNSET, UnsetType
@@ -27,8 +28,12 @@ from model_check.oracle.traces.native.lines import (
     VersionOfHeader,
 )
 from model_check.oracle.traces.native.parts import Parts
+from model_check.oracle.traces.native.variants import LINE, Variants, is_header
+from model_check.oracle.traces.reading import Reading
+from model_check.oracle.traces.spelling import UnknownWord
 from model_check.oracle.traces.steps import (
     ClientRedirected,
+    EmptyTrace,
     EntryApplied,
     MessageArrival,
     MessageSent,
@@ -48,41 +53,69 @@ from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strict
 from raft_ref import HeartbeatTimeout, Index, NodeId, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import FEATURES, MEMBERSHIP
+from raft_ref.files.limits import MAX_SERVERS
+from raft_ref.files.records import Loose, as_json
 
 T = TypeVar("T")
 
 _VERSION = msgspec.json.Decoder(VersionOfHeader)
 _HEADER = msgspec.json.Decoder(Header)
-_LINE = msgspec.json.Decoder(AnyTraceLine)
+_OBJECT = msgspec.json.Decoder(dict[str, Any])
 _UNKNOWN_LINE = msgspec.json.Decoder(UnknownLine)
+_FIRST_LINE = '{"format": "raft-ref", "version": 1, "servers": [...]}'
 _DECISIVE = ("log", "commit_index")
 """The fields of a state on which the members in force depend."""
 
 
+PlacedRecords: TypeAlias = Iterable[tuple[Place, AnyTraceLine | Loose]]
+"""The records of one log."""
+
+
 def read(lines: PlacedLines) -> Trace:
-    """The trace in ``lines``. Each file begins with a first line, the same in all files.
+    """The trace in ``lines``, each of which is blank or a JSON object.
 
     Raises:
         TraceError: if the lines are not a trace.
     """
+    found = ((place, _record(place, line)) for place, line in lines if line.strip())
+    return read_records((log for _, log in groupby(found, lambda each: each[0].file)), Variants())
+
+
+def _record(place: Place, line: bytes) -> AnyTraceLine | Loose:
+    try:
+        record: AnyTraceLine = decode_strictly(line, LINE)
+    except AdapterProtocolError:
+        return Loose(_decoded(place, line, _OBJECT), line)
+    return record
+
+
+def read_records(logs: Iterable[PlacedRecords], variants: Variants) -> Trace:
+    """The trace in some logs. Each begins with a first line, the same in all of them.
+
+    Raises:
+        TraceError: if the records are not a trace.
+    """
     reader: _Reader | None = None
-    file: str | None = None
-    for place, line in lines:
-        if place.file != file:
-            file, header = place.file, _header(place, line.removeprefix(BOM_UTF8))
-            reader = reader or _Reader(header)
-            if reader.header != header:
+    for log in logs:
+        has_begun = False
+        for place, record in log:
+            if isinstance(record, Loose) and is_header(record.value):
+                header = _header(place, as_json(variants.header(record.value)))
+                reader = reader or _Reader(header, variants)
+                reader.add_header(place, header, is_repeated=has_begun)
+                has_begun = True
+            elif reader is not None and has_begun:
+                reader.add(place, record)
+            else:
                 raise TraceError(
-                    f"{place}: another first line than that of the files before; all files must "
-                    "name all servers, in the same order"
+                    f"{place}: the first line must name all servers: {_FIRST_LINE}; see "
+                    "spec/formats/trace_format.md"
                 )
-        elif line.strip():
-            assert reader is not None
-            if b'"format"' in line and b'"event"' not in line:
-                raise TraceError(f"{place}: a second first line; give each file as an argument")
-            reader.add(place, line)
     if reader is None:
-        raise TraceError("the trace is empty; see spec/formats/trace_format.md")
+        raise EmptyTrace(
+            f"the trace is empty: no line is a JSON object such as {_FIRST_LINE}; see "
+            "spec/formats/trace_format.md"
+        )
     trace = reader.trace()
     if not trace.steps:
         raise TraceError("the trace has no events, only its first line")
@@ -90,17 +123,16 @@ def read(lines: PlacedLines) -> Trace:
 
 
 def _header(place: Place, line: bytes) -> Header:
-    if b'"event"' in line or not line.strip():
-        raise TraceError(
-            f"{place}: the first line must name all servers: "
-            '{"format": "raft-ref", "version": 1, "servers": [...]}; '
-            "see spec/formats/trace_format.md"
-        )
     version = _decoded(place, line, _VERSION).version
     if version != 1:
         raise TraceError(f"{place}: version {version} of the format is not known, only version 1")
     header = _decoded(place, line, _HEADER)
     names = [str(name) for name in (*header.servers, *header.learners, *header.joining)]
+    if len(names) > MAX_SERVERS:
+        raise TraceError(
+            f"{place}: it names {len(names):,} servers, and the limit is {MAX_SERVERS:,}; name "
+            "only those of one Raft group"
+        )
     if len(set(names)) < len(names):
         twice = next(name for name in names if names.count(name) > 1)
         raise TraceError(
@@ -122,7 +154,7 @@ def _decoded(place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) -> T:
         raise _malformed(place, error) from None
 
 
-def _malformed(place: Place, error: AdapterProtocolError) -> TraceError:
+def _malformed(place: Place, error: Exception) -> TraceError:
     return TraceError(f"{place}: {error}; see spec/formats/trace_format.md")
 
 
@@ -161,6 +193,7 @@ class _Reader:
     """Collects the lines of a trace into steps."""
 
     header: Header
+    variants: Variants
     _parts: Parts = field(init=False)
     _claims: dict[NodeId, Claims] = field(init=False)
     _unknown: UnmodelledEvent | None = field(init=False)
@@ -176,6 +209,8 @@ class _Reader:
     _hidden: set[str] = field(default_factory=set)
     """Those of `_DECISIVE` that some step does not show."""
     _lines: int = 0
+    _is_joined: bool = False
+    """Whether a log has the first line again, as if files had been joined."""
 
     def __post_init__(self) -> None:
         header = self.header
@@ -183,6 +218,7 @@ class _Reader:
         self._parts = Parts(
             [*header.servers, *header.learners, *header.joining],
             None if MEMBERSHIP.isdisjoint(header.features) else initial,
+            self.variants.ignored,
         )
         self._claims = {
             number: Claims(_complete(self.header, name), self.header.synchronous)
@@ -194,11 +230,20 @@ class _Reader:
             lacking = ", ".join(unknown)
             self._unknown = UnmodelledEvent(f"unknown to this version, which lacks {lacking}")
 
-    def add(self, place: Place, text: bytes) -> None:
+    def add_header(self, place: Place, header: Header, *, is_repeated: bool) -> None:
+        """Add a first line; ``is_repeated`` if its log has had one."""
+        if header != self.header:
+            raise TraceError(
+                f"{place}: another first line than before; all files must name all servers, in the "
+                "same order, and make the same claims. Check different runs one by one"
+            )
+        self._is_joined |= is_repeated
+
+    def add(self, place: Place, record: AnyTraceLine | Loose) -> None:
         """Add the next line."""
         self._lines += 1
         try:
-            line = decode_strictly(text, _LINE)
+            line = self._mended(record) if isinstance(record, Loose) else record
             server = self._parts.number(place, line.server)
             if isinstance(line, OutputLine):
                 self._add_output(place, server, line)
@@ -206,18 +251,27 @@ class _Reader:
                 self._add_write(place, server, line)
             else:
                 self._add_step(place, server, line)
-        except AdapterProtocolError as error:
+        except (AdapterProtocolError, UnknownWord) as error:
             if self._unknown is None:
                 raise _malformed(place, error) from None
+            text = as_json(record.value) if isinstance(record, Loose) else _identity(record)
             server = self._parts.number(place, _decoded(place, text, _UNKNOWN_LINE).server)
             self._log_ends[server] = None
             self._begin(TraceStep(place, server, self._unknown))
+
+    def _mended(self, record: Loose) -> AnyTraceLine:
+        text = self.variants.line(record.value, is_wary=self._unknown is not None)
+        line: AnyTraceLine = decode_strictly(text, LINE)
+        return line
 
     def trace(self) -> Trace:
         """The trace of all lines; no line may be added after this."""
         for draft in self._last.values():
             self._steps.append(draft.step)
-        numbers = self._parts.numbers
+        numbers, kinds = self._parts.numbers, self._parts.kinds
+        notes = list(self._parts.notes)[:1]
+        if self.header.chronological and self._is_joined:
+            notes.append('a file has the first line twice, so "chronological" was left out')
         return Trace(
             servers=frozenset(numbers[name] for name in self.header.servers),
             learners=frozenset(numbers[name] for name in self.header.learners),
@@ -227,7 +281,9 @@ class _Reader:
             names={number: str(name) for name, number in numbers.items()},
             claims={server: self._with_shown(each) for server, each in self._claims.items()},
             features=frozenset(self.header.features).intersection(FEATURES),
-            is_chronological=self.header.chronological,
+            is_chronological=self.header.chronological and not self._is_joined,
+            notes=tuple(notes),
+            reading=Reading((), kinds.counts, tuple(self.variants.ignored), kinds.doubt),
         )
 
     def _with_shown(self, claims: Claims) -> Claims:
@@ -315,8 +371,8 @@ class _Reader:
             draft = self._last[server]
         match line:
             case SendLine():
-                _require_own(place, line)
-                draft.sent.append(MessageSent(place, self._parts.message(place, line.message)))
+                message = self._parts.sent(place, server, line, draft.beginning.cause)
+                draft.sent.append(MessageSent(place, message))
             case ApplyLine():
                 entry = (
                     UNSET
@@ -324,6 +380,8 @@ class _Reader:
                     else self._parts.entry(place, line.entry)
                 )
                 draft.applied.append(EntryApplied(place, line.index, entry))
+            case RedirectLine() if self._parts.is_nobody(line.leader):
+                pass  # it knows no leader
             case RedirectLine():
                 leader = self._parts.address(place, line.leader)
                 draft.redirected.append(ClientRedirected(place, leader))
@@ -343,13 +401,8 @@ def _is_opaque(cause: object) -> bool:
     return isinstance(cause, MessageArrival) and isinstance(cause.message, OpaqueMessage)
 
 
-def _require_own(place: Place, line: SendLine) -> None:
-    message = line.message
-    if message.source != line.server or message.destination == line.server:
-        raise TraceError(
-            f"{place}: server {line.server!r} sends a message from {message.source!r} to "
-            f"{message.destination!r}; log only messages from a server itself to another"
-        )
+def _identity(line: AnyTraceLine) -> bytes:
+    return as_json({"event": line.__struct_config__.tag, "server": line.server})
 
 
 def _event(line: AnyTraceLine) -> str:

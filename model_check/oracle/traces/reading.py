@@ -1,0 +1,40 @@
+"""What was read of the files of a trace, and what was not understood."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True, slots=True)
+class FileRead:
+    """A file that was given, or found in a directory."""
+
+    name: str
+    log: str
+    """The name of the first file of its log: its own, unless the log was rotated."""
+    records: int = 0
+    """The number of lines of the trace in it."""
+    other_lines: int = 0
+    first_other: tuple[int, str] | None = None
+    """The first of these, shortened, after its number."""
+    unread: str | None = None
+    """If it has no line of the trace: why, as the rest of a sentence that begins with its name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """The account of reading a trace."""
+
+    files: tuple[FileRead, ...] = ()
+    other_kinds: Mapping[str, int] = field(default_factory=dict)
+    """The kinds of messages and events that the rules cannot read, with their numbers of lines."""
+    ignored_fields: tuple[str, ...] = ()
+    """The fields that are not the format's, such as those of a logger."""
+    doubt: str | None = None
+    """Why something that was not understood may hide a violation, if it may."""
+
+    @property
+    def logs(self) -> dict[str, str]:
+        """By the name of a file: its `FileRead.log`."""
+        return {each.name: each.log for each in self.files}
