@@ -15,6 +15,7 @@ from raft_ref.config import Config, Window
 from raft_ref.events import (
     Appended,
     Apply,
+    ApplyTurn,
     ChangeRefused,
     ChangeRequest,
     ClientRequest,
@@ -81,6 +82,7 @@ __all__ = [
     "AppendEntriesReply",
     "Appended",
     "Apply",
+    "ApplyTurn",
     "Candidate",
     "ChangeRefused",
     "ChangeRequest",

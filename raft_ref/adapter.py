@@ -68,7 +68,7 @@ class AdapterServer(ABC):
         be observed; ``disk``, if the server goes on while it writes; ``snapshot_index`` and
         ``snapshot_term``, if it has discarded entries; ``reads``, if it has `read`;
         ``snapshot_members``, if the members can change; and, optionally, ``in_contact``,
-        ``transferee`` and ``members``."""
+        ``transferee``, ``members`` and ``shut_down``; ``backlog``, if it has `apply_turn`."""
 
     @abstractmethod
     def fingerprint(self) -> str:
@@ -90,6 +90,11 @@ class AdapterServer(ABC):
 
     def features(self) -> list[str]:
         """The features whose rules the server claims to obey, such as ``pre_vote``."""
+        return []
+
+    def requires(self) -> list[str]:
+        """What the server requires of its operator: ``unique_ids``, if a server that was removed
+        must never be added again."""
         return []
 
     @event
@@ -147,6 +152,11 @@ class AdapterServer(ABC):
     def applied(self) -> list[Json]:
         """The entries applied since the last call, each as in ``log``, and with its ``index``."""
         raise Unsupported("the adapter has no method applied")
+
+    @event
+    def apply_turn(self) -> list[Json]:
+        """Let the thread that applies take its next item. `state` counts them in ``backlog``."""
+        raise Unsupported("the adapter has no method apply_turn")
 
     def redirect(self) -> int | None:
         """The leader that the server named to the client of the last `propose`."""
@@ -234,6 +244,7 @@ class _AdapterHost:
                 *(field for field in _OPTIONAL_FIELDS if field in state),
             ],
             **({"features": server.features()} if server.features() else {}),
+            **({"requires": required} if (required := server.requires()) else {}),
             "states": states,
         }
 

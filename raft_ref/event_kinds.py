@@ -19,6 +19,7 @@ from typing import Any, Final, TypeAlias
 
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import (
+    ApplyTurn,
     BasicEvent,
     ChangeRequest,
     ClientRequest,
@@ -152,6 +153,7 @@ _RECORDS = (
         "The leases of a leader's rounds up to this one expire.",
     ),
     EventKind(ChangeRequest, "change", "change", "A leader is asked to append a configuration."),
+    EventKind(ApplyTurn, "apply_turn", "apply", "The thread that applies takes its next item."),
 )
 
 EVENT_KINDS: Final[Mapping[str, EventKind]] = {each.name: each for each in _RECORDS}

@@ -103,6 +103,12 @@ class ChangeRequest:
     members: Members
 
 
+@dataclass(frozen=True, slots=True)
+class ApplyTurn:
+    """A thread that applies committed entries takes its next item. The core has no such thread: it
+    applies each entry in the step that commits it, and ignores this event."""
+
+
 BasicEvent: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
 """The events of Figure 2."""
 
@@ -115,6 +121,7 @@ ExtensionEvent: TypeAlias = (
     | ReadRequest
     | LeaseExpired
     | ChangeRequest
+    | ApplyTurn
 )
 """The events of extensions. They do not change a server without the extension."""
 

@@ -20,6 +20,7 @@ from typing import assert_never
 from raft_ref import election, figure_2, reconfiguration, replication
 from raft_ref.config import Config
 from raft_ref.events import (
+    ApplyTurn,
     ChangeRequest,
     ClientRequest,
     Compact,
@@ -126,6 +127,8 @@ def handle_extension_event(config: Config, state: NodeState, event: ExtensionEve
             return leases.handle_lease_expired(config, state, event)
         case ChangeRequest():
             return reconfiguration.handle_change_request(config, state, event)
+        case ApplyTurn():
+            return Transition(state)
         case _:
             assert_never(event)
 

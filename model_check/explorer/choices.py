@@ -63,6 +63,7 @@ LABELS = {
     "compact": "Snapshot up to entry {}",
     "read": "Client read {}",
     "lease-expired": "Lease of round {} expires",
+    "apply": "Apply the next item",
 }
 _TOO_EARLY = "By the assumption about clocks, the lease of a round that it received expires first."
 _NO_STEP = {

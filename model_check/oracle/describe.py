@@ -27,6 +27,7 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
+    ApplyTurn,
     Candidate,
     ChangeRefused,
     ChangeRequest,
@@ -72,6 +73,7 @@ from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text, servers_text
 from spec.extensions.disk.evidence import disk_of
+from spec.observation.observed_step import ShutDown
 
 AnyEvent: TypeAlias = ServerEvent | ForeignEvent
 
@@ -245,6 +247,8 @@ def _describe_extension_event(name: str, event: ExtensionEvent) -> str:
             return f"the lease of round {number} expires at {name}"
         case ChangeRequest(members):
             return f"{name} is asked to change the members to {members_text(members)}"
+        case ApplyTurn():
+            return f"the thread of {name} that applies takes its turn"
         case _:
             assert_never(event)
 
@@ -271,6 +275,7 @@ def changes(before: NodeState, after: NodeState) -> list[str]:
         ("voted_for", server_name(before.voted_for), server_name(after.voted_for)),
         ("log", describe_log(before.log), describe_log(after.log)),
         ("commit_index", str(before.commit_index), str(after.commit_index)),
+        ("shut_down", *(str(isinstance(each.role, ShutDown)) for each in (before, after))),
         *_role_fields(before.role, after.role),
         *_read_fields(before, after),
         *_disk_fields(disk_of(before), disk_of(after)),
@@ -309,6 +314,7 @@ def _read_fields(before: NodeState, after: NodeState) -> Iterator[tuple[str, str
         yield "pending reads", str(sorted(old.pending)), str(sorted(new.pending))
         yield "round", str(old.round), str(new.round)
         yield "expired round", str(old.expired), str(new.expired)
+        yield "backlog", str(before.backlog), str(after.backlog)
 
 
 def _disk_fields(

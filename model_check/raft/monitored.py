@@ -85,6 +85,11 @@ class MonitoredNode(Node[NodeState, E, O, M]):
     def count(self) -> int:
         return self._node.count
 
+    @property
+    def servers(self) -> object:
+        """The servers without their monitors."""
+        return self._node
+
     def initial(self, node: NodeId) -> NodeState:
         server = self._node.initial(node)
         return monitored(server, initial_evidence(server).recording(self._kept).only(self._kept))

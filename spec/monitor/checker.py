@@ -23,7 +23,7 @@ from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
 from spec.observation.aspects import aspects_of
 from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
-from spec.observation.observed_step import ObservedStep, observe
+from spec.observation.observed_step import ObservedStep, ShutDown, observe
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import rules_of
 from spec.rules.message import message_well_formed, with_unknown_log
@@ -76,6 +76,8 @@ class RuleChecker:
             steps = map(with_unknown_log, steps)
         undecided = None
         for step in steps:
+            if rule.serves_liveness and isinstance(step.after.state.role, ShutDown):
+                continue
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
             if verdict and rule is snapshot_truthful and DISCARDED in self.unobserved:
                 verdict = rule.check(with_current_snapshots(step), self.unobserved) or NotDecidable(

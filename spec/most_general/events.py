@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.events import (
+    ApplyTurn,
     ChangeRequest,
     ClientRequest,
     Compact,
@@ -69,7 +70,7 @@ def is_enabled_by(step: ObservedStep, asks_non_leaders: bool) -> bool:
             return step.advances_base and after.log.snapshot_index == index
         case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
             return False
-        case ReadRequest() | LeaseExpired():
+        case ReadRequest() | LeaseExpired() | ApplyTurn():
             return False
         case Receive() | Restart() | WriteCompleted() | UnknownMessage():
             return True

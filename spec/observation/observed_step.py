@@ -60,6 +60,11 @@ BARE_ROLES: Mapping[RoleName, Role] = {
 
 
 @dataclass(frozen=True, slots=True)
+class ShutDown(Follower):
+    """The role of a server that has shut down. No rule that serves liveness binds it."""
+
+
+@dataclass(frozen=True, slots=True)
 class ObservedStep:
     """A step of a server: the state before, the event, the state after, and the outputs."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from raft_ref import commit
 from raft_ref.events import Apply, Restore
+from raft_ref.types import Index
 from spec.describe import base_text, entry_at, entry_text
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
@@ -67,10 +68,8 @@ def apply_order(step: ObservedStep) -> Mismatch | None:
     snapshot = step.after.state.log.snapshot_index
     for applied in step.outputs:
         if isinstance(applied, Restore):
-            if (applied.index, applied.term) != step.after.state.log.base or applied.index < last:
-                own = f"the log's, {base_text(step.after.state.log)}, unless more is applied"
-                other = f"up to index {applied.index} of term {applied.term}"
-                return Mismatch("the snapshot restored", own, other)
+            if mismatch := _wrong_snapshot(step, applied, last):
+                return mismatch
             last = applied.index
         if not isinstance(applied, Apply):
             continue
@@ -85,3 +84,20 @@ def apply_order(step: ObservedStep) -> Mismatch | None:
             return Mismatch("the index applied", expected, str(applied.index))
         last = applied.index
     return None
+
+
+def _wrong_snapshot(step: ObservedStep, restored: Restore, last: Index) -> Mismatch | None:
+    """Why a state machine that has applied the entries up to ``last`` must not load a snapshot.
+
+    It may be another one than the log's: a thread may load it when a later one had arrived before,
+    and a log may keep entries that it covers.
+    """
+    index, term, log = restored.index, restored.term, step.after.state.log
+    found = f"up to index {index} of term {term}"
+    if index < last:
+        return Mismatch("the snapshot restored", f"up to index {last} or later, as applied", found)
+    is_earlier = 0 < index < log.snapshot_index and term <= log.snapshot_term
+    if (is_earlier and not step.moves_base) or log.term_at(index) == term:
+        return None
+    own = f"the log's, {base_text(log)}, or one of its entries"
+    return Mismatch("the snapshot restored", own, found)

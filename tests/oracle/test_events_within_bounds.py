@@ -104,7 +104,9 @@ def observed(state: NodeState, writes: int | None = None) -> ObservedState:
 
 def learner(provided: frozenset[str], step: ForeignStep | None = None):
     """Stands for a learner whose adapter answers every event with ``step``."""
-    table = SimpleNamespace(initial=(ObservedState(),) * 3, init=SimpleNamespace(provided=provided))
+    table = SimpleNamespace(
+        initial=(ObservedState(),) * 3, init=SimpleNamespace(provided=provided, requires=())
+    )
     return SimpleNamespace(table=table, step=lambda _: step)
 
 

@@ -89,6 +89,13 @@ LEGAL: dict[str, History] = {
     "an empty heartbeat after a compaction": (compacted(LEADING, 2), TICK, [append(source=1)]),
     "a matching snapshot only commits": (HELD, snapshot(2, 1), APPLIED, [success(2, source=1)]),
     "a matching snapshot is restored": (HELD, snapshot(1, 1), compacted(HELD, 1), [Restore(1, 1)]),
+    "a thread loads a snapshot once a later one has arrived": (
+        *STALE,
+        LATER,
+        INSTALLED,
+        TICK,
+        [Restore(1, 1)],
+    ),
     "the commit index follows later": (
         *STALE,
         LATER,

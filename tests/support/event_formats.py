@@ -73,7 +73,7 @@ def json_schedule(event: EnvironmentEvent) -> Written:
 
 def text_schedule(event: EnvironmentEvent) -> Written:
     text = event_words(2, event)
-    (line,) = parse_text_schedule(f"manual writes\n{text}").lines
+    (line,) = parse_text_schedule(f"manual writes applies\n{text}").lines
     assert line.step.node == 2
     return text, line.step.event
 

@@ -15,6 +15,7 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
+    ApplyTurn,
     Candidate,
     ChangeRefused,
     ChangeRequest,
@@ -122,6 +123,7 @@ EVENTS: Mapping[type, tuple[Any, ...]] = {
     ReadRequest: (ReadRequest(1),),
     LeaseExpired: (LeaseExpired(1),),
     ChangeRequest: (ChangeRequest(MEMBERS),),
+    ApplyTurn: (ApplyTurn(),),
 }
 OUTPUTS: Mapping[type, tuple[Any, ...]] = {
     Send: tuple(Send(each) for kind in MESSAGES.values() for each in kind),

@@ -53,6 +53,8 @@ from raft_ref.features import all_events_of
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads
 from spec.extensions.disk.evidence import DiskState, disk_of
+from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.observation.observed_step import ShutDown
 
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 
@@ -106,6 +108,9 @@ class _Servers:
         reports |= {*all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
+        declared = {*mutant.declares} if mutant else set()
+        reports |= declared - {UNIQUE_IDS}
+        self._has_backlog = "apply_turn" in declared
         pending = frozenset[int]() if "read" in reports else None
         self._initial = {
             node: self._place(node, self._node.initial(node), pending) for node in self._configs
@@ -118,6 +123,7 @@ class _Servers:
             "unsupported": [],
             "reports": sorted(reports),
             "features": sorted(bounds.needed_features),
+            "requires": sorted(declared & {UNIQUE_IDS}),
             "states": [{"node": node, **each.shown} for node, each in self._initial.items()],
         }
 
@@ -166,6 +172,8 @@ class _Servers:
             with self._core.in_force():
                 server = state.server if isinstance(state, DiskState) else state
                 shown["members"] = _encoded(members.members(config, server))
+        if self._has_backlog:
+            shown["backlog"] = state.commit_index - state.last_applied
         fingerprint = f"{state!r} {sorted(pending or ())}"
         return _Place(state, pending, {"state": shown, "fingerprint": fingerprint})
 
@@ -216,6 +224,8 @@ def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | 
     shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
     shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact
     shown["transferee"] = state.role.transferee if isinstance(state.role, Leader) else None
+    if isinstance(state.role, ShutDown):
+        shown["shut_down"] = True
     if (disk := disk_of(state)) is not None:
         writes = [
             {

@@ -29,8 +29,11 @@ FEATURE_REPORTS = (
 )
 """As `OptionalName`: the events and fields of features. Nothing is missing without the feature.
 
-``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply.
+``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply;
+``apply_turn`` for that event, and for ``backlog`` in a state.
 """
+DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
+"""By field of a state: the name that declares it, if that is another one."""
 
 BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *BASIC_EVENTS})
 
@@ -63,6 +66,8 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
     for name, needed in _FEATURES_OF.items():
         if name in provided | features and features.isdisjoint(needed):
             raise ValueError(f"init_ok lists {name!r}: add {' or '.join(needed)} to features")
+    if "apply_turn" in provided and "applied" not in provided:
+        raise ValueError("init_ok lists 'apply_turn': add applied to reports")
     for name, feature in FEATURES.items():
         if name in features and (missing := ", ".join(sorted({*feature.observes} - provided))):
             raise ValueError(

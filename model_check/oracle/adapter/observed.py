@@ -16,7 +16,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
-from model_check.oracle.adapter.declarations import BASIC_NAMES
+from model_check.oracle.adapter.declarations import BASIC_NAMES, DECLARED_AS
 from model_check.oracle.adapter.replies import AppliedPart, EventReply, ProposeOk, ResetOk
 from model_check.oracle.adapter.states import ReadProgress, StatePart, StoredPart
 from model_check.oracle.wire.cache import BoundedCache
@@ -54,7 +54,7 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import ObservedEvent, UnknownMessage
-from spec.observation.observed_step import BARE_ROLES
+from spec.observation.observed_step import BARE_ROLES, ShutDown
 
 NO_READS = ReadProgress(pending=frozenset(), round=0)
 
@@ -71,6 +71,8 @@ class ObservedState(ReportedState):
     waiting: tuple[ForeignMessage, ...] = ()
     """The messages that wait for a write. `disk` has those of them that the rules can read."""
     reads: ReadProgress = NO_READS
+    backlog: int = 0
+    """The number of items that wait for the thread that applies."""
 
     @property
     def outstanding_writes(self) -> int:
@@ -132,11 +134,12 @@ def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) 
 def _translated(part: StatePart, fingerprint: str, provided: frozenset[str]) -> ObservedState:
     state = ObservedState(
         persistent=_persistent("state", part, provided),
-        role=_role(part.role, part.in_contact, part.transferee),
+        role=ShutDown() if part.shut_down else _role(part.role, part.in_contact, part.transferee),
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
         reads=_value_or(part.reads, NO_READS),
         members=optional_members(part.members),
+        backlog=_value_or(part.backlog, 0),
     )
     if isinstance(part.disk, UnsetType):
         return state
@@ -270,7 +273,7 @@ def _declarable_fields(
     """The fields whose presence depends on what the adapter declared at ``init``: each with the
     name that declares it, and whether that is ``provided``."""
     names = sorted(each.name for each in msgspec.structs.fields(part_type) if each.default is UNSET)
-    declaring = {name: "read" if name == "reads" else name for name in names}
+    declaring = {name: DECLARED_AS.get(name, name) for name in names}
     return tuple((name, declared, declared in provided) for name, declared in declaring.items())
 
 

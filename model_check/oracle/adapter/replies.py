@@ -33,17 +33,20 @@ from raft_ref.event_kinds import (
     EventKind,
 )
 from raft_ref.features import MEMBERSHIP, WITH_RULES
+from spec.extensions.membership.unique_ids import UNIQUE_IDS
 
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": BASIC_EVENTS,
     "reports": (*get_args(OptionalName), *FEATURE_REPORTS),
     "features": WITH_RULES,
+    "requires": (UNIQUE_IDS,),
 }
 _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(StateField)})]
 _UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": BASIC_EVENTS})]
 _ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
 _DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": WITH_RULES})]
+_RequiredName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["requires"]})]
 
 
 class AppliedPart(EntryPart, frozen=True, kw_only=True):
@@ -88,6 +91,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     unsupported: list[_UnsupportedName]
     reports: list[_ReportedName] = []
     features: list[_DeclaredName] = []
+    requires: list[_RequiredName] = []
     states: list[InitialState]
 
     def __post_init__(self) -> None:

@@ -71,3 +71,7 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     transferee: NodeNumber | UnsetType | None = UNSET
     reads: ReadProgress | UnsetType = UNSET
     members: ConfigurationPart | UnsetType = UNSET
+    backlog: Natural | UnsetType = UNSET
+    """The number of items that wait for the thread that applies."""
+    shut_down: bool = False
+    """Whether the server has stopped, and ignores all events but a restart."""

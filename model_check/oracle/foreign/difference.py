@@ -13,6 +13,7 @@ from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.foreign.step import ForeignStep
 from raft_ref import Entry, Follower, Leader, PersistentState, role_name
+from spec.observation.observed_step import ShutDown
 
 MOST_PATHS = 3
 """How many differences are described; the others are only counted."""
@@ -64,6 +65,9 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         volatile["in_contact"] = True
     if isinstance(state.role, Leader) and state.role.transferee is not None:
         volatile["transferee"] = state.role.transferee
+    if isinstance(state.role, ShutDown):
+        volatile["shut_down"] = True
+    volatile["backlog"] = state.backlog
     volatile["reads"] = _as_data(state.reads)
     volatile["members"] = _as_data(state.members)
     in_order = dict.fromkeys(get_args(StateField))

@@ -16,6 +16,7 @@ from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.setup import foreign_milestones
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
+from model_check.raft.monitored import MonitoredNode
 from raft_ref import (
     NodeId,
     Restart,
@@ -23,6 +24,7 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of, from_durable_state
+from spec.extensions.membership.unique_ids import UNIQUE_IDS, UniqueIds
 from spec.property_forms import Milestone, Property, Step
 
 ForeignSystem: TypeAlias = System[
@@ -39,6 +41,7 @@ class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMes
         self._initial = reader.initial
         provided = self._provided = reader.init.provided
         self._unsupported = tuple(kind for name, kind in _EVENTS.items() if name not in provided)
+        self.has_unique_ids = UNIQUE_IDS in reader.init.requires
 
     @property
     def count(self) -> int:
@@ -90,4 +93,7 @@ def foreign_system(
     # `ForeignMonitor` translates each step before a milestone sees it.
     milestones = cast("tuple[ForeignMilestone, ...]", of_core)
     properties = (*properties, *space.bounds.assumptions)
+    servers = node.servers if isinstance(node, MonitoredNode) else node
+    if isinstance(servers, ForeignServers) and servers.has_unique_ids:
+        properties = (*properties, UniqueIds())
     return System(node, network, ForeignMonitor(properties, milestones, space.bounds.limits))

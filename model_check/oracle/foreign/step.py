@@ -24,6 +24,7 @@ from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from raft_ref import (
     Apply,
+    ApplyTurn,
     ChangeRequest,
     Compact,
     Leader,
@@ -81,12 +82,15 @@ def kind_of_failure(failure: str) -> str:
 
 def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
     """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
-    entry of the log compacted, only a leader's lease expire; and a read needs a free number.
+    entry of the log compacted, only a leader's lease expire, only a backlog be applied; and a read
+    needs a free number.
 
     With an asynchronous disk, a change must leave two voters: one alone may commit in memory.
     """
     if isinstance(event, ChangeRequest):
         return state.disk is None or len(event.members.voters) > 1
+    if isinstance(event, ApplyTurn):
+        return state.backlog > 0
     if isinstance(event, Compact):
         return state.log.snapshot_index < event.index <= state.log.last_index
     if isinstance(event, ReadRequest):

@@ -28,6 +28,7 @@ from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
+from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
 from spec.property_forms import Step
@@ -89,6 +90,7 @@ class AdapterServers(Servers[ForeignMessage]):
             milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
         )
         self.events = provided_events(reader.init)
+        self.has_unique_ids = UNIQUE_IDS in reader.init.requires
 
     def close(self) -> None:
         """End the process."""
@@ -153,6 +155,9 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def arrival(self, message: ForeignMessage) -> ObservedEvent:
         return observed_event(Arrival(message))
+
+    def backlog(self, state: NodeState) -> int:
+        return cast(ObservedState, state).backlog
 
     def reads(self, state: NodeState) -> ReadProgress:
         return cast(ObservedState, state).reads

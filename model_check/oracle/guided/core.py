@@ -19,10 +19,12 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.disk import with_disks
 from model_check.raft.feature_bounds import settings_for
+from model_check.raft.mutants.node import MutantNode
 from raft_ref import Leader, Message, NodeId, NodeState, Receive
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP, all_events_of, supported
+from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
@@ -100,7 +102,9 @@ class CoreServers(Servers[Message]):
             checker=checker, properties=self.setup.chosen_properties, milestones=bounds.milestones
         )
         # On links that keep the order, the messages of a write are sorted by a cheaper key.
-        self._node = with_disks(self.setup.node(), Fifo[Message]())
+        core = self.setup.node()
+        self._node = with_disks(core, Fifo[Message]())
+        self.has_unique_ids = isinstance(core, MutantNode) and UNIQUE_IDS in core.mutant.declares
         self.initial = tuple(map(self._node.initial, range(1, self._count + 1)))
         self.events = events_with(on.union([ASYNC_DISK] if bounds.disk == "async" else []))
 

@@ -18,6 +18,7 @@ from model_check.oracle.guided.requests import KINDS, random_event
 from model_check.oracle.guided.run import Run, RunMove, Sending
 from model_check.oracle.guided.servers import M
 from raft_ref import (
+    ApplyTurn,
     ClientRequest,
     ContactLost,
     ElectionTimeout,
@@ -95,6 +96,11 @@ class Environment(Generic[M]):
         writing = [node for node, each in enumerate(run.stances, 1) if "write" in each.pending]
         if writing and draw() < rates.writing:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
+        # A thread that applies is slower than a disk, so that it lags through elections.
+        if ApplyTurn in run.servers.events and draw() < rates.writing**2:
+            lagging = [n for n, each in enumerate(run.states, 1) if run.servers.backlog(each)]
+            if lagging:
+                return run.moves_for(self._chance.choice(lagging), ApplyTurn())
         under_way = self._under_way()
         if under_way and draw() < rates.delivery:
             is_oldest = draw() >= rates.reordering

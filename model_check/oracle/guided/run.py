@@ -16,6 +16,7 @@ from model_check.oracle.guided.rarity import numbered
 from model_check.oracle.guided.servers import M, Servers, Stepped
 from model_check.oracle.guided.situations import Detailed, Stance, situation_of, stance_of
 from raft_ref import (
+    ApplyTurn,
     ChangeRequest,
     Compact,
     ContactLost,
@@ -33,11 +34,12 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of
 from spec.extensions.leases.clocks import BoundedClockDrift
+from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
 from spec.properties import RaftStep
 
-_CLOCKS = BoundedClockDrift()
+_CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
 
 
 @dataclass(eq=False, slots=True)
@@ -98,6 +100,7 @@ class Run(Generic[M]):
         self._of_followers: dict[NodeId, tuple[Hashable, ...]] = {}
         """Likewise for a leader, the details of its followers; they last until the next step."""
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
+        self._removed = _IDS.initial()
 
     @property
     def nodes(self) -> range:
@@ -162,6 +165,10 @@ class Run(Generic[M]):
                 return LeaseExpired(number) if is_running else None
             case WriteCompleted():
                 return event if "write" in self.stances[node - 1].pending else None
+            case ApplyTurn():
+                return event if self.servers.backlog(state) else None
+            case ChangeRequest() if self._removed.forbids(state, event):
+                return None
             case ChangeRequest(members) if not is_requestable(members):
                 return event if self.servers.takes_any_event else None
             case ChangeRequest(members) if len(members.voters) < 2:
@@ -238,6 +245,8 @@ class Run(Generic[M]):
             self._send(message)
         if self._timers is not None and (fact := _CLOCKS.fact(cast(RaftStep, step))):
             self._timers = _CLOCKS.remember(self._timers, fact)
+        if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
+            self._removed = _IDS.remember(self._removed, ids)
         self.violated = self.judge.violated(step, self.states)
         return step
 

@@ -61,6 +61,8 @@ class Servers(ABC, Generic[M]):
     """The classes of the events that it takes."""
     takes_any_event = False
     """Whether it also takes those that the adapter protocol rules out."""
+    has_unique_ids = False
+    """Whether a server that was removed must never be added again."""
 
     def drawn(self, chance: Random) -> Servers[M]:
         """The servers for a new run; with other features, if these can be chosen."""
@@ -69,6 +71,10 @@ class Servers(ABC, Generic[M]):
     def simpler(self) -> Sequence[Servers[M]]:
         """The same servers with one feature less, if that can be chosen."""
         return ()
+
+    def backlog(self, state: NodeState) -> int:
+        """The number of items that wait for the thread of a server that applies."""
+        return 0
 
     def close(self) -> None:
         """End the servers."""

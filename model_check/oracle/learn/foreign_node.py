@@ -17,6 +17,7 @@ from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import change_requests, environment_events
 from raft_ref import (
+    ApplyTurn,
     ChangeRequest,
     Compact,
     ContactLost,
@@ -59,6 +60,8 @@ class ForeignNode(ForeignServers):
         yield from self.supported(self._feature_events(node, state))
         if state.outstanding_writes:
             yield WriteCompleted()
+        if state.backlog:
+            yield ApplyTurn()
 
     def _feature_events(self, node: NodeId, state: ObservedState) -> Iterator[ExtensionEvent]:
         """As for the core. Where the adapter does not say whether a timer runs, it may."""

@@ -24,6 +24,7 @@ from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.monitored import step_of
 from raft_ref import (
+    ApplyTurn,
     ContactLost,
     ElectionTimeout,
     Leader,
@@ -32,6 +33,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from spec.extensions.leases.clocks import BoundedClockDrift
+from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation, RunMonitor
 from spec.properties import RaftStep
@@ -39,7 +41,7 @@ from spec.property_forms import Step
 
 MOST_WRITES = 64
 """How many writes of a server are completed in a row, since each may cause another one."""
-_CLOCKS = BoundedClockDrift()
+_CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
 
 
 class LiveRun:
@@ -75,6 +77,7 @@ class LiveRun:
         first. Each has the number of actions before it was sent."""
         self._has_leases = servers.unsupported(LeaseExpired(1)) is None
         self._timers = _CLOCKS.initial()
+        self._removed = _IDS.initial()
 
     @property
     def nodes(self) -> tuple[ObservedState, ...]:
@@ -95,6 +98,8 @@ class LiveRun:
         self._before_each()
         servers = self.servers
         servers.outcome = None
+        if isinstance(action, Occur) and self.reuses_id(action.node, action.event):
+            return True
         servers.next_event = action.event if isinstance(action, Occur) else None
         taken = self._system.take(self._state, action)
         if taken is None:
@@ -113,7 +118,13 @@ class LiveRun:
         if self._has_leases:
             fact = _CLOCKS.fact(cast(RaftStep, in_core_terms(step_of(moment, event))))
             self._timers = _CLOCKS.remember(self._timers, fact) if fact else self._timers
+        if servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step_of(moment, event)))):
+            self._removed = _IDS.remember(self._removed, ids)
         return self._violation is None and self.breach is None
+
+    def reuses_id(self, node: NodeId, event: object) -> bool:
+        """Whether ``event`` adds a removed server, though the implementation forbids that."""
+        return self._removed.forbids(self.nodes[node - 1], event)
 
     def expiries(self, action: ForeignAction) -> Iterator[ForeignAction]:
         """The expiries of leases that must precede ``action`` if clock drift is bounded."""
@@ -165,6 +176,12 @@ class LiveRun:
             if not self.nodes[node - 1].outstanding_writes or until():
                 return
             yield Occur(node, WriteCompleted())
+
+    def apply_turns(self, node: NodeId) -> Iterator[ForeignAction]:
+        """The turns in which the thread of a server that applies works off its backlog."""
+        for _ in range(self.nodes[node - 1].backlog):
+            if self.nodes[node - 1].backlog:
+                yield Occur(node, ApplyTurn())
 
     def sent_since(self, start: int) -> Iterator[ForeignMessage]:
         """The messages that have left servers after the first ``start`` actions."""

@@ -127,13 +127,15 @@ class Player:
     ) -> Played:
         """Play a run of the core as closely as the implementation allows, up to a violation.
 
-        Servers with asynchronous disks play it twice: with fast disks, then with slow ones. Sticky
-        servers also play a run of Figure 2 literally, in which they must ignore some candidates.
+        Servers with asynchronous disks, or a thread that applies, play it twice: with fast ones,
+        then with slow ones. Sticky servers also play a run of Figure 2 literally, in which they
+        must ignore some candidates.
         A run that ``is_known`` to expose a bug is also steered to its goals (`goals`).
         ``before_each`` is called before each action, and may raise an exception.
         """
         is_literal = any(map(_is_of_election_feature, actions))
-        variants = [] if "disk" in self.reader.hidden else [(True, is_literal, False)]
+        may_lag = not self.reader.init.provided.isdisjoint({"disk", "apply_turn"})
+        variants = [(True, is_literal, False)] if may_lag else []
         if "contact_lost" in events_of(self._space.bounds.features) and not is_literal:
             variants.append((False, True, False))
         if is_known:
@@ -166,8 +168,9 @@ class Player:
             run.coverage.actions += 1
             if not all(run.take(each) for each in steering.actions_for(action)):
                 return self._result(run)
-        writes = (each for node in range(self._servers.count) for each in run.writes(node + 1))
-        if all(map(run.take, writes)) and self._asks_for_leader:
+        nodes = range(1, self._servers.count + 1)
+        due = (each for work in (run.writes, run.apply_turns) for n in nodes for each in work(n))
+        if all(map(run.take, due)) and self._asks_for_leader:
             all(run.take(each) for each in self._requests_to_non_leaders(run))
         return self._result(run)
 

@@ -25,7 +25,8 @@ the leases expire that depend on it.
 
 Runs of the core say nothing about asynchronous disks. A *fast* disk completes its writes after each
 action, so that the servers follow the core most closely. A *slow* one completes them only when a
-message is wanted that has not left yet, so that writes pile up, and crashes lose them.
+message is wanted that has not left yet, so that writes pile up, and crashes lose them. A
+thread that applies is as fast as the disk; a slow one takes its turns only at the end of the run.
 """
 
 from __future__ import annotations
@@ -99,6 +100,8 @@ class Translation:
             happened = local_event(each)
             if happened is not None:
                 yield from self._run.writes(happened[0], partial(self._may_wait, happened[0]))
+                if not self._slow_disks:
+                    yield from self._run.apply_turns(happened[0])
 
     def _may_wait(self, node: NodeId) -> bool:
         """Whether the writes of a server can be left until one of its messages is wanted."""

@@ -23,6 +23,7 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
+    APPLIES,
     LEASES,
     OBSERVATIONS,
     WRITES,
@@ -36,6 +37,7 @@ from model_check.oracle.schedules.steps import (
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from raft_ref import (
+    ApplyTurn,
     ChangeRequest,
     ElectionTimeout,
     HeartbeatTimeout,
@@ -144,6 +146,8 @@ class _Interpreter:
         """Whether a step is about something that only another implementation has."""
         if isinstance(step, MessageStep):
             return step.kind in self._manual and step.kind not in self._run.coverage.sent
+        if isinstance(step, EventStep) and isinstance(step.event, ApplyTurn):
+            return self._run.servers.unsupported(step.event) is not None
         is_write = isinstance(step, EventStep) and isinstance(step.event, WriteCompleted)
         return is_write and "disk" in self._hidden
 
@@ -171,12 +175,14 @@ class _Interpreter:
         if isinstance(step.event, WriteCompleted) and not run.nodes[node - 1].outstanding_writes:
             raise _EndOfRun("inconclusive", f"S{node} has no outstanding write")
         event = step.event_at(run.nodes[node - 1], self._features)
+        if run.reuses_id(node, event):
+            raise _EndOfRun("inconclusive", "it adds a removed server, and ids must be unique")
         if not can_occur(event, run.nodes[node - 1]):
             if isinstance(event, ReadRequest):
                 raise _EndOfRun("inconclusive", f"read {event.id} is still pending at S{node}")
             if isinstance(event, ChangeRequest):
                 raise _EndOfRun("inconclusive", "asynchronous disks need at least 2 voters")
-            return  # no such entry to compact, or no such lease: the event has no effect
+            return  # no such entry to compact, lease or backlog: the event has no effect
         for expiry in () if LEASES in self._manual else run.expiries(Occur(node, event)):
             self._take(expiry)
         self._take(Occur(node, event))
@@ -251,6 +257,9 @@ class _Interpreter:
         if node is not None and WRITES not in self._manual:
             for write in self._run.writes(node):
                 self._take_alone(write)
+        if node is not None and APPLIES not in self._manual:
+            for turn in self._run.apply_turns(node):
+                self._take_alone(turn)
 
     def _take_alone(self, action: ForeignAction) -> None:
         start = len(self._run.moments)

@@ -9,6 +9,7 @@ from functools import partial
 from model_check.oracle.adapter.configurations import is_requestable
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
+    APPLIES,
     EVENT_WORDS,
     GROUPS,
     OBSERVATIONS,
@@ -43,7 +44,7 @@ _SETTINGS = {
     "network": "replayable|once|fifo [CAPACITY] [lossless]",
     "option": "NAME=VALUE",
     "core": "NAME=VALUE",
-    "manual": "writes|leases|KIND...",
+    "manual": "writes|leases|applies|KIND...",
 }
 
 
@@ -104,8 +105,9 @@ def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> No
             raise ValueError(f"{words[0]} must come before the first step")
         _set(schedule, words)
         return
-    if words[0] == "write" and WRITES not in schedule.manual:
-        raise ValueError(f"write needs the line 'manual {WRITES}' before the first step")
+    setting = {"write": WRITES, "apply": APPLIES}.get(words[0])
+    if setting and setting not in schedule.manual:
+        raise ValueError(f"{words[0]} needs the line 'manual {setting}' before the first step")
     if words[0] == "lose" and not schedule.network.loss:
         raise ValueError("a lossless network loses nothing")
     is_repeated = re.fullmatch(r"x\d+", words[-1]) and words[-2] != "="

@@ -36,6 +36,8 @@ LEASES = "leases"
 """In the setting ``manual``: leases expire only where the schedule says so, even too late."""
 WRITES = "writes"
 """In the setting ``manual``: writes are completed only where the schedule says so."""
+APPLIES = "applies"
+"""In the setting ``manual``: a thread that applies takes a turn only where the schedule says so."""
 GROUPS = ("voters", "outgoing", "learners")
 """The fields of `Members`, as the words of ``change`` and ``expect``."""
 
@@ -174,5 +176,5 @@ class TextSchedule:
     core: dict[str, str] = field(default_factory=dict)
     """For the reference core and its mutants."""
     manual: set[str] = field(default_factory=set)
-    """`WRITES`, `LEASES`, and the kinds of messages that are delivered only if a line says so."""
+    """`WRITES`, `LEASES`, `APPLIES`, and the kinds of messages that only a line delivers."""
     lines: list[ScheduleLine] = field(default_factory=list)

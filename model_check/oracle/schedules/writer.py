@@ -14,10 +14,11 @@ from itertools import groupby
 from typing import cast
 
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.observed import Arrival, ForeignReplay
+from model_check.oracle.adapter.observed import Arrival, ForeignReplay, ObservedState
 from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
+    APPLIES,
     CRASH,
     GROUPS,
     LEASES,
@@ -76,6 +77,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
     mailbox, steps = Mailbox(network), []
     manual = {WRITES} if disk_of(run.initial[0]) is not None else set()
+    states = (each.outcome.state for each in run.moments if each.outcome is not None)
+    if any(isinstance(each, ObservedState) and each.backlog for each in states):
+        manual.add(APPLIES)
     manual |= {LEASES} if space.bounds.clocks == "arbitrary" else set()
     for action, sent in _actions(run):
         steps.append(_line(action, mailbox))

@@ -24,6 +24,7 @@ from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
+    ApplyTurn,
     Leader,
     Members,
     NodeId,
@@ -33,6 +34,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import (
     EVENT_KINDS,
 )
+from spec.extensions.membership.unique_ids import UNIQUE_IDS
 
 MOST_DELIVERIES = 40
 """After one event, since some servers answer each other for ever."""
@@ -77,6 +79,7 @@ class RunRecorder:
         self._states = dict(enumerate(initial, start=1))
         self._histories: dict[NodeId, tuple[ForeignEvent, ...]] = dict.fromkeys(self._states, ())
         self._in_flight: list[ForeignMessage] = []
+        self._first_members = last_members(initial[0].log).servers
 
     def orderly(self) -> Iterator[RecordedStep]:
         """An election, a command, the events of features, restarts of all servers, and the same
@@ -107,11 +110,15 @@ class RunRecorder:
         yield from self._cause(last, "restart")
 
     def changing(self) -> Iterator[RecordedStep]:
-        """The last server leaves, becomes a learner, and gets a vote; then all servers restart."""
+        """The last server leaves, becomes a learner, and gets a vote; then all servers restart.
+        If ids must be unique, it leaves last."""
         everyone, last = frozenset(self._states), frozenset({len(self._states)})
         others = everyone - last
         yield from self._in_turn("election_timeout", "propose", "heartbeat_timeout")
-        for goal in (Members(others), Members(others, learners=last), Members(everyone)):
+        goals = [Members(others), Members(others, learners=last), Members(everyone)]
+        if UNIQUE_IDS in self._cluster.init.requires and last <= self._first_members:
+            goals.append(goals.pop(0))
+        for goal in goals:
             for _ in everyone:  # enough for one voter at a time, or for a joint configuration
                 state = self._states[1]
                 request = change_towards(goal, state.log, self._cluster.init.features)
@@ -151,13 +158,14 @@ class RunRecorder:
         return [each for each in names if each in self._cluster.init.provided]
 
     def _pending(self) -> list[tuple[NodeId, ForeignEvent]]:
-        """The oldest write of each server, then the oldest message of each link."""
+        """The oldest write and the backlog of each server, then the oldest message of each link."""
         oldest: dict[tuple[NodeId, NodeId], ForeignMessage] = {}
         for message in self._in_flight:
             oldest.setdefault((message.source, message.destination), message)
         writing = (node for node, state in self._states.items() if state.outstanding_writes)
         return [
             *((node, WriteCompleted()) for node in writing),
+            *((node, ApplyTurn()) for node, state in self._states.items() if state.backlog),
             *((message.destination, Arrival(message)) for message in oldest.values()),
         ]
 

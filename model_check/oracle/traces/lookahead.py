@@ -31,6 +31,7 @@ from model_check.oracle.traces.steps import (
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ApplyTurn,
     ChangeRequest,
     ClientRequest,
     Compact,
@@ -105,6 +106,7 @@ class Upcoming:
                 | ReadRequest()
                 | LeaseExpired()
                 | ChangeRequest()
+                | ApplyTurn()
                 | UnmodelledEvent()
             ):
                 pass

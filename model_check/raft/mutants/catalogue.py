@@ -16,6 +16,7 @@ from model_check.raft.mutants import (
     disk,
     election,
     extensions,
+    habits,
     leaders,
     leases,
     liveness,
@@ -58,6 +59,7 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
             changes,
             quorums,
             stale_members,
+            habits,
         )
         for value in vars(module).values()
         if isinstance(value, Mutant)

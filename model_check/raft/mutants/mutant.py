@@ -94,6 +94,8 @@ class Mutant:
     crash_leaves: CrashLeaves | None = None
     initial: NodeState = field(default_factory=NodeState)
     """The initial state of a server; a subclass of `NodeState` if the mutant keeps more state."""
+    declares: tuple[str, ...] = ()
+    """What its adapter declares besides its features: ``apply_turn``, or ``unique_ids``."""
 
     @property
     def is_of_disk(self) -> bool:
@@ -147,6 +149,7 @@ class _Declared(TypedDict, total=False):
     eager: bool
     beam: Beam | None
     initial: NodeState
+    declares: tuple[str, ...]
 
 
 def mutant(

@@ -21,6 +21,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from model_check.raft.strategies.cluster import CheckedCluster, Implementation
 from raft_ref import (
+    ApplyTurn,
     ChangeRequest,
     Compact,
     ContactLost,
@@ -218,6 +219,12 @@ class RaftMachine(RuleBasedStateMachine):
     def write(self, server: NodeId) -> None:
         """The disk of a server completes its oldest write."""
         self.cluster.occur(server, WriteCompleted())
+
+    @precondition(_takes(ApplyTurn))
+    @rule(server=servers)
+    def apply(self, server: NodeId) -> None:
+        """The thread of a server that applies takes its next item."""
+        self.cluster.occur(server, ApplyTurn())
 
     @precondition(_takes(*map(type, TIMERS.values())))
     @rule(timer=st.sampled_from([*TIMERS]), absent=groups)
