@@ -3,6 +3,7 @@
 - `engines`: the same systems on each engine, and on TLC (`tlc`), which also checks our counts;
 - `profile`: where the compiled engine spends its time;
 - `on_ray`: one search on threads and on Ray's actors;
+- `installations`: runs and times this installation, or another one;
 - `conform`: how fast ``raft-ref conform`` finds bugs;
 - `cluster` and `catch_up`: a live cluster; they need the extra ``cluster``, and so have their own
   `cluster_report` and `cluster_text`;

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 import inspect
 import os
-import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -19,20 +17,15 @@ from tempfile import TemporaryDirectory
 
 import msgspec
 
+from model_check.bench.installations import BenchFailed, timed
 from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.own_core import CORE_FUNCTIONS
 
-THIS = (sys.executable, "-m", "model_check")
-"""The command of this installation."""
 OPTIONS = (
     *("noop=true", "pre_vote=true", "check_quorum=true", "transfer=true"),
     *("snapshots=true", "reads=index", "membership=single"),
 )
 """The features of the core behind the adapter: those of a library in production."""
-
-
-class BenchFailed(Exception):
-    """An installation gave no report."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,15 +146,11 @@ def _first_finding(command: Sequence[str], budget: float, option: str) -> tuple[
 def _conform(command: Sequence[str], budget: float, options: Iterable[str]) -> _Report:
     words = [*command, "conform", f"--budget={budget}s", "--json=-", *options]
     words += [*(f"--option={each}" for each in OPTIONS), "--", *COMMAND]
+    done = timed(words)
     try:
-        done = subprocess.run(words, capture_output=True, check=False)  # noqa: S603 - the user's
-    except OSError as error:
-        raise BenchFailed(f"cannot start {command[0]}: {error.strerror}") from None
-    try:
-        return msgspec.json.decode(done.stdout, type=_Report)
+        return msgspec.json.decode(done.output, type=_Report)
     except msgspec.DecodeError:
-        last = done.stderr.decode(errors="replace").strip().rpartition("\n")[2]
         raise BenchFailed(
-            f"{' '.join(command)} gave no report of a ladder (exit code {done.returncode}: "
-            f"{last}); give the raft-ref program of a release from 2b9d725 on"
+            f"{' '.join(command)} gave no report of a ladder (exit code {done.exit_code}: "
+            f"{done.complaint}); give the raft-ref program of a release from 2b9d725 on"
         ) from None

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import shlex
-from contextlib import nullcontext
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 import click
 
-from model_check.bench.conform import SLIPS, THIS, BenchFailed, measure_oracles
+from model_check.bench.conform import SLIPS, measure_oracles
 from model_check.bench.engines import SIZES, Size, compare_with_tlc, measure
+from model_check.bench.installations import THIS, BenchFailed
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
 from model_check.bench.report import BenchReport, ConformBenchReport, RayBenchReport
@@ -35,6 +37,12 @@ from model_check.cli.output import (
 from model_check.cli.subcommands import subcommand_follows
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
+
+against_option = click.option(
+    "--against",
+    metavar="COMMAND",
+    help="Also measure another installation, such as old-venv/bin/raft-ref.",
+)
 
 
 @click.group("bench", invoke_without_command=True, subcommand_metavar="[COMMAND]")
@@ -127,11 +135,7 @@ def cluster_command(*, clients: tuple[int, ...], seconds: float, json_path: Path
 
 
 @bench_command.command("conform")
-@click.option(
-    "--against",
-    metavar="COMMAND",
-    help="Also measure another installation, such as old-venv/bin/raft-ref.",
-)
+@against_option
 @click.option(
     "--bugs",
     type=click.IntRange(1, len(SLIPS)),
@@ -152,15 +156,8 @@ def conform_command(
     """
     require("adapters")
     require_writable(json_path)
-    try:
-        commands = [THIS, *filter(None, [shlex.split(against or "")])]
-    except ValueError as error:
-        raise click.BadParameter(str(error), param_hint="--against") from None
-    try:
-        with live_status(STARTING) as on_progress:
-            speeds = measure_oracles(commands, SLIPS[:bugs], seconds, on_progress)
-    except BenchFailed as failed:
-        raise click.ClickException(str(failed)) from None
+    with _measuring() as on_progress:
+        speeds = measure_oracles(_installations(against), SLIPS[:bugs], seconds, on_progress)
     names = [each.function for each in SLIPS[:bugs]]
     report = ConformBenchReport(budget=seconds, bugs=names, installations=speeds)
     if write_json(report, json_path):
@@ -192,6 +189,24 @@ def ray_command(*, size: Size, json_path: Path | None) -> int:
     if write_json(RayBenchReport(searches=searches), json_path):
         show_table(ray_table(searches))
     return 0
+
+
+def _installations(against: str | None) -> list[Sequence[str]]:
+    """The command of this installation, and that of ``--against`` if it was given."""
+    try:
+        return [THIS, *filter(None, [shlex.split(against or "")])]
+    except ValueError as error:
+        raise click.BadParameter(str(error), param_hint="--against") from None
+
+
+@contextmanager
+def _measuring() -> Iterator[Callable[[str], None]]:
+    """Show what is being measured, and report an installation that fails."""
+    try:
+        with live_status(STARTING) as on_progress:
+            yield on_progress
+    except BenchFailed as failed:
+        raise click.ClickException(str(failed)) from None
 
 
 def _require_tlc() -> None:
