@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from model_check.kernel.deadline import Deadline
-from model_check.present.json.report import Report
+
+if TYPE_CHECKING:
+    from model_check.present.json.report import Report
 
 
 @dataclass(frozen=True, kw_only=True)

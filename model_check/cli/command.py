@@ -2,28 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Collection, Iterator, Mapping, MutableMapping
 from contextlib import contextmanager
 from importlib import import_module
 from typing import Any
 
 import click
 
-from model_check.kernel.means import Means
-from model_check.kernel.option import options_of
-from model_check.raft.bounds import Bounds
 
-_SECTIONS = {
-    "What to check": ("core", "mutant", "properties", "rules", "profile"),
-    "Adapter": ("adapter_options", "step_timeout", "table_path"),
-    "Bounds": options_of(Bounds),
-    "Network": ("network", "max_in_flight", "loss"),
-    "Search": ("schedules", "walks", *options_of(Means), "search", "width", "seed"),
-    "Limits": ("max_seconds", "depth", "stop_at_first", "max_states", "max_memory"),
-    "Long searches": ("checkpoint", "every", "resume", "spill"),
-}
-"""By title: the parameters in each section of a help text."""
-_SECTION_OF = {name: title for title, names in _SECTIONS.items() for name in names}
+def _sections() -> Mapping[str, Collection[str]]:
+    """By title: the parameters in each section of a help text."""
+    # Imported here, since only help texts need them, and every command imports this module.
+    from model_check.kernel.means import Means
+    from model_check.kernel.option import options_of
+    from model_check.raft.bounds import Bounds
+
+    return {
+        "What to check": ("core", "mutant", "properties", "rules", "profile"),
+        "Adapter": ("adapter_options", "step_timeout", "table_path"),
+        "Bounds": options_of(Bounds),
+        "Network": ("network", "max_in_flight", "loss"),
+        "Search": ("schedules", "walks", *options_of(Means), "search", "width", "seed"),
+        "Limits": ("max_seconds", "depth", "stop_at_first", "max_states", "max_memory"),
+        "Long searches": ("checkpoint", "every", "resume", "spill"),
+    }
 
 
 class LongCommand(click.Command):
@@ -31,11 +33,12 @@ class LongCommand(click.Command):
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the sections that have options."""
-        sections: dict[str, list[tuple[str, str]]] = {title: [] for title in _SECTIONS}
+        section_of = {name: title for title, names in _sections().items() for name in names}
+        sections: dict[str, list[tuple[str, str]]] = {title: [] for title in section_of.values()}
         for each in self.get_params(ctx):
             record = each.get_help_record(ctx) if isinstance(each, click.Option) else None
             if record is not None:
-                title = _SECTION_OF.get(each.name or "", "Output")
+                title = section_of.get(each.name or "", "Output")
                 sections.setdefault(title, []).append(record)
         for title, records in sections.items():
             if records:

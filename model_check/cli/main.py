@@ -14,17 +14,9 @@ import click
 
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE, EXIT_USAGE
-from model_check.kernel.checkpoints import CheckpointError
-from model_check.kernel.contracts import ContractError
 from model_check.kernel.deadline import OutOfTime
-from model_check.kernel.worker_processes import ClusterUnavailable, RayMissing
 from raft_ref.entry.github import annotate_failure
-from raft_ref.entry.installation import how_to_add
-from raft_ref.entry.systems import UnsupportedSystem
-from raft_ref.files.errors import InputError
-from spec.monitor.profiles import ProfileError
 
-_REFUSALS = (CheckpointError, ClusterUnavailable, InputError, ProfileError, UnsupportedSystem)
 _PLACES = {
     "check": "model_check.cli.check:check_command",
     "check replay": "model_check.cli.check:check_replay_command",
@@ -115,16 +107,38 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     except (BrokenPipeError, PipeClosed):
         _silence_stdout()
         return EXIT_INCONCLUSIVE
-    except ContractError as error:  # such as a modified core that reads the clock
-        complain(f"raft-ref: cannot be explored: {error}")
-    except RayMissing as error:
-        complain(f"raft-ref: {error}: {how_to_add('ray')}")
-    except _REFUSALS as error:
-        complain(f"raft-ref: {error}")
-    except OSError as error:  # such as a full disk under standard output
-        _silence_stdout()
-        complain(f"raft-ref: cannot go on: {error}")
+    except Exception as error:
+        if (problem := _problem(error)) is None:
+            raise
+        complain(f"raft-ref: {problem}")
     return EXIT_USAGE
+
+
+def _problem(error: Exception) -> str | None:
+    """The message for an error that users can mend; None for a defect of raft-ref."""
+    # Imported here, since that takes longer than some commands run.
+    from model_check.kernel.checkpoints import CheckpointError
+    from model_check.kernel.contracts import ContractError
+    from model_check.kernel.worker_processes import ClusterUnavailable, RayMissing
+    from raft_ref.entry.installation import how_to_add
+    from raft_ref.entry.systems import UnsupportedSystem
+    from raft_ref.files.errors import InputError
+    from spec.monitor.profiles import ProfileError
+
+    match error:
+        case ContractError():  # such as a modified core that reads the clock
+            return f"cannot be explored: {error}"
+        case RayMissing():
+            return f"{error}: {how_to_add('ray')}"
+        case CheckpointError() | ClusterUnavailable() | UnsupportedSystem():
+            return str(error)
+        case InputError() | ProfileError():
+            return str(error)
+        case OSError():  # such as a full disk under standard output
+            _silence_stdout()
+            return f"cannot go on: {error}"
+        case _:
+            return None
 
 
 def _silence_stdout() -> None:

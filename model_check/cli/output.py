@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 import click
-from rich.console import Console
 
 from model_check.cli.adjustments import adjustments
-from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.explore import COMPILING, RESUMING, Budget, Figures
-from model_check.present.json.report import Report, as_json
+from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
+
+# Every command imports this module, so what takes long to import is imported where it is used.
+if TYPE_CHECKING:
+    from model_check.kernel.explore import Budget, Figures
+    from model_check.present.json.report import Report
 
 Q = TypeVar("Q")
 A = TypeVar("A")
@@ -57,6 +60,8 @@ def write_json(report: Report, path: Path | None) -> bool:
     Raises:
         click.ClickException: if the file cannot be written.
     """
+    from model_check.present.json.report import as_json
+
     adjusted = adjustments()
     if str(path) == "-":
         click.echo(as_json(report, adjusted.report), nl=False)
@@ -91,11 +96,12 @@ def prepare_explorer() -> None:
 @contextmanager
 def live_status(starting: str) -> Iterator[Callable[[str], None]]:
     """Show a status that can be changed, if stderr is a terminal."""
-    terminal = Console(stderr=True, highlight=False)
-    if not terminal.is_terminal:
+    if not sys.stderr.isatty():
         yield lambda _: None
         return
-    with terminal.status(starting) as status:
+    from rich.console import Console
+
+    with Console(stderr=True, highlight=False).status(starting) as status:
         yield status.update
 
 
@@ -124,6 +130,8 @@ def in_turn(
     deadline: Deadline,
 ) -> Iterator[A]:
     """The results of ``find`` for each in turn, until the deadline or an interrupt."""
+    from model_check.kernel.explore import Budget
+
     seconds = adjustments().seconds_per_search
     try:
         for number, each in enumerate(questions, start=1):

@@ -19,6 +19,11 @@ from types import FrameType
 INTERRUPT = "an interrupt"
 """The reason to give for an interrupt without a message, such as Ctrl-C."""
 
+COMPILING = "compiling the engine (only once, about half a minute)"
+"""The name of a phase that takes long and reports no progress."""
+RESUMING = "reading the checkpoint"
+"""Likewise."""
+
 GRACE = 0.5
 """Seconds that loops have to notice a deadline before a signal interrupts them."""
 REPEAT = 2.0

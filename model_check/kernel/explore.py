@@ -23,6 +23,8 @@ from typing import Generic, Literal, TypeAlias, TypeVar
 
 from model_check.kernel.actions import Action
 from model_check.kernel.contracts import impure_system
+from model_check.kernel.deadline import COMPILING as COMPILING
+from model_check.kernel.deadline import RESUMING as RESUMING
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Q
@@ -162,10 +164,6 @@ Recorder: TypeAlias = Callable[["State[S, Q, H]", "Action[E, M]", "State[S, Q, H
 """Called for every transition: state, action, next state."""
 
 
-COMPILING = "compiling the engine (only once, about half a minute)"
-"""The name of a phase that takes long and reports no progress."""
-RESUMING = "reading the checkpoint"
-"""Likewise."""
 PROGRESS_INTERVAL = 4096
 """Transitions between two reports of progress."""
 DEADLINE_INTERVAL = 64

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -16,9 +17,11 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from model_check.cli.output import announce
 from model_check.kernel.deadline import Deadline
-from model_check.kernel.explore import Budget
-from model_check.kernel.means import EngineName
 from raft_ref.entry.systems import require
+
+if TYPE_CHECKING:
+    from model_check.kernel.explore import Budget
+    from model_check.kernel.means import EngineName
 
 max_seconds_option = click.option(
     "--budget",
@@ -65,6 +68,8 @@ class BudgetOptions:
         Raises:
             click.UsageError: if a limit was given that ``engine`` does not know.
         """
+        from model_check.kernel.explore import Budget  # not for commands that explore nothing
+
         if engine != "compiled":
             refuse(given("max_memory", "spill"), "needs --engine compiled")
         if self.spill is not None:

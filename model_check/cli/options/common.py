@@ -5,15 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Mapping, Sequence
 from os import cpu_count
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
 from model_check.cli.options.usage import refuse
 from model_check.cli.options.values import CountOption
-from model_check.present.text.runs import Rendering
 from raft_ref.files.errors import InputError
 from raft_ref.files.finding import files_in
+
+if TYPE_CHECKING:
+    from model_check.present.text.runs import Rendering
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 _T = TypeVar("_T")

@@ -17,7 +17,6 @@ from model_check.cli.output import announce, require_writable
 from model_check.compat.command_lines.line import CommandLine, Token
 from model_check.compat.command_lines.reports import in_old_terms
 from model_check.compat.command_lines.time_limit import SearchDeadline
-from raft_ref.entry.installation import how_to_add
 
 CommandLookup: TypeAlias = Callable[[str], click.Command]
 """Finds a command by its words."""
@@ -224,6 +223,8 @@ class PlotOption(OldForm):
             raise click.BadParameter(f"{path} must end in .svg", param=self._declared)
         require_writable(path)
         if find_spec("matplotlib") is None:
+            from raft_ref.entry.installation import how_to_add  # slow to import
+
             raise click.ClickException(f"--plot needs matplotlib: {how_to_add('plot')}")
         # Imported here, since it takes a second and is optional.
         from model_check.compat.command_lines.plot import plot

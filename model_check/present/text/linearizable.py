@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from model_check.linearizability.check import Linearizable, NotLinearizable, UndecidedHistory
 from model_check.linearizability.explanation import explain, headline
 from model_check.present.json.linearizable import HistoryVerdict
-from model_check.present.text.summary import as_rows
+from model_check.present.text.rows import as_rows
 
 KEYS_SHOWN = 8
 

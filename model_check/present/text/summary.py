@@ -10,6 +10,7 @@ from model_check.kernel.node import M
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.rows import as_rows as as_rows
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.feature_bounds import SWITCHES
@@ -52,11 +53,6 @@ def summary(result: CheckResult) -> str:
 
 def _describe_mutant(setup: Setup) -> str:
     return "" if setup.mutant is None else f"{setup.mutant}: {mutant_named(setup.mutant).title}"
-
-
-def as_rows(rows: Iterable[tuple[str, str]]) -> Iterator[str]:
-    """One line for each label and text, without rows whose text is empty."""
-    return (f"  {label:<12} {text}" for label, text in rows if text)
 
 
 def describe_figures(found: Exploration[E, M]) -> str:
