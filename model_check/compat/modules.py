@@ -231,7 +231,10 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.traces.own": "model_check.oracle.traces.native.reader",
     "model_check.traces.own_parts": "model_check.oracle.traces.native.parts",
-    "model_check.traces.post": "model_check.oracle.traces.delivery: * Key=MessageKey Post=Delivery",
+    "model_check.traces.post": (
+        "model_check.oracle.traces.delivery: * Key=MessageKey Post=Delivery",
+        "model_check.oracle.traces.order: in_order",
+    ),
     "model_check.traces.report": "model_check.present.json.trace",
     "model_check.traces.verdict": (
         "model_check.oracle.traces.verdict: * Offence=TraceViolation Doubt=InconclusiveStep"

@@ -17,9 +17,9 @@ from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import ForeignSend
-from model_check.oracle.traces.delivery import in_order
 from model_check.oracle.traces.describe import describe_step
 from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.order import in_order
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     LogBase,

@@ -23,6 +23,7 @@ from tests.support.recorded_runs import CALM, placed, random_trace
 def spill_early(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(spilling, "ITEMS_IN_MEMORY", 2)
     monkeypatch.setattr(spilling, "PAGE", 3)
+    monkeypatch.setattr(spilling, "BLOCK", 2)
     monkeypatch.setattr(shared_log, "LINKS_IN_MEMORY", 4)
 
 

@@ -9,9 +9,9 @@ accusation.
 (`reading`). Lines that are spelt otherwise than the format says are rewritten (`spelling`).
 
 **Steps.** A reader turns lines into a `Trace` of steps (`steps`). Each step has a cause, and what
-was observed of the server's state, messages and applied entries. `delivery` puts the steps of all
-servers in an order in which each message is sent before it arrives, and detects messages that were
-never sent.
+was observed of the server's state, messages and applied entries. `order` puts the steps of all
+servers in an order in which each message is sent before it arrives; `delivery` detects messages
+that were never sent.
 
 **Beliefs.** For each server, a set of possible states is estimated: the *beliefs* (`belief`,
 `estimator`). If everything was observed, there is one. For what was not observed, `candidates`
@@ -29,10 +29,13 @@ a broken promise (`promises`), or two servers that contradict each other.
 on what all beliefs of a server agree on, in time linear in the length of the trace
 (`cluster_properties`). Reads are compared with the commits that happened before them (`reads`).
 
+**Speed.** Steps that only replicate entries, and show everything, are accepted without beliefs
+(`routine`, `native.plain`).
+
 **Memory.** Steps, messages and old entries are kept in temporary files (`spilling`).
 
 Read the modules in this order: `claims`, `steps`, `native.lines`, `native.reader`, `delivery`,
-`shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`, `promises`,
-`server`, `inconclusive`, `cluster_properties`, `reads`, `single_steps`, `property_checks`,
-`monitor`, `judge`.
+`order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`,
+`promises`, `server`, `inconclusive`, `cluster_properties`, `reads`, `single_steps`,
+`property_checks`, `monitor`, `judge`.
 """

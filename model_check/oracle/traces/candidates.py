@@ -72,12 +72,18 @@ class StepContext:
 
     step: TraceStep
     event: ObservedEvent
-    upcoming: Upcoming
+    look_ahead: Callable[[TraceStep], Upcoming]
+    """It reads all steps of the server, which is not needed as long as they show everything."""
     entry: Callable[[Index, Term], Entry | None]
     """By index and term: the entry that was observed anywhere in the trace."""
     chains: Chains
     has_late_outputs: bool = False
     """Whether its messages may have been made earlier, so that they say nothing of this step."""
+
+    @property
+    def upcoming(self) -> Upcoming:
+        """The observations of the server from this step on."""
+        return self.look_ahead(self.step)
 
     @property
     def server(self) -> NodeId:

@@ -22,7 +22,7 @@ from typing import NamedTuple
 from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
-from model_check.oracle.traces.spilling import SpillingDict
+from model_check.oracle.traces.spilling import NumberedDict, SpillingDict
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     LogBase,
@@ -102,11 +102,11 @@ class ClusterProperties:
     """Whether the members can change. Then a candidate may have no vote to give itself."""
     _leaders: SpillingDict[Term, NodeId] = field(default_factory=SpillingDict)
     _votes: SpillingDict[tuple[Term, NodeId], NodeId] = field(default_factory=SpillingDict)
-    _positions: SpillingDict[tuple[Index, Term], LogPosition] = field(default_factory=SpillingDict)
-    _committed: SpillingDict[Index, FirstCommit] = field(default_factory=SpillingDict)
+    _positions: NumberedDict[tuple[Index, Term], LogPosition] = field(default_factory=NumberedDict)
+    _committed: NumberedDict[Index, FirstCommit] = field(default_factory=NumberedDict)
     _last_committed: Index = 0
-    _bases: SpillingDict[Index, Term] = field(default_factory=SpillingDict)
-    _applied: SpillingDict[Index, Entry] = field(default_factory=SpillingDict)
+    _bases: NumberedDict[Index, Term] = field(default_factory=NumberedDict)
+    _applied: NumberedDict[Index, Entry] = field(default_factory=NumberedDict)
     _elected: list[LeaderOfTerm] = field(default_factory=list)
     """In ascending order of terms."""
     _last: dict[NodeId, LastCertain] = field(default_factory=dict)
@@ -220,6 +220,31 @@ class ClusterProperties:
             f"S{server} considers {entry_text(entry)} committed at index {index}, where "
             f"{entry_text(first)} was considered committed before",
         )
+
+    # --- routine steps; a violation is found again by `update` ---
+
+    def matches(self, log: Chain) -> bool:
+        """Add the last entry of a log, unless that may violate Log Matching."""
+        assert log.entry is not None
+        assert log.parent is not None
+        if log.follows_snapshot:
+            return False
+        position = LogPosition(log.entry, log.parent.last_term)
+        return self._positions.setdefault((log.last_index, log.last_term), position) == position
+
+    def commits(self, server: NodeId, before: Index, log: Chain, term: Term) -> bool:
+        """Add that a server commits all of ``log``, unless that may violate a property."""
+        if self._elected and self._elected[-1].term > term:
+            return False
+        entries = [(each.last_index, entry) for each, entry in log.back_to(before)]
+        if any(self.apply(server, index, entry) for index, entry in reversed(entries)):
+            return False
+        return next(self._commit(server, before, log, term), None) is None
+
+    def has_reached(self, server: NodeId, log: Chain, commit_index: Index) -> None:
+        """Note where a server is, all of whose entries and commits have been added."""
+        last = self._last[server]
+        last.log, last.commit_index = log, commit_index
 
     # --- Log Matching ---
 

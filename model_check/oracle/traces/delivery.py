@@ -1,15 +1,15 @@
-"""The order of the steps of a trace, and whether each message that arrives was sent."""
+"""Whether each message that arrives was sent."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cache
 from typing import TypeAlias
 
 from msgspec import UnsetType
 
-from model_check.oracle.traces.spilling import SpillingDict
+from model_check.oracle.traces.routine.steps import plain_message
+from model_check.oracle.traces.spilling import Blocks, SpillingDict
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     MessageArrival,
@@ -17,7 +17,6 @@ from model_check.oracle.traces.steps import (
     ObservedMessage,
     OpaqueMessage,
     Trace,
-    TraceStep,
     endpoints_of,
     is_elided,
     source_of,
@@ -39,52 +38,6 @@ def key_of(message: ObservedMessage, digest: str) -> MessageKey:
     return message, digest
 
 
-def in_order(trace: Trace) -> Iterator[TraceStep]:
-    """The steps of a trace: those of each server in their order, and each message sent before it
-    arrives.
-
-    Otherwise they keep the order of their lines, which threads or several files may have mixed. A
-    message that was never sent is not waited for.
-    """
-    rest = {server: iter(steps) for server, steps in trace.steps.by_server.items()}
-    heads = {server: next(steps) for server, steps in rest.items()}
-    sent: SpillingDict[MessageKey, bool] = SpillingDict()
-    delivery = Delivery.of(trace)
-
-    @cache  # reads the whole trace, which is not needed as long as its lines are in order
-    def ever_sent() -> SpillingDict[MessageKey, bool]:
-        keys: SpillingDict[MessageKey, bool] = SpillingDict()
-        for step in trace.steps:
-            _add_keys(step, keys)
-        return keys
-
-    def is_ready(head: TraceStep) -> bool:
-        key = _awaited(head, delivery)
-        return key is None or sent.get(key) or not ever_sent().get(key)
-
-    while heads:
-        ordered = sorted(heads.values(), key=lambda head: head.place)
-        step = next(filter(is_ready, ordered), ordered[0])
-        yield step
-        _add_keys(step, sent)
-        del heads[step.server]
-        if (following := next(rest[step.server], None)) is not None:
-            heads[step.server] = following
-
-
-def _add_keys(step: TraceStep, keys: SpillingDict[MessageKey, bool]) -> None:
-    for sent in step.sent:
-        keys[key_of(sent.message, sent.digest)] = True
-
-
-def _awaited(head: TraceStep, delivery: Delivery) -> MessageKey | None:
-    """The message that arrives in a step, if another server must have a line for sending it."""
-    if not isinstance(head.cause, MessageArrival) or delivery.may_be_unlogged(head.cause.message):
-        return None
-    is_own = source_of(head.cause.message) == head.server
-    return None if is_own else key_of(head.cause.message, head.cause.digest)
-
-
 @dataclass(slots=True)
 class Delivery:
     """The messages that were sent up to some step of a trace."""
@@ -99,6 +52,8 @@ class Delivery:
     """By key: the messages that were sent; empty if it is not known with which entries."""
     _links: set[tuple[NodeId, NodeId]] = field(default_factory=set)
     """The source and destination of each of them."""
+    routine: Blocks[bytes, bool] = field(default_factory=Blocks)
+    """The messages of routine steps, which are not among those: by their block and key."""
 
     @classmethod
     def of(cls, trace: Trace) -> Delivery:
@@ -131,7 +86,12 @@ class Delivery:
         first_term = self.first_terms.get(source_of(message))
         if first_term == 0 and self.has_past and isinstance(message, PreVote | PreVoteReply):
             return term_of(message) == 0
-        return first_term is None or 0 < first_term >= term_of(message)
+        return self.may_lack_lines(source_of(message), term_of(message))
+
+    def may_lack_lines(self, source: NodeId, term: Term) -> bool:
+        """Whether a server may have sent messages of a term without lines; pre-votes apart."""
+        first_term = self.first_terms.get(source)
+        return first_term is None or 0 < first_term >= term
 
     def was_sent(self, arrival: MessageArrival) -> bool:
         """Whether the message was sent, or may have been sent without a line."""
@@ -142,9 +102,11 @@ class Delivery:
             return True
         key = key_of(arrival.message, arrival.digest)
         known = self._sent.get(key)
-        if known and isinstance(arrival.message, AppendEntries):
-            return arrival.message in known
-        return known is not None
+        is_request = isinstance(arrival.message, AppendEntries)
+        if known is not None and (not known or not is_request or arrival.message in known):
+            return True
+        plain = plain_message(arrival.message) if self.routine else None
+        return plain is not None and plain.key in self.routine[plain.block]
 
     def full_message(self, arrival: MessageArrival) -> Message | None:
         """The message with its entries; None if these are not known, or it is opaque."""

@@ -308,7 +308,8 @@ def allowed_changes(
     unseen = replace(
         context.step, observed=NOTHING_OBSERVED, sent=(), applied=(), redirected=(), answered=()
     )
-    steps = server.possible_steps(replace(context, step=unseen, upcoming=Upcoming()), checker)
+    blind = replace(context, step=unseen, look_ahead=lambda _: Upcoming())
+    steps = server.possible_steps(blind, checker)
     allowed = [step for step in steps if not step.broken]
     best = server.after(allowed).beliefs
     changes = [

@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.traces.delivery import Delivery, in_order
+from model_check.oracle.traces.delivery import Delivery
 from model_check.oracle.traces.monitor import TraceMonitor
-from model_check.oracle.traces.steps import (
-    Trace,
-    TraceStep,
-)
+from model_check.oracle.traces.order import NextStep, in_order_with_plain
+from model_check.oracle.traces.steps import Trace, TraceStep
 from model_check.oracle.traces.verdict import InconclusiveStep, TraceVerdict, TraceViolation
 from spec.monitor.profiles import PAPER, Profile
 
@@ -29,27 +27,35 @@ def judge_trace(
     deadline = deadline or Deadline()
     potential: list[TraceViolation] = []
     checked, last, unclear = 0, None, None
-    step: TraceStep | None = None
+    current: NextStep | None = None
+    found: TraceViolation | InconclusiveStep | None = None
     try:
         monitor = TraceMonitor(trace, profile, Delivery.of(trace), potential)
-        for step in in_order(trace):
+        for current in in_order_with_plain(trace):
             deadline.check()
-            found = monitor.check(step)
-            matched = checked - len(potential)
-            if isinstance(found, TraceViolation):
-                return TraceVerdict(trace, profile, matched, last, found, unclear, tuple(potential))
-            unclear = unclear or found
-            if found is not None and found.is_final:
-                break
-            checked, last = checked + 1, step.end
+            *_, previous, plain = current
+            if plain is None or not monitor.accepts(plain, previous):
+                found = monitor.check(_whole(current))
+                if isinstance(found, TraceViolation):
+                    break
+                unclear = unclear or found
+                if found is not None and found.is_final:
+                    break
+            checked, last = checked + 1, current
             if checked % 100 == 0:
                 on_progress(checked)
     except KeyboardInterrupt as interrupt:
-        if step is None:
+        if current is None:
             raise
-        unclear = InconclusiveStep(step, deadline.interrupted(interrupt), is_final=True)
-    if step is not None and len(trace.steps.starts) == len(trace.steps):
+        unclear = InconclusiveStep(_whole(current), deadline.interrupted(interrupt), is_final=True)
+    violation = found if isinstance(found, TraceViolation) else None
+    if current and not violation and len(trace.steps.starts) == len(trace.steps):
         reason = "the trace shows how servers started, and nothing that they did"
-        unclear = unclear or InconclusiveStep(step, reason, is_final=False)
-    matched = checked - len(potential)
-    return TraceVerdict(trace, profile, matched, last, None, unclear, tuple(potential))
+        unclear = unclear or InconclusiveStep(_whole(current), reason, is_final=False)
+    matched, end = checked - len(potential), last and _whole(last).end
+    return TraceVerdict(trace, profile, matched, end, violation, unclear, tuple(potential))
+
+
+def _whole(step: NextStep) -> TraceStep:
+    *_, previous, plain = step
+    return previous if plain is None else plain.after(previous)

@@ -21,12 +21,14 @@ from model_check.oracle.traces.steps import (
     MessageArrival,
     ObservedMessage,
     OpaqueMessage,
+    PackedSteps,
     Place,
     Start,
     Trace,
     TraceStep,
     UnmodelledEvent,
     term_of,
+    unpacked,
 )
 from raft_ref import (
     AppendEntries,
@@ -42,6 +44,7 @@ from raft_ref import (
     Index,
     InstallSnapshot,
     LeaseExpired,
+    NodeId,
     PreVote,
     PreVoteReply,
     QuorumCheck,
@@ -125,13 +128,18 @@ class Lookahead:
 
     def __init__(self, trace: Trace) -> None:
         self._steps = trace.steps
+        self._latest: dict[NodeId, tuple[Place, Upcoming]] = {}
         self._upcoming = {
             server: _forwards(steps) for server, steps in trace.steps.by_server.items()
         }
 
     def upcoming(self, step: TraceStep) -> Upcoming:
         """The observations of the server from ``step`` on. Its steps must come in their order."""
-        return next(each for place, each in self._upcoming[step.server] if place == step.place)
+        latest = self._latest.get(step.server)
+        if latest is None or latest[0] != step.place:
+            latest = next(each for each in self._upcoming[step.server] if each[0] == step.place)
+            self._latest[step.server] = latest
+        return latest[1]
 
     def entry(self, index: Index, term: Term) -> Entry | None:
         """The entry with this index and term, if it was observed anywhere.
@@ -150,7 +158,7 @@ class Lookahead:
         return found
 
 
-def _forwards(steps: SpillingList[TraceStep]) -> Iterator[tuple[Place, Upcoming]]:
+def _forwards(steps: SpillingList[TraceStep | PackedSteps]) -> Iterator[tuple[Place, Upcoming]]:
     """The observations from each step of one server on.
 
     They can only be computed backwards. A first pass keeps those at the end of each page; the
@@ -159,9 +167,9 @@ def _forwards(steps: SpillingList[TraceStep]) -> Iterator[tuple[Place, Upcoming]
     after: SpillingDict[int, Upcoming] = SpillingDict(in_memory=2)
     after[steps.pages - 1] = Upcoming()
     for page in range(steps.pages - 1, 0, -1):
-        after[page - 1], _ = _backwards(steps.page(page), after[page])
+        after[page - 1], _ = _backwards([*unpacked(steps.page(page))], after[page])
     for page in range(steps.pages):
-        _, found = _backwards(steps.page(page), after[page])
+        _, found = _backwards([*unpacked(steps.page(page))], after[page])
         yield from reversed(found)
 
 

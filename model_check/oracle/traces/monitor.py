@@ -25,6 +25,8 @@ from model_check.oracle.traces.lookahead import Lookahead, end_of
 from model_check.oracle.traces.outputs import with_entries
 from model_check.oracle.traces.property_checks import PropertyChecks
 from model_check.oracle.traces.reads import TracedReads
+from model_check.oracle.traces.routine.cluster import RoutineCluster
+from model_check.oracle.traces.routine.steps import PlainStep
 from model_check.oracle.traces.server import TracedServer
 from model_check.oracle.traces.single_steps import (
     describe_impossible_log,
@@ -32,7 +34,7 @@ from model_check.oracle.traces.single_steps import (
     passes_through,
     possible_messages,
 )
-from model_check.oracle.traces.spilling import SpillingDict
+from model_check.oracle.traces.spilling import NumberedDict
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     MessageArrival,
@@ -78,11 +80,12 @@ class TraceMonitor:
     delivery: Delivery
     potential: list[TraceViolation]
     """The steps that would be violations if no line were missing, and no step came apart."""
-    chains: Chains = field(default_factory=lambda: Chains(SpillingDict(), SpillingDict()))
+    chains: Chains = field(default_factory=lambda: Chains(NumberedDict(), NumberedDict()))
     properties: PropertyChecks = field(init=False)
     servers: dict[NodeId, TracedServer] = field(default_factory=dict)
     lookahead: Lookahead = field(init=False)
     reads: TracedReads = field(init=False)
+    routine: RoutineCluster = field(init=False)
 
     def __post_init__(self) -> None:
         cluster = ClusterProperties(self.trace.changes_members)
@@ -93,9 +96,11 @@ class TraceMonitor:
         self.reads = TracedReads(
             self.delivery, self.trace.is_chronological, self.trace.reading.logs
         )
+        self.routine = RoutineCluster(self.servers, self.chains, cluster)
 
     def check(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         """Check the next step; None if Raft allows it, or it is a potential violation."""
+        self.routine.hand_back(step.server)
         found = self._check_step(step)
         if isinstance(found, TraceViolation):
             return found
@@ -107,6 +112,20 @@ class TraceMonitor:
         if self.potential and self.potential[-1].step is step:
             self.potential.pop()
         return shown
+
+    def accepts(self, step: PlainStep, previous: TraceStep) -> bool:
+        """Take the next step if it is routine; if not, it is for `check`. See `PlainStep.after`."""
+        received, sent = step.received, self.delivery.routine
+        if received is not None and received.key not in sent[received.block]:
+            whole = step.after(previous)
+            assert isinstance(whole.cause, MessageArrival)
+            if not self.delivery.was_sent(whole.cause) or self.properties.check_sender(whole):
+                return False
+        if not self.routine.take(previous.server, step):
+            return False
+        for each in step.sent:
+            sent[each.block][each.key] = True
+        return True
 
     def _check_step(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         cause = step.cause
@@ -188,8 +207,8 @@ class TraceMonitor:
         self, step: TraceStep, event: ObservedEvent
     ) -> TraceViolation | InconclusiveStep | None:
         server = self.servers[step.server]
-        upcoming = self.lookahead.upcoming(step)
-        context = StepContext(step, event, upcoming, self.lookahead.entry, self.chains)
+        lookahead = self.lookahead
+        context = StepContext(step, event, lookahead.upcoming, lookahead.entry, self.chains)
         allowed = server.allowed_steps(context)
         if not allowed:
             return self._check_broken(context)

@@ -234,7 +234,10 @@ class TracedServer:
 
     def take(self, context: StepContext, allowed: Sequence[CheckedStep]) -> None:
         """The server has taken one of the ``allowed`` steps."""
-        self.estimated = self.estimated.after(allowed, context.upcoming.committed)
+        if len(allowed) == 1:
+            self.estimated = replace(self.estimated, beliefs=(allowed[0].after,))
+        else:
+            self.estimated = self.estimated.after(allowed, context.upcoming.committed)
         if not self.is_certain:
             # Any of these may explain what follows. If none does, that proves no violation.
             self.estimated = replace(self.estimated, beliefs=self.estimated.beliefs[:MAX_GUESSES])

@@ -12,7 +12,7 @@ import io
 import pickle
 import sqlite3
 import weakref
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import fields, is_dataclass
 from functools import cache
 from itertools import chain, islice
@@ -22,32 +22,55 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 ITEMS_IN_MEMORY = 4096
-"""The number of items that a `SpillingDict` keeps in memory."""
+"""About the number of items that a dictionary keeps in memory."""
+BLOCK = 64
+"""The number of neighbouring indexes whose items spill together."""
 PAGE = 1024
 """The number of items of a `SpillingList` that are written and read together."""
 
 
-class SpillingDict(Generic[K, V]):
-    """A dictionary. Keys are equal if their ``repr`` is; values are never None, and never mutated.
+class _TemporaryFile:
+    """Values by the ``repr`` of their keys. It is created when the first is stored.
 
     Raises:
-        sqlite3.OperationalError: if the temporary file cannot be written.
+        sqlite3.OperationalError: if the file cannot be written.
     """
+
+    def __init__(self) -> None:
+        self._database: sqlite3.Connection | None = None
+
+    def get(self, key: object) -> Any:
+        """The value of ``key``; None if it has none."""
+        if self._database is None:
+            return None
+        query = "SELECT value FROM items WHERE key = ?"
+        row = self._database.execute(query, [repr(key)]).fetchone()
+        return row and pickle.loads(row[0])  # noqa: S301 - only this process has the file
+
+    def store(self, items: Iterable[tuple[object, object]]) -> None:
+        """Set the values of some keys."""
+        if self._database is None:
+            # The garbage collector may close it from any thread.
+            self._database = sqlite3.connect("", check_same_thread=False)
+            weakref.finalize(self, self._database.close)
+            self._database.execute("CREATE TABLE items (key TEXT PRIMARY KEY, value BLOB)")
+        rows = [(repr(key), _pickled(value)) for key, value in items]
+        self._database.executemany("INSERT OR REPLACE INTO items VALUES (?, ?)", rows)
+
+
+class SpillingDict(Generic[K, V]):
+    """A dictionary. Keys are equal if their ``repr`` is; values are never None, and never
+    mutated."""
 
     def __init__(self, in_memory: int | None = None) -> None:
         self._in_memory = in_memory or ITEMS_IN_MEMORY
         self._recent: dict[K, V] = {}
-        self._file: sqlite3.Connection | None = None
+        self._file = _TemporaryFile()
 
     def get(self, key: K, /) -> V | None:
         """The value of ``key``; None if it has none."""
-        value = self._recent.get(key)
-        if value is None and self._file is not None:
-            row = self._file.execute(
-                "SELECT value FROM items WHERE key = ?", [repr(key)]
-            ).fetchone()
-            value = row and pickle.loads(row[0])  # noqa: S301 - only this process has the file
-        return value
+        value: V | None = self._recent.get(key)
+        return self._file.get(key) if value is None else value
 
     def __getitem__(self, key: K) -> V:
         value = self.get(key)
@@ -58,7 +81,8 @@ class SpillingDict(Generic[K, V]):
     def __setitem__(self, key: K, value: V) -> None:
         self._recent[key] = value
         if len(self._recent) > self._in_memory:
-            self._spill_older_half()
+            older = list(islice(self._recent, len(self._recent) // 2))
+            self._file.store((each, self._recent.pop(each)) for each in older)
 
     def setdefault(self, key: K, value: V) -> V:
         """The value of ``key``, which becomes ``value`` if it has none."""
@@ -67,34 +91,61 @@ class SpillingDict(Generic[K, V]):
             known = self[key] = value
         return known
 
-    def _spill_older_half(self) -> None:
-        if self._file is None:
-            # The garbage collector may close it from any thread.
-            self._file = sqlite3.connect("", check_same_thread=False)
-            weakref.finalize(self, self._file.close)
-            self._file.execute("CREATE TABLE items (key TEXT PRIMARY KEY, value BLOB)")
-        older = list(islice(self._recent, len(self._recent) // 2))
-        rows = [(repr(key), _pickled(self._recent.pop(key))) for key in older]
-        self._file.executemany("INSERT OR REPLACE INTO items VALUES (?, ?)", rows)
+
+class Blocks(dict[Hashable, dict[K, V]]):
+    """Small dictionaries by name, each empty at first. One that is changed must be asked for anew
+    each time, since it may have left the memory."""
+
+    def __init__(self) -> None:
+        self._file = _TemporaryFile()
+
+    def __missing__(self, name: Hashable) -> dict[K, V]:
+        if len(self) > ITEMS_IN_MEMORY // BLOCK:
+            older = list(islice(self, len(self) // 4 + 1))
+            self._file.store((each, items) for each in older if (items := self.pop(each)))
+        block: dict[K, V] = self._file.get(name) or {}
+        self[name] = block
+        return block
+
+
+class NumberedDict(Generic[K, V]):
+    """A dictionary whose keys are numbers, such as indexes, or tuples that begin with one. Keys
+    with neighbouring numbers spill together, which is much faster than one by one."""
+
+    def __init__(self) -> None:
+        self._blocks: Blocks[K, V] = Blocks()
+
+    def get(self, key: Any, /) -> V | None:
+        """The value of ``key``; None if it has none."""
+        return self._blocks[(key[0] if type(key) is tuple else key) // BLOCK].get(key)
+
+    def __setitem__(self, key: Any, value: V) -> None:
+        self._blocks[(key[0] if type(key) is tuple else key) // BLOCK][key] = value
+
+    def setdefault(self, key: Any, value: V) -> V:
+        """The value of ``key``, which becomes ``value`` if it has none."""
+        return self._blocks[(key[0] if type(key) is tuple else key) // BLOCK].setdefault(key, value)
 
 
 class SpillingList(Generic[V]):
-    """A list that grows at its end, and is read page by page."""
+    """A list that grows at its end, and is read page by page. An item may count as several."""
 
     def __init__(self, items: Iterable[V] = ()) -> None:
         self._full: SpillingDict[int, list[V]] = SpillingDict(in_memory=2)
         self._last: list[V] = []
+        self._length = self._in_full = 0
         self.pages = 1
         """The number of pages; the last one may be empty."""
         for item in items:
             self.append(item)
 
-    def append(self, item: V) -> None:
+    def append(self, item: V, count: int = 1) -> None:
         """Add ``item`` at the end."""
         self._last.append(item)
-        if len(self._last) == PAGE:
+        self._length += count
+        if self._length - self._in_full >= PAGE:
             self._full[self.pages - 1], self._last = self._last, []
-            self.pages += 1
+            self.pages, self._in_full = self.pages + 1, self._length
 
     def page(self, number: int) -> Sequence[V]:
         """The items of a page, from 0."""
@@ -104,7 +155,7 @@ class SpillingList(Generic[V]):
         return chain.from_iterable(map(self.page, range(self.pages)))
 
     def __len__(self) -> int:
-        return (self.pages - 1) * PAGE + len(self._last)
+        return self._length
 
 
 def _pickled(value: object) -> bytes:

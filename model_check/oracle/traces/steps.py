@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -260,12 +261,17 @@ class TraceStep:
     """The place of its last line; None if it has only one."""
 
     @property
-    def addresses(self) -> frozenset[NodeId]:
-        """The sources and destinations of all its messages."""
+    def messages(self) -> list[ObservedMessage]:
+        """The messages that it sends, and the one that arrives."""
         messages = [sent.message for sent in self.sent]
         if isinstance(self.cause, MessageArrival):
             messages.append(self.cause.message)
-        return frozenset(server for each in messages for server in endpoints_of(each))
+        return messages
+
+    @property
+    def addresses(self) -> frozenset[NodeId]:
+        """The sources and destinations of all its messages."""
+        return frozenset(server for each in self.messages for server in endpoints_of(each))
 
     @property
     def snapshot(self) -> InstallSnapshot | None:
@@ -279,11 +285,34 @@ class TraceStep:
         return self.place if self.last_line is None else self.last_line
 
 
+@dataclass(frozen=True, slots=True)
+class PackedSteps(ABC):
+    """Consecutive steps of a server, in a compact form."""
+
+    previous: TraceStep
+    """An earlier step of the server, which shows the same fields as these."""
+    count: int
+
+    @abstractmethod
+    def unpacked(self) -> Iterator[TraceStep]:
+        """The steps."""
+
+
+def unpacked(items: Iterable[TraceStep | PackedSteps]) -> Iterator[TraceStep]:
+    """All steps among ``items``."""
+    for item in items:
+        if isinstance(item, PackedSteps):
+            yield from item.unpacked()
+        else:
+            yield item
+
+
 class TraceSteps:
     """The steps of all servers, which may be more than fit into memory."""
 
     def __init__(self) -> None:
-        self.by_server: dict[NodeId, SpillingList[TraceStep]] = defaultdict(SpillingList)
+        self.by_server: dict[NodeId, SpillingList[TraceStep | PackedSteps]]
+        self.by_server = defaultdict(SpillingList)
         self.starts: list[TraceStep] = []
         """The steps in which a server starts."""
         self.times_shown = dict.fromkeys(
@@ -293,6 +322,9 @@ class TraceSteps:
         self.shows_bases = False
         """Whether a state shows a snapshot, other than at a start."""
         self.has_reads = False
+        self.has_packed = False
+        self.has_elided = False
+        """Whether a request is shown without its entries."""
 
     def append(self, step: TraceStep) -> None:
         """Add the next step of a server."""
@@ -303,12 +335,22 @@ class TraceSteps:
             self.shows_bases = True
         if step.answered or isinstance(step.cause, ReadRequest):
             self.has_reads = True
+        self.has_elided |= any(isinstance(each, ElidedEntries) for each in step.messages)
+        self._count_shown(step.observed, 1)
+
+    def append_packed(self, steps: PackedSteps) -> None:
+        """Add the next steps of a server."""
+        self.by_server[steps.previous.server].append(steps, steps.count)
+        self.has_packed = True
+        self._count_shown(steps.previous.observed, steps.count)
+
+    def _count_shown(self, observed: ObservedFields, times: int) -> None:
         for name in self.times_shown:
-            self.times_shown[name] += getattr(step.observed, name) is not UNSET
+            self.times_shown[name] += times * (getattr(observed, name) is not UNSET)
 
     def __iter__(self) -> Iterator[TraceStep]:
         """In the order of their lines."""
-        return merge(*self.by_server.values(), key=lambda step: step.place)
+        return merge(*map(unpacked, self.by_server.values()), key=lambda step: step.place)
 
     def __len__(self) -> int:
         return sum(map(len, self.by_server.values()))

@@ -28,8 +28,10 @@ from model_check.oracle.traces.native.lines import (
     VersionOfHeader,
 )
 from model_check.oracle.traces.native.parts import Parts
+from model_check.oracle.traces.native.plain import PlainLines, shows_everything
 from model_check.oracle.traces.native.variants import LINE, Variants, is_header
 from model_check.oracle.traces.reading import Reading
+from model_check.oracle.traces.routine.steps import PlainSteps
 from model_check.oracle.traces.spelling import UnknownWord
 from model_check.oracle.traces.steps import (
     ClientRedirected,
@@ -168,6 +170,7 @@ class _StepDraft:
     applied: list[EntryApplied] = field(default_factory=list)
     redirected: list[ClientRedirected] = field(default_factory=list)
     answered: list[ReadEnded] = field(default_factory=list)
+    is_stored: bool = False
 
     @property
     def step(self) -> TraceStep:
@@ -202,6 +205,8 @@ class _Reader:
     """The steps to which no more lines can belong."""
     _last: dict[NodeId, _StepDraft] = field(default_factory=dict)
     """By server: its last step."""
+    _plain: dict[NodeId | None, PlainLines] = field(default_factory=dict)
+    """By server: its steps after that one, which may be routine."""
     _log_ends: dict[NodeId, Index | None] = field(default_factory=dict)
     """By server: the last index of its log, if the last step shows it."""
     _offered: dict[NodeId, Index] = field(default_factory=dict)
@@ -244,7 +249,11 @@ class _Reader:
         self._lines += 1
         try:
             line = self._mended(record) if isinstance(record, Loose) else record
+            plain = self._plain.get(self._parts.numbers.get(line.server))
+            if plain is not None and plain.add(place, line):
+                return
             server = self._parts.number(place, line.server)
+            self._leave_plain(server, has_output=isinstance(line, OutputLine))
             if isinstance(line, OutputLine):
                 self._add_output(place, server, line)
             elif isinstance(line, PersistLine):
@@ -266,8 +275,9 @@ class _Reader:
 
     def trace(self) -> Trace:
         """The trace of all lines; no line may be added after this."""
-        for draft in self._last.values():
-            self._steps.append(draft.step)
+        for server in self._last:
+            self._leave_plain(server, has_output=False)
+            self._store(server)
         numbers, kinds = self._parts.numbers, self._parts.kinds
         notes = list(self._parts.notes)[:1]
         if self.header.chronological and self._is_joined:
@@ -312,6 +322,10 @@ class _Reader:
             self._offered[server] = max(self._offered.get(server, 0), index)
         self._require_log(place, server, line.server, state)
         self._begin(step)
+        claims = self._claims[server]
+        is_exact = claims.is_synchronous and claims.has_all_steps and self._unknown is None
+        if is_exact and shows_everything(line.state) and not isinstance(cause, Start):
+            self._plain[server] = PlainLines(step, line.state, self._parts, self._store_plain)
 
     def _add_write(self, place: Place, server: NodeId, line: PersistLine) -> None:
         if server not in self._last:
@@ -329,9 +343,29 @@ class _Reader:
             )
 
     def _begin(self, step: TraceStep) -> None:
-        if step.server in self._last:
-            self._steps.append(self._last[step.server].step)
-        self._last[step.server] = _StepDraft(step)
+        self._store(step.server)
+        self._last[step.server] = _StepDraft(step, [*step.sent], [*step.applied])
+
+    def _store(self, server: NodeId) -> None:
+        draft = self._last.get(server)
+        if draft is not None and not draft.is_stored:
+            self._steps.append(draft.step)
+            draft.is_stored = True
+
+    def _store_plain(self, steps: PlainSteps) -> None:
+        self._store(steps.previous.server)
+        self._steps.append_packed(steps)
+
+    def _leave_plain(self, server: NodeId, *, has_output: bool) -> None:
+        """A line follows that is not plain. After an output, the next step may be plain again."""
+        plain = self._plain.get(server)
+        if plain is None:
+            return
+        self._log_ends[server] = plain.log_end
+        if not has_output:
+            self._plain.pop(server).finish()
+        elif (last := plain.reopened()) is not None:
+            self._begin(last)
 
     def _require_log(self, place: Place, server: NodeId, name: Name, state: ObservedFields) -> None:
         """A change of a log begins no later than just after its last index, if that is known."""

@@ -1,0 +1,176 @@
+"""Reads the lines of steps that may be routine, and leaves all others to `reader`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import msgspec
+from msgspec import UNSET, UnsetType, structs
+
+from model_check.oracle.traces import spilling
+from model_check.oracle.traces.native.lines import (
+    EVENT_LINES,
+    AnyTraceLine,
+    ApplyLine,
+    HeartbeatTimeoutLine,
+    NamedEntry,
+    ObservedFieldsPart,
+    ObservedMessagePart,
+    ReceiveLine,
+    SendLine,
+    StepLine,
+)
+from model_check.oracle.traces.native.parts import Parts
+from model_check.oracle.traces.routine.steps import (
+    PlainApply,
+    PlainEntry,
+    PlainMessage,
+    PlainReply,
+    PlainRequest,
+    PlainStep,
+    PlainSteps,
+    reply_message,
+    request_message,
+)
+from model_check.oracle.traces.steps import LogChange, Place, TraceStep
+from raft_ref import ClientRequest, HeartbeatTimeout
+
+_decode_request = msgspec.json.Decoder(PlainRequest).decode
+_decode_reply = msgspec.json.Decoder(PlainReply).decode
+_PROPOSAL = next(line for line, kind in EVENT_LINES.items() if kind.type is ClientRequest)
+
+
+def shows_everything(state: ObservedFieldsPart) -> bool:
+    """Whether a line has all fields of Figure 2's state."""
+    return UNSET not in (
+        state.current_term,
+        state.voted_for,
+        state.role,
+        state.commit_index,
+        state.log,
+    )
+
+
+class PlainLines:
+    """The lines of a server after a step that `shows_everything`, as long as they are plain."""
+
+    def __init__(
+        self,
+        step: TraceStep,
+        state: ObservedFieldsPart,
+        parts: Parts,
+        store: Callable[[PlainSteps], None],
+    ) -> None:
+        """``state`` is that of the step's line. ``store`` gets the steps that are complete."""
+        assert isinstance(step.observed.log, LogChange)
+        self.log_end = step.observed.log.start - 1 + len(step.observed.log.entries)
+        observed = replace(step.observed, log=LogChange(1))
+        self._previous = TraceStep(step.place, step.server, HeartbeatTimeout(), observed)
+        self._server, self._rank, self._file = step.server, step.place.rank, step.place.file
+        self._standing = _standing(state)
+        self._numbers, self._kinds, self._store = parts.numbers, parts.kinds.understood, store
+        self._steps: list[PlainStep] = []
+
+    def add(self, place: Place, line: AnyTraceLine) -> bool:
+        """Add the next line of the server if it is plain, and nothing is wrong with it."""
+        if place.rank != self._rank or place.file != self._file:
+            return False
+        if type(line) is SendLine:
+            sent = self._message(place.number, line.message) if self._steps else None
+            if sent is None or sent.source != self._server:
+                return False
+            self._steps[-1].sent.append(sent)
+            return True
+        if type(line) is ApplyLine:
+            shown = line.entry
+            if not self._steps or (shown and shown.members):
+                return False
+            entry = PlainEntry(shown.term, shown.command) if shown else None
+            self._steps[-1].applied.append(PlainApply(place.number, line.index, entry))
+            return True
+        return isinstance(line, StepLine) and self._add_step(place.number, line)
+
+    def reopened(self) -> TraceStep | None:
+        """Take back the last step, to which a line belongs that is not plain; None if there is no
+        such step."""
+        last = self._steps.pop().after(self._previous) if self._steps else None
+        self.finish()
+        return last
+
+    def finish(self) -> None:
+        """Store all steps so far."""
+        if self._steps:
+            self._store(PlainSteps.of(self._previous, self._steps))
+            self._steps = []
+
+    def _add_step(self, number: int, line: Any) -> bool:
+        kind, received, command = type(line), None, None
+        if kind is ReceiveLine:
+            received = self._message(number, line.message)
+            if received is None or received.destination != self._server:
+                return False
+        elif kind is _PROPOSAL and line.command is not None:
+            command = line.command
+        elif kind is not HeartbeatTimeoutLine:
+            return False
+        step = self._step(number, received, command, line.state)
+        if step is None:
+            return False
+        if len(self._steps) >= spilling.PAGE:
+            self.finish()
+        self._steps.append(step)
+        return True
+
+    def _step(
+        self,
+        number: int,
+        received: PlainMessage | None,
+        command: str | None,
+        state: ObservedFieldsPart,
+    ) -> PlainStep | None:
+        log, commit = state.log, state.commit_index
+        if log is UNSET or commit is UNSET or _standing(state) != self._standing:
+            return None
+        entries = _plain_entries(log.entries) if log.entries else []
+        end = log.start - 1 + len(log.entries)
+        if entries is None or not log.start - 1 <= self.log_end <= end:
+            return None
+        index, term = _given(state.last_log_index), _given(state.last_log_term)
+        if index is not None and index != end:
+            return None
+        self.log_end = end
+        return PlainStep(number, received, command, commit, log.start, entries, index, term, [], [])
+
+    def _message(self, number: int, part: ObservedMessagePart) -> PlainMessage | None:
+        source, destination = self._numbers.get(part.source), self._numbers.get(part.destination)
+        if source is None or destination is None or source == destination:
+            return None
+        try:
+            if part.kind == "AppendEntriesReply":
+                message = reply_message(number, source, destination, _decode_reply(part.fields))
+            elif part.kind == "AppendEntries":
+                message = request_message(number, source, destination, _decode_request(part.fields))
+            else:
+                return None
+        except (ValueError, RecursionError):
+            return None
+        self._kinds.add(part.kind)
+        return message
+
+
+def _standing(state: ObservedFieldsPart) -> ObservedFieldsPart:
+    """The fields that no routine step changes."""
+    return structs.replace(
+        state, commit_index=UNSET, log=UNSET, last_log_index=UNSET, last_log_term=UNSET
+    )
+
+
+def _plain_entries(entries: list[NamedEntry]) -> list[PlainEntry] | None:
+    plain = [PlainEntry(each.term, each.command) for each in entries if each.members is None]
+    return plain if len(plain) == len(entries) else None
+
+
+def _given(value: int | UnsetType) -> int | None:
+    return None if value is UNSET else value

@@ -1,0 +1,82 @@
+"""Which servers take routine steps now, and how they pass to the rules and back."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from model_check.oracle.traces.cluster_properties import ClusterProperties
+from model_check.oracle.traces.routine.server import (
+    IMPLIED_RULES,
+    ROUTINE_ASPECTS,
+    RoutineServer,
+    is_settled,
+)
+from model_check.oracle.traces.routine.steps import PlainStep
+from model_check.oracle.traces.routine.trunk import Trunk
+from model_check.oracle.traces.server import TracedServer
+from raft_ref import Members, NodeId
+from spec.observation.shared_log import Chain, Chains
+
+
+@dataclass(slots=True)
+class RoutineCluster:
+    """Follows servers while their steps are routine."""
+
+    servers: Mapping[NodeId, TracedServer]
+    """All servers as the rules know them. One that is followed here is out of date there."""
+    chains: Chains
+    properties: ClusterProperties
+    _followed: dict[NodeId, RoutineServer] = field(default_factory=dict)
+    _trunks: dict[NodeId, Trunk] = field(default_factory=dict)
+    """By server: the last trunk that it was on."""
+    _is_covered: dict[NodeId, bool] = field(default_factory=dict)
+
+    def take(self, server: NodeId, step: PlainStep) -> bool:
+        """Let a server take ``step`` if it is routine. A message in it is known to be genuine."""
+        followed = self._followed.get(server) or self._follow(server)
+        return followed is not None and followed.take(step)
+
+    def hand_back(self, server: NodeId) -> None:
+        """Bring a server up to date for the rules."""
+        followed = self._followed.pop(server, None)
+        if followed is None or not followed.has_stepped:
+            return
+        traced, belief = self.servers[server], followed.belief
+        traced.estimated = replace(traced.estimated, beliefs=(belief,))
+        self.properties.has_reached(server, belief.log, belief.commit_index)
+        if followed.promised is not None:
+            traced.promise(followed.promised.full)
+
+    def _follow(self, server: NodeId) -> RoutineServer | None:
+        traced = self.servers[server]
+        if server not in self._is_covered:
+            self._is_covered[server] = _is_covered(traced)
+        beliefs = traced.estimated.beliefs
+        if not (self._is_covered[server] and traced.is_exact and len(beliefs) == 1):
+            return None
+        belief = beliefs[0]
+        members = belief.log.members or Members.all_voting(traced.estimated.servers)
+        if not is_settled(server, belief, members):
+            return None
+        trunk = self._trunks[server] = self._trunk_with(belief.log)
+        followed = RoutineServer(server, belief, members, trunk, self.chains, self.properties)
+        self._followed[server] = followed
+        return followed
+
+    def _trunk_with(self, log: Chain) -> Trunk:
+        """Of the trunks that have ``log`` as a prefix, the one that has got the furthest."""
+        trunks = sorted(
+            dict.fromkeys(self._trunks.values()),
+            key=lambda each: (each.prefix(each.last).last_term, each.last),
+            reverse=True,
+        )
+        return next((each for each in trunks if each.takes(log)), None) or Trunk(log)
+
+
+def _is_covered(server: TracedServer) -> bool:
+    """Whether the conditions of a routine step imply all that is checked of this server."""
+    checker = server.checker
+    concerned = {rule.id for rule in checker.rules if rule.concerns & ROUTINE_ASPECTS}
+    has_more = checker.profile.promised or checker.incomplete or server.durable is not None
+    return concerned <= IMPLIED_RULES and not has_more

@@ -1,0 +1,290 @@
+"""A server that takes routine steps: the conditions under which no rule can object to one.
+
+Each condition is sufficient for the rules that its comment names, and none is necessary.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from model_check.oracle.traces.belief import Belief
+from model_check.oracle.traces.cluster_properties import ClusterProperties
+from model_check.oracle.traces.routine.steps import (
+    PlainEntry,
+    PlainMessage,
+    PlainRequest,
+    PlainStep,
+)
+from model_check.oracle.traces.routine.trunk import Trunk
+from raft_ref import Entry, Index, Members, NodeId
+from raft_ref.types import IndexMap
+from spec.observation.shared_log import Chains
+
+IMPLIED_RULES = frozenset(
+    """
+    LEADER-APPEND-ONLY LEADER-ENTRY-TERM LOG-SOURCE FOLLOWER-CURRENT-TERM FOLLOWER-PREV-MATCH
+    FOLLOWER-SPLICE-SOURCE FOLLOWER-SPLICE-CONFLICT APPEND-LEADER APPEND-TRUTHFUL APPEND-COMMIT
+    ACK-TERM ACK-CONFIRMED COMMIT-MONOTONIC COMMIT-QUORUM COMMIT-CURRENT-TERM COMMIT-CONFIRMED
+    COMMIT-CLAIMED COMMIT-STABLE APPLY-COMMITTED APPLY-ORDER MESSAGE-WELL-FORMED SNAPSHOT-COMMITTED
+    SNAPSHOT-APPLIED SNAPSHOT-SOURCE SNAPSHOT-AHEAD SNAPSHOT-KEEPS SNAPSHOT-MEMBERS READ-ROUND
+    MEMBERS-ADJACENT MEMBERS-ONE MEMBERS-OWN-TERM MEMBERS-LATEST MEMBERS-APPLIED REMOVED-LEADER
+    REJOIN TRANSFER-TARGET
+    """.split()  # noqa: SIM905 - a list would take a line for each
+)
+"""The rules that concern a routine step, and that the conditions imply. A server that is bound by
+another such rule takes no routine steps."""
+ROUTINE_ASPECTS = frozenset(
+    {
+        *("log", "commit_index", "members", "Apply", "Send"),
+        *("Receive", "ClientRequest", "HeartbeatTimeout"),
+        *("receives_AppendEntries", "receives_AppendEntriesReply"),
+        *("sends_AppendEntries", "sends_AppendEntriesReply"),
+    }
+)
+"""All that a routine step can have; see `spec.observation.aspects`."""
+
+
+def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
+    """Whether a server may begin to take routine steps: no election, transfer, read or change that
+    takes effect on apply is under way."""
+    evidence, log = belief.evidence, belief.log
+    if belief.role not in ("leader", "follower") or not 1 <= belief.current_term >= log.last_term:
+        return False
+    if belief.commit_index < max(belief.base, log.beginning.last_index):
+        return False
+    if evidence.sent_timeout_now or evidence.reads or evidence.lease:
+        return False
+    if (effective := evidence.effective_index) is not None:
+        is_in_effect = log.configuration_index <= min(effective, evidence.last_applied)
+        if not is_in_effect or effective > belief.commit_index:
+            return False
+    if belief.role == "leader":
+        is_quiet = not evidence.in_contact and server in evidence.leaders
+        return is_quiet and members.is_voter(server)
+    return not evidence.silent_peers and not evidence.transfer_abandoned
+
+
+class RoutineServer:
+    """The part of a belief that routine steps change, as numbers."""
+
+    def __init__(
+        self,
+        server: NodeId,
+        belief: Belief,
+        members: Members,
+        trunk: Trunk,
+        chains: Chains,
+        cluster: ClusterProperties,
+    ) -> None:
+        """``belief`` is settled, and its log is a prefix of ``trunk``."""
+        self._id, self._first, self._members = server, belief, members
+        self.trunk, self._chains, self._cluster = trunk, chains, cluster
+        evidence = belief.evidence
+        self._leads, self._term = belief.role == "leader", belief.current_term
+        self._base = max(belief.base, belief.log.beginning.last_index)
+        self._last, self._commit = belief.log.last_index, belief.commit_index
+        self._applied = evidence.last_applied
+        self._match = dict(evidence.match_index.items())
+        self._confirmed, self._claimed = evidence.confirmed_index, evidence.leader_commit
+        self._highest_claimed, self._acknowledged = 0, -1
+        self._senders = self._expected_senders()
+        self._quorums: dict[frozenset[NodeId], bool] = {}
+        self.has_stepped = False
+        self.promised: PlainMessage | None = None
+        """Of the messages that it has sent, one that promises the most."""
+
+    def _expected_senders(self) -> frozenset[NodeId]:
+        """The servers whose next message changes no evidence but the numbers."""
+        evidence = self._first.evidence
+        if self._leads:
+            return self._members.servers - (evidence.silent_peers or frozenset()) - {self._id}
+        is_new_contact = evidence.in_contact is False
+        return frozenset() if is_new_contact else evidence.leaders - {self._id}
+
+    def take(self, step: PlainStep) -> bool:
+        """Take ``step`` if it is routine. If not, the server remains as it is."""
+        # COMMIT-STABLE, LEADER-APPEND-ONLY, FOLLOWER-SPLICE-CONFLICT: the log only grows.
+        added, last, commit = step.entries, self._last, step.commit_index
+        if (repeated := last + 1 - step.start) != 0:
+            if repeated < 0 or step.start <= self._base:
+                return False
+            if added[:repeated] != self.trunk.between(step.start - 1, last):
+                return False
+            added = added[repeated:]
+        end = last + len(added)
+        if not self._commit <= commit <= end:  # COMMIT-MONOTONIC
+            return False
+        received = step.received
+        if received is not None and received.source not in self._senders:
+            return False
+        if added and not self._may_append(added):
+            return False
+        if step.applied and not self._may_apply(step):
+            return False
+        as_role = self._as_leader if self._leads else self._as_follower
+        if not as_role(step, added):
+            return False
+        self._last, self._commit, self.has_stepped = end, commit, True
+        if step.applied:
+            self._applied = step.applied[-1].index
+        return True
+
+    # --- any server ---
+
+    def _may_append(self, added: list[PlainEntry]) -> bool:
+        """Whether the trunk has these entries next, or can be given them without a violation of
+        Log Matching. They may stay there even if the step turns out not to be routine."""
+        trunk, last = self.trunk, self._last
+        held = min(trunk.last - last, len(added))
+        if held and added[:held] != trunk.between(last, last + held):
+            return False
+        log = trunk.prefix(last + held)
+        for entry in added[held:]:
+            if not log.last_term <= entry.term <= self._term:
+                return False
+            log = self._chains.extended(log, Entry(entry.term, entry.command))
+            if not self._cluster.matches(log):
+                return False
+            trunk.grow(log, entry)
+        return True
+
+    def _may_apply(self, step: PlainStep) -> bool:
+        # APPLY-ORDER, APPLY-COMMITTED
+        index = self._applied
+        if index < self._base or index + len(step.applied) > step.commit_index:
+            return False
+        held = self.trunk.between(index, index + len(step.applied))
+        for applied, entry in zip(step.applied, held, strict=True):
+            index += 1
+            if applied.index != index or (applied.entry is not None and applied.entry != entry):
+                return False
+        return True
+
+    def _may_commit(self, commit: Index) -> bool:
+        """Whether the entries up to ``commit`` are on record as committed, or can be put there
+        without a violation of a property. This is the last condition of a step."""
+        trunk, term = self.trunk, self._term
+        if commit == self._commit or (commit <= trunk.committed and trunk.committed_in <= term):
+            return True
+        if not self._cluster.commits(self._id, self._commit, trunk.prefix(commit), term):
+            return False
+        if commit > trunk.committed:
+            trunk.committed, trunk.committed_in = commit, term
+        return True
+
+    # --- a leader ---
+
+    def _as_leader(self, step: PlainStep, added: list[PlainEntry]) -> bool:
+        term, commit, match = self._term, step.commit_index, self._match
+        if added and any(each.term != term for each in added):  # LEADER-ENTRY-TERM
+            return False
+        if (received := step.received) is not None:
+            reply = received.reply
+            if reply is None or reply.term != term:
+                return False
+            if reply.success and reply.match_index > match.get(received.source, -1):
+                match = match | {received.source: reply.match_index}
+        if commit > self._commit and not self._is_counted(commit, match):
+            return False
+        end = self._last + len(added)
+        for sent in step.sent:
+            if not self._may_request(sent, end, commit):
+                return False
+        if not self._may_commit(commit):
+            return False
+        self._match = match
+        if step.sent:
+            self.promised = step.sent[0]
+        return True
+
+    def _is_counted(self, commit: Index, match: dict[NodeId, Index]) -> bool:
+        # COMMIT-QUORUM, COMMIT-CURRENT-TERM
+        holders = frozenset([each for each, index in match.items() if index >= commit])
+        is_quorum = self._quorums.get(holders)
+        if is_quorum is None:
+            is_quorum = self._quorums[holders] = self._members.is_quorum(holders | {self._id})
+        return is_quorum and self.trunk.prefix(commit).last_term == self._term
+
+    def _may_request(self, sent: PlainMessage, end: Index, commit: Index) -> bool:
+        request = sent.request
+        # APPEND-LEADER, APPEND-COMMIT
+        if request is None or request.term != self._term or request.leader_commit > commit:
+            return False
+        # APPEND-TRUTHFUL
+        first, entries = request.prev_log_index, request.entries
+        if first < self._base or first + len(entries) > end:
+            return False
+        if self.trunk.prefix(first).last_term != request.prev_log_term:
+            return False
+        if entries and entries != self.trunk.between(first, first + len(entries)):
+            return False
+        # MESSAGE-WELL-FORMED
+        terms = [request.prev_log_term, *[each.term for each in entries], self._term]
+        return request.prev_log_term > 0 < first and terms == sorted(terms)
+
+    # --- a follower ---
+
+    def _as_follower(self, step: PlainStep, added: list[PlainEntry]) -> bool:
+        confirmed, claimed, commit = self._confirmed, self._claimed, step.commit_index
+        request = None if step.received is None else step.received.request
+        if step.received and (request is None or request.term != self._term):
+            return False  # FOLLOWER-CURRENT-TERM, REJOIN
+        if request is not None and self._holds_all(request, len(added)):
+            confirmed = max(confirmed, request.prev_log_index + len(request.entries))
+            claimed = max(claimed, request.leader_commit)
+        elif added or (request is not None and request.prev_log_index <= self._last):
+            return False  # LOG-SOURCE, FOLLOWER-PREV-MATCH, FOLLOWER-SPLICE-SOURCE
+        if commit > self._commit and commit > min(confirmed, claimed):
+            return False  # COMMIT-CONFIRMED, COMMIT-CLAIMED
+        for sent in step.sent:
+            # ACK-TERM, ACK-CONFIRMED, MESSAGE-WELL-FORMED
+            reply = sent.reply
+            if reply is None or reply.term != self._term:
+                return False
+            if reply.match_index > (confirmed if reply.success else 0):
+                return False
+        if not self._may_commit(commit):
+            return False
+        self._confirmed, self._claimed = confirmed, claimed
+        self._note(request, step.sent)
+        return True
+
+    def _holds_all(self, request: PlainRequest, added: int) -> bool:
+        """Whether the log has all of a request, and has grown by nothing else."""
+        first, trunk = request.prev_log_index, self.trunk
+        end = first + len(request.entries)
+        return (
+            self._base <= first <= self._last
+            and max(self._last, end) == self._last + added
+            and trunk.prefix(first).last_term == request.prev_log_term
+            and (end == first or request.entries == trunk.between(first, end))
+        )
+
+    def _note(self, request: PlainRequest | None, replies: list[PlainMessage]) -> None:
+        if request is not None and request.leader_commit > self._highest_claimed:
+            self._highest_claimed = request.leader_commit
+        for sent in replies:
+            if sent.reply and sent.reply.success and sent.reply.match_index > self._acknowledged:
+                self.promised, self._acknowledged = sent, sent.reply.match_index
+
+    # --- back to the rules ---
+
+    @property
+    def belief(self) -> Belief:
+        """The state after the steps that it has taken."""
+        before = self._first.evidence
+        has_applied = self._applied != before.last_applied
+        applied = self._applied if has_applied else 0
+        highest, effective = before.highest_commit, before.effective_index
+        evidence = replace(
+            before,
+            match_index=IndexMap(tuple(sorted(self._match.items()))),
+            confirmed_index=self._confirmed,
+            leader_commit=self._claimed,
+            last_applied=self._applied,
+            highest_applied=max(before.highest_applied, applied),
+            highest_commit=None if highest is None else max(highest, self._highest_claimed),
+            effective_index=None if effective is None else max(effective, self._base, applied),
+        )
+        log = self.trunk.prefix(self._last)
+        return replace(self._first, log=log, commit_index=self._commit, evidence=evidence)

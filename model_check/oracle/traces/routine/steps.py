@@ -1,0 +1,234 @@
+"""Steps that may be routine, in a form that is quick to make, to store and to check.
+
+Such a step leaves all fields of the state as they are, but the log and the commit index. Its only
+messages are AppendEntries and their replies, with no other fields than those declared here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from hashlib import blake2b
+from typing import Any, TypeAlias
+
+import msgspec
+from msgspec import UNSET, Struct, UnsetType
+
+from model_check.oracle.traces.spilling import BLOCK
+from model_check.oracle.traces.steps import (
+    Cause,
+    EntryApplied,
+    LogChange,
+    MessageArrival,
+    MessageSent,
+    ObservedMessage,
+    PackedSteps,
+    Place,
+    TraceStep,
+)
+from model_check.oracle.wire.values import Natural
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    ClientRequest,
+    Entry,
+    HeartbeatTimeout,
+    Index,
+    NodeId,
+    Term,
+)
+
+_LONGEST_KEY = 96
+"""The bytes of a message beyond which a digest stands for it."""
+
+
+class PlainEntry(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
+    """An entry that is no configuration."""
+
+    term: Natural
+    command: str | None
+
+
+class PlainRequest(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
+    """The fields of an AppendEntries."""
+
+    term: Natural
+    prev_log_index: Natural
+    prev_log_term: Natural
+    entries: list[PlainEntry]
+    leader_commit: Natural
+    round: Natural = 0
+
+
+class PlainReply(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
+    """The fields of an AppendEntriesReply."""
+
+    term: Natural
+    success: bool
+    match_index: Natural
+    round: Natural = 0
+
+
+Block: TypeAlias = tuple[Term, int, int]
+"""Messages that are sent at about the same time: a term, and blocks of indexes and of rounds."""
+
+
+class PlainMessage(Struct, array_like=True, gc=False):
+    """A request or a reply."""
+
+    line: int
+    source: NodeId
+    destination: NodeId
+    request: PlainRequest | None
+    reply: PlainReply | None
+    block: Block
+    key: bytes
+    """Equal for equal messages, and for no others."""
+
+    @property
+    def full(self) -> AppendEntries | AppendEntriesReply:
+        """The message as the rules read it."""
+        ends: dict[str, Any] = {"source": self.source, "destination": self.destination}
+        if self.request is None:
+            assert self.reply is not None
+            return AppendEntriesReply(**ends, **msgspec.structs.asdict(self.reply))
+        fields = msgspec.structs.asdict(self.request)
+        fields["entries"] = _entries(self.request.entries)
+        return AppendEntries(**ends, **fields)
+
+
+_encode = msgspec.msgpack.Encoder().encode
+
+
+def request_message(
+    line: int, source: NodeId, destination: NodeId, request: PlainRequest
+) -> PlainMessage:
+    """A request in a line."""
+    block = request.term, request.prev_log_index // BLOCK, request.round // BLOCK
+    key = _encode((source, destination, msgspec.structs.astuple(request)))
+    if len(key) > _LONGEST_KEY:
+        key = blake2b(key, digest_size=16).digest()
+    return PlainMessage(line, source, destination, request, None, block, key)
+
+
+def reply_message(
+    line: int, source: NodeId, destination: NodeId, reply: PlainReply
+) -> PlainMessage:
+    """A reply in a line."""
+    block = reply.term, reply.match_index // BLOCK, reply.round // BLOCK
+    key = _encode((source, destination, msgspec.structs.astuple(reply)))
+    return PlainMessage(line, source, destination, None, reply, block, key)
+
+
+def plain_message(message: ObservedMessage) -> PlainMessage | None:
+    """``message`` as a plain one, without a line; None if it has more than these hold."""
+    if isinstance(message, AppendEntries):
+        entries = [PlainEntry(each.term, each.payload) for each in message.entries]
+        previous = message.prev_log_index, message.prev_log_term
+        request = PlainRequest(
+            message.term, *previous, entries, message.leader_commit, message.round
+        )
+        plain = request_message(0, message.source, message.destination, request)
+    elif isinstance(message, AppendEntriesReply):
+        reply = PlainReply(message.term, message.success, message.match_index, message.round)
+        plain = reply_message(0, message.source, message.destination, reply)
+    else:
+        return None
+    return plain if plain.full == message else None
+
+
+class PlainApply(Struct, array_like=True, gc=False):
+    """An entry is applied."""
+
+    line: int
+    index: Index
+    entry: PlainEntry | None
+
+
+class PlainStep(Struct, array_like=True, gc=False):
+    """A step that may be routine. Without a message or a command, its cause is a heartbeat."""
+
+    line: int
+    received: PlainMessage | None
+    command: str | None
+    commit_index: Index
+    start: Index
+    entries: list[PlainEntry]
+    """With ``start``, as in `LogChange`."""
+    last_log_index: Index | None
+    last_log_term: Term | None
+    sent: list[PlainMessage]
+    applied: list[PlainApply]
+
+    @property
+    def last_line(self) -> int:
+        """The number of its last line."""
+        return max(self.line, *(each[-1].line for each in (self.sent, self.applied) if each), 0)
+
+    def after(self, previous: TraceStep) -> TraceStep:
+        """The step as the rules read it. ``previous`` is any earlier step of the same server and
+        file since which only the log and the commit index have changed."""
+
+        def place(line: int) -> Place:
+            return replace(previous.place, number=line)
+
+        observed = replace(
+            previous.observed,
+            commit_index=self.commit_index,
+            log=LogChange(self.start, _entries(self.entries)),
+            last_log_index=_shown(self.last_log_index),
+            last_log_term=_shown(self.last_log_term),
+        )
+        applied = (
+            EntryApplied(place(each.line), each.index, _entry(each.entry) if each.entry else UNSET)
+            for each in self.applied
+        )
+        return TraceStep(
+            place(self.line),
+            previous.server,
+            self._cause(),
+            observed,
+            sent=tuple([MessageSent(place(each.line), each.full) for each in self.sent]),
+            applied=tuple(applied),
+            last_line=place(self.last_line) if self.sent or self.applied else None,
+        )
+
+    def _cause(self) -> Cause:
+        if self.received is not None:
+            return MessageArrival(self.received.full)
+        return HeartbeatTimeout() if self.command is None else ClientRequest(self.command)
+
+
+_decode_steps = msgspec.msgpack.Decoder(list[PlainStep]).decode
+
+
+@dataclass(frozen=True, slots=True)
+class PlainSteps(PackedSteps):
+    """Consecutive steps of a server that may be routine."""
+
+    encoded: bytes
+
+    @classmethod
+    def of(cls, previous: TraceStep, steps: list[PlainStep]) -> PlainSteps:
+        """``steps``, which follow ``previous`` as in `PlainStep.after`."""
+        return cls(previous, len(steps), _encode(steps))
+
+    def plain(self) -> list[PlainStep]:
+        """The steps."""
+        return _decode_steps(self.encoded)
+
+    def unpacked(self) -> Iterator[TraceStep]:
+        """The steps as the rules read them."""
+        return (each.after(self.previous) for each in self.plain())
+
+
+def _entry(entry: PlainEntry) -> Entry:
+    return Entry(entry.term, entry.command)
+
+
+def _entries(entries: Iterable[PlainEntry]) -> tuple[Entry, ...]:
+    return tuple(map(_entry, entries))
+
+
+def _shown(value: int | None) -> int | UnsetType:
+    return UNSET if value is None else value

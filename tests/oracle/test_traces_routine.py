@@ -1,0 +1,132 @@
+"""Routine steps are only a faster way to the verdict of the rules."""
+
+import json
+from dataclasses import fields
+from itertools import groupby
+
+import pytest
+
+from model_check.oracle.traces import spilling
+from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.monitor import TraceMonitor
+from model_check.oracle.traces.native.reader import read
+from model_check.oracle.traces.routine import cluster
+from model_check.oracle.traces.routine.server import IMPLIED_RULES, ROUTINE_ASPECTS
+from model_check.oracle.traces.steps import Place
+from raft_ref.tracing import header
+from spec.monitor.profiles import ETCD
+from spec.observation.evidence import Evidence
+from spec.rules import ALL_RULES
+from tests.support.recorded_runs import CALM, placed, random_trace
+from tests.support.routine_steps import (
+    FEATURE_SETS,
+    compare_steps,
+    compare_traces,
+    outcome,
+    trace_with,
+)
+
+
+def checked_by_rules(monkeypatch, lines):
+    """The number of steps of a trace, which conforms, that are not routine."""
+    checked, check = [], TraceMonitor.check
+    monkeypatch.setattr(TraceMonitor, "check", lambda *each: checked.append(1) or check(*each))
+    assert judge_trace(read(lines)).verdict == "conforms"
+    return len(checked)
+
+
+def test_every_rule_that_concerns_a_routine_step_is_implied():
+    """For a new rule, add the condition that implies it to `RoutineServer`, then its id."""
+    assert {rule.id for rule in ALL_RULES if rule.concerns & ROUTINE_ASPECTS} == IMPLIED_RULES
+
+
+def test_all_evidence_is_accounted_for():
+    """A new variable must be updated by `RoutineServer`, or `is_settled` must keep it as it is."""
+    updated = "match_index confirmed_index leader_commit last_applied highest_applied"
+    on_demand = "highest_commit effective_index"
+    settled = "leaders in_contact silent_peers sent_timeout_now transfer_abandoned reads lease"
+    unaffected = "votes_granted pre_votes applied_unseen snapshot_at_start replaced_log"
+    names = f"{updated} {on_demand} {settled} {unaffected} unknown_messages"
+    assert {each.name for each in fields(Evidence)} == set(names.split())
+
+
+def test_a_rule_that_is_not_implied_leaves_all_steps_to_the_rules(monkeypatch):
+    monkeypatch.setattr(cluster, "IMPLIED_RULES", IMPLIED_RULES - {"APPLY-ORDER"})
+    assert checked_by_rules(monkeypatch, placed(random_trace(3, 60, 1, CALM))) == 63
+
+
+def test_nearly_all_steps_under_a_stable_leader_are_routine(monkeypatch):
+    lines = random_trace(3, 300, 1, CALM)
+    assert checked_by_rules(monkeypatch, placed(lines)) < 80
+
+
+def test_so_they_are_with_a_file_for_each_server(monkeypatch):
+    first, *rest = random_trace(3, 300, 1, CALM)
+
+    def server(line):
+        return json.loads(line)["server"]
+
+    lines = [
+        (Place(number, f"{name}.ndjson"), line)
+        for name, own in groupby(sorted(rest, key=server), server)
+        for number, line in enumerate([first, *own], start=1)
+    ]
+    assert checked_by_rules(monkeypatch, lines) < 80
+
+
+@pytest.mark.parametrize("name", FEATURE_SETS)
+def test_a_step_that_is_routine_obeys_the_rules_and_leads_to_their_belief(name):
+    routine, others = compare_steps(trace_with(FEATURE_SETS[name], 60, seed=1), seed=1)
+    assert routine > 10
+    assert others > 100
+
+
+@pytest.mark.parametrize("name", FEATURE_SETS)
+def test_the_monitor_knows_the_same_with_routine_steps_and_without(monkeypatch, name):
+    for setting, value in (("ITEMS_IN_MEMORY", 4), ("PAGE", 3), ("BLOCK", 2)):
+        monkeypatch.setattr(spilling, setting, value)
+    lines = trace_with(FEATURE_SETS[name], 90, seed=2)
+    found = outcome(lines)
+    assert found == outcome(lines, by_rules_alone=True)
+    assert found[1].matched == 93
+
+
+def test_also_under_a_profile():
+    lines = trace_with((), 90, seed=3)
+    assert outcome(lines, ETCD) == outcome(lines, ETCD, by_rules_alone=True)
+
+
+def test_a_trace_with_a_fault_gets_the_same_verdict_both_ways():
+    verdicts = compare_traces(random_trace(3, 45, 1, CALM), seed=1, count=12)
+    assert len({each.name for each in verdicts if each and each != "malformed"}) >= 2
+
+
+def follower(server, *requests):
+    """The lines of a server that takes these requests of S1, which has no lines."""
+    state = {"current_term": 1, "voted_for": None, "role": "follower"}
+    yield {"event": "start", "server": server}
+    for index, (command, commit) in enumerate(requests):
+        entries = [{"term": 1, "command": command}]
+        fields = {"term": 1, "prev_log_index": index, "prev_log_term": min(index, 1)}
+        fields |= {"entries": entries, "leader_commit": commit}
+        yield {
+            "event": "receive",
+            "server": server,
+            "message": {"from": 1, "to": server, "kind": "AppendEntries", "fields": fields},
+            "state": state
+            | {"commit_index": commit, "log": {"from": index + 1, "entries": entries}},
+        }
+
+
+@pytest.mark.parametrize(
+    ("last", "name"),
+    [(("c", 1), None), (("x", 1), "LogMatching"), (("x", 3), "StateMachineSafety")],
+)
+def test_servers_that_obey_the_rules_may_still_contradict_each_other(last, name):
+    first = header([1, 2, 3])
+    second = follower(2, ("a", 0), ("b", 1), ("c", 3))
+    third = follower(3, ("a", 0), ("b", 1), last)
+    lines = [json.dumps(each).encode() for each in (first, *second, *third)]
+    found = outcome(lines)
+    assert found[1] == outcome(lines, by_rules_alone=True)[1]
+    assert (found[1].violation and found[1].violation.name) == name
