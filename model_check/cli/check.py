@@ -46,9 +46,11 @@ from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.junit import as_junit
 from model_check.ladder.report import core_ladder_report
 from model_check.ladder.text import CORE_VERDICTS, describe_core_finding, summary_of_core_ladder
+from model_check.oracle.guided.replay import replay_healed
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import WRITERS, write_graph
 from model_check.present.json.check import parse_report, replay_report, report
+from model_check.present.json.healing import StallPart
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import (
@@ -317,8 +319,11 @@ def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None)
     """
     refuse_to_share_stdout(show, json_path)
     require_writable(json_path)
-    setup, actions = read_report(path)
-    run = replay(setup.system(), actions)
+    setup, actions, healing = read_report(path)
+    if healing is None:
+        run = replay(setup.system(), actions)
+    else:
+        run = replay_healed(setup, actions[: healing.begins], healing.down)
     if write_json(replay_report(run), json_path):
         _show_replay(setup, run, show)
     return exit_code(is_wrong=run.violation is not None)
@@ -353,8 +358,8 @@ def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:
         click.echo(f"note: the graph in {path} ends at the depth of the first violation", err=True)
 
 
-def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction]]:
-    """The setup and the counterexample of a report of ``raft-ref check``.
+def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
+    """The setup, the counterexample and its healing phase, of a report of ``raft-ref check``.
 
     Raises:
         click.ClickException: if ``path`` is no such report, or cannot be read.

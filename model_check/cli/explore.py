@@ -210,7 +210,7 @@ def _of_file(pages: ExplorerPages, path: Path, mutant: str | None) -> RunAddress
         schedule = read_schedule(path)
         assert isinstance(schedule, TextSchedule)
         return pages.address_of(*on_core(schedule, mutant))
-    setup, actions = read_report(path)
+    setup, actions, _ = read_report(path)
     if setup.core is not None:
         raise click.UsageError(f"{path} is about another core, {setup.core}")
     return pages.address_of(cluster_of(replace(setup, mutant=mutant or setup.mutant)), actions)

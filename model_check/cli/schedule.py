@@ -19,7 +19,7 @@ from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
-from model_check.oracle.learn.replay import replay_schedule
+from model_check.oracle.guided.replay import replay_healed_schedule
 from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
@@ -110,7 +110,7 @@ def _play(sinks: Sinks, schedule: Schedule | TextSchedule, named: ForeignSetup) 
 
 
 def _replay_exactly(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> int:
-    redone = replay_schedule(setup, schedule)
+    redone = replay_healed_schedule(setup, schedule)
     text = text_of_replay(redone)
     sinks.write(partial(conform_replay_report, redone), text)
     if not sinks.has_report_on_stdout:

@@ -207,6 +207,8 @@ def _confirmed(run: Run[Message]) -> RungFault[CheckResult]:
     needed = (replace(setup, ignored=ignored) for ignored in (setup.ignored - {TOTALITY}, others))
     for setup in needed:  # in a shortened run, something else may be violated first
         replayed = replay(setup.system(), actions)
+        if run.stall and replayed.violation is None and replayed.not_enabled is None:
+            replayed = replace(replayed, violation=run.stall)
         if replayed.violation is not None and replayed.violation.property == name:
             break
     else:

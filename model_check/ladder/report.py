@@ -89,6 +89,10 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
     missed_situations: Sequence[str]
     """Those that the core often reaches with the same features, and this subject did not. Empty
     unless the plan was completed without a finding."""
+    healed: Count = 0
+    """The healing phases that have reached all their goals."""
+    undecided_healing: Mapping[str, Count] = {}
+    """By reason, those in which a correct Raft need not reach them."""
 
 
 class LadderReport(Report, frozen=True, kw_only=True):
@@ -225,6 +229,8 @@ def _common(result: Climb[F]) -> dict[str, object]:
             not_reached=milestone_names(result, reached=False),
             situations=len(result.situations),
             missed_situations=[*map(str, result.missed_situations)],
+            healed=result.healed.phases,
+            undecided_healing=dict(result.healed.undecided),
         ),
         "detection": result.detection,
         "profile": result.subject.profile.name,

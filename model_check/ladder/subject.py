@@ -196,7 +196,8 @@ class Subject(ABC, Generic[F]):
         """The guided runs of ``rung`` on ``servers``, up to a fault. ``confirmed`` repeats a run
         with a violation by independent means."""
         reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
-        search = GuidedSearch(servers, f"{self.seed} {rung.name}", partial(deadline.check, reserve))
+        seed = f"{self.seed} {rung.name}"
+        search = GuidedSearch(servers, seed, partial(deadline.check, reserve), heals=True)
         faults: tuple[RungFault[F], ...] = ()
         incomplete, reach = None, search.reach
         try:

@@ -68,6 +68,13 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
     runs = sum(each.reach.runs for each in result.results if each.reach)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
+    healed = result.healed
+    phases = (
+        f"progress in {healed.phases:,} bounded healing phases of {healed.steps:,} steps in all"
+    )
+    yield "healing", phases if healed.phases else ""
+    for excuse, number in healed.undecided.items():
+        yield "undecided", f"{count(number, 'healing phase')}: {excuse}"
     yield "completed", _names(each.rung for each in result.completed)
     for label, why in (("incomplete", attrgetter("incomplete")), ("limited", attrgetter("remark"))):
         for reason in dict.fromkeys(filter(None, map(why, result.results))):

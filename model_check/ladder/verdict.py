@@ -14,6 +14,7 @@ from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.coverage import NO_COMMIT, NO_LEADER
+from model_check.oracle.guided.healed import Healed
 from model_check.oracle.guided.situations import Situation
 from model_check.raft.bounds import ASYNC_DISK
 from raft_ref import Compact
@@ -78,6 +79,16 @@ class Climb(Generic[F]):
     def steps(self) -> int:
         """The steps of the guided runs."""
         return sum(each.reach.steps for each in self.results if each.reach)
+
+    @property
+    def healed(self) -> Healed:
+        """The healing phases of the guided runs."""
+        parts = [each.reach.healed for each in self.results if each.reach]
+        return Healed(
+            phases=sum(each.phases for each in parts),
+            steps=sum(each.steps for each in parts),
+            undecided=sum((each.undecided for each in parts), Counter[str]()),
+        )
 
     @property
     def detection(self) -> Detection:

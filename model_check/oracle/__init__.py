@@ -36,6 +36,6 @@ breaking the same rule violates a property.
 `stateful`, in which hypothesis chooses the runs.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
-order of their modules. `coverage` decides whether finding nothing means anything, and `describe`
-turns runs into text.
+order of their modules. `coverage` decides whether finding nothing means anything, `stall` is the
+finding that progress has stopped, and `describe` turns runs into text.
 """

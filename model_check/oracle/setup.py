@@ -9,7 +9,8 @@ from typing import Literal, TypeAlias
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.configurations import last_members
 from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.adapter.schedule import NetworkPart, Schedule
+from model_check.oracle.adapter.schedule import HealPart, NetworkPart, Schedule
+from model_check.oracle.stall import Stall
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
@@ -101,13 +102,15 @@ def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
 def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     """``run`` as a schedule to replay."""
     space, violation = setup.space, run.violation
+    stall = violation if isinstance(violation, Stall) else None
     return Schedule(
         servers=len(run.initial),
         voters=voters_at_start(run.initial),
         options=dict(setup.adapter.options),
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
-        actions=tuple(moment.action for moment in run.moments),
+        actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),
+        heal=HealPart(without=tuple(sorted(stall.down))) if stall else None,
     )
 
 

@@ -11,18 +11,27 @@ from typing import NamedTuple
 import raft_ref
 from model_check.kernel.actions import Occur
 from model_check.kernel.monitor import Violation
+from model_check.oracle.stall import Stall
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref.disk import WriteCompleted
 
 
 def as_pytest(setup: Setup, run: RaftReplay) -> str:
     """A test that replays the run on the core."""
-    actions = [moment.action for moment in run.moments]
-    kinds = {type(action).__name__ for action in actions}
-    imports = [f"from raft_ref import {', '.join(sorted(_core_names(actions)))}"]
+    stall = run.violation if isinstance(run.violation, Stall) else None
+    actions = [moment.action for moment in run.moments[: stall.begins if stall else None]]
+    kinds = {type(action).__name__ for action in actions} or {"Occur"}
+    names = ", ".join(sorted(_core_names(actions)))
+    imports = [f"from raft_ref import {names}"] if names else []
+    function, call = "kernel.counterexample import replay", "replay(setup.system(), actions)"
+    if stall is not None:
+        function = "oracle.guided.replay import replay_healed"
+        call = f"replay_healed(setup, actions, down={sorted(stall.down)})"
     if any(isinstance(action, Occur) and action.event == WriteCompleted() for action in actions):
         imports.append("from raft_ref.disk import WriteCompleted")
     return _TEST.format(
+        function=function,
+        call=call,
         system_names=", ".join(sorted(kinds)),
         core_imports="\n".join(imports),
         test=_name_of(run.violation),
@@ -36,7 +45,7 @@ _TEST = '''\
 """Needs raft-ref, installed for the Python that runs pytest: its core is what is tested."""
 
 from model_check.raft.check import Setup
-from model_check.kernel.counterexample import replay
+from model_check.{function}
 from model_check.raft.system import Bounds
 from model_check.kernel.actions import {system_names}
 {core_imports}
@@ -48,7 +57,7 @@ def test_{test}() -> None:
     actions = [
 {actions}
     ]
-    assert replay(setup.system(), actions).violation is None
+    assert {call}.violation is None
 '''
 
 

@@ -70,6 +70,7 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         if isinstance(event, WriteCompleted):
             with self._node.in_force():
                 own, leaving = disk.complete(own)
+            server = self._node.after_write(node, server, own.durable)
             return (Outcome(with_disk(server, self._ordered(own)), messages=leaving),)
         if isinstance(event, Restart):
             # The core restarts with this alone. A mutant may also keep volatile state.

@@ -33,6 +33,7 @@ from raft_ref import (
     NodeId,
     NodeState,
     Output,
+    PersistentState,
     PreCandidate,
     PreVote,
     PreVoteReply,
@@ -184,6 +185,10 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
     def in_force(self) -> AbstractContextManager[None]:
         """Put the changes of a mutant in force while the context lasts; here, there are none."""
         return nullcontext()
+
+    def after_write(self, node: NodeId, state: NodeState, durable: PersistentState) -> NodeState:
+        """The state once an asynchronous disk has completed a write. The core is not told."""
+        return state
 
     def arrival(self, message: Message) -> tuple[NodeId, Event]:
         return message.destination, Receive(message)

@@ -87,6 +87,13 @@ class NetworkPart(ScheduleValue, frozen=True, kw_only=True):
     loss: bool = True
 
 
+class HealPart(ScheduleValue, frozen=True, kw_only=True):
+    """A healing phase."""
+
+    without: tuple[NodeNumber, ...] = ()
+    """The servers that stay down."""
+
+
 class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
     """A run, and the setup that it needs."""
 
@@ -98,6 +105,8 @@ class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
     finding: str = ""
     """The finding, for readers."""
     actions: list[ScheduledAction]
+    heal: HealPart | UnsetType = UNSET
+    """It follows the actions."""
 
 
 _ACTIONS = msgspec.json.Decoder(ScheduledAction)
@@ -201,6 +210,7 @@ class Schedule:
     finding: str
     actions: tuple[ForeignAction, ...]
     voters: int | None = None
+    heal: HealPart | None = None
 
 
 def write_schedule(schedule: Schedule) -> str:
@@ -212,6 +222,7 @@ def write_schedule(schedule: Schedule) -> str:
         network=schedule.network,
         finding=schedule.finding,
         actions=[encode_action(action) for action in schedule.actions],
+        heal=schedule.heal or UNSET,
     )
     return msgspec.json.format(msgspec.json.encode(part), indent=2).decode() + "\n"
 
@@ -223,9 +234,12 @@ def parse_schedule(text: bytes) -> Schedule:
         AdapterProtocolError: if it is not valid; the message says where and why.
     """
     part = decode_strictly(text, _SCHEDULES)
-    if not part.actions:
+    if not part.actions and part.heal is UNSET:
         raise AdapterProtocolError("$.actions: empty, so there is nothing to play")
     actions = tuple(decode_action(action, part.servers) for action in part.actions)
     voters = None if part.voters is UNSET else part.voters
     _require_server(voters or 1, part.servers)
-    return Schedule(part.servers, part.options, part.network, part.finding, actions, voters)
+    heal = None if part.heal is UNSET else part.heal
+    for node in heal.without if heal else ():
+        _require_server(node, part.servers)
+    return Schedule(part.servers, part.options, part.network, part.finding, actions, voters, heal)

@@ -8,9 +8,16 @@ from dataclasses import replace
 from typing import cast
 
 from model_check.kernel.actions import Action
+from model_check.oracle.adapter import core as core_adapter
 from model_check.oracle.adapter.cluster import StepFailed
 from model_check.oracle.adapter.declarations import EVENT_TYPES
-from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState, observed_event
+from model_check.oracle.adapter.observed import (
+    Arrival,
+    ForeignEvent,
+    ForeignReplay,
+    ObservedState,
+    observed_event,
+)
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import local_event
@@ -52,7 +59,10 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
     with closing(Player(setup.adapter, space, setup.profile)) as player:
         # A guided run does not keep the outcomes of its steps, which a confirmation compares.
-        finding = player.take(each.action for each in run.moves).finding
+        played = player.take(each.action for each in run.moves)
+        finding = played.finding
+        if run.stall is not None and finding is None and _ends_in(played.run, run):
+            finding = Finding(replace(played.run, violation=run.stall), None)
         if finding is None or finding.violation.property != name:
             raise AdapterFailed(
                 f"the servers are not deterministic: a run violated {name}, but not on a new "
@@ -63,6 +73,15 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
         return finding
     checker = setup.checker(player.reader.hidden)
     return Finding(finding.run, first_rule_violation(finding.run, checker))
+
+
+def _ends_in(replay: ForeignReplay, run: Run[ForeignMessage]) -> bool:
+    """Whether all moves of ``run`` were taken, with the same result. Fingerprints may differ."""
+    states = cast("Sequence[ObservedState]", run.states)
+    return len(replay.moments) == len(run.moves) and all(
+        replace(one, fingerprint="") == replace(other, fingerprint="")
+        for one, other in zip(replay.last, states, strict=True)
+    )
 
 
 class AdapterServers(Servers[ForeignMessage]):
@@ -91,6 +110,7 @@ class AdapterServers(Servers[ForeignMessage]):
         )
         self.events = provided_events(reader.init)
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
+        self.is_transparent = self._adapter.command == core_adapter.COMMAND
 
     def close(self) -> None:
         """End the process."""

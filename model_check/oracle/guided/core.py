@@ -81,7 +81,7 @@ def events_with(features: frozenset[str]) -> frozenset[type]:
 class CoreServers(Servers[Message]):
     """The core, mutant, profile and ignored names of ``setup``, in the shape of its bounds."""
 
-    takes_any_event = True
+    takes_any_event = is_transparent = True
 
     def __init__(self, setup: Setup, swarm: Swarm, features: frozenset[str] | None = None) -> None:
         self._shape, self._swarm = setup, swarm

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from copy import copy
 from dataclasses import dataclass
 from typing import Generic, NamedTuple, cast
@@ -15,12 +15,15 @@ from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.rarity import numbered
 from model_check.oracle.guided.servers import M, Servers, Stepped
 from model_check.oracle.guided.situations import Detailed, Stance, situation_of, stance_of
+from model_check.oracle.stall import PROGRESS, Stall
 from raft_ref import (
+    AppendEntries,
     ApplyTurn,
     ChangeRequest,
     Compact,
     ContactLost,
     ElectionTimeout,
+    InstallSnapshot,
     Leader,
     LeaseExpired,
     Log,
@@ -28,10 +31,14 @@ from raft_ref import (
     NodeId,
     NodeState,
     ReadRequest,
+    Receive,
     Restart,
+    Send,
+    Term,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
+from raft_ref.types import ReadId
 from spec.extensions.disk.evidence import disk_of
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
@@ -92,6 +99,16 @@ class Run(Generic[M]):
             servers.checks if only is None else servers.checks.only(only), servers.initial
         )
         self.violated: str | None = None
+        self.is_judged = only != PROGRESS
+        """Whether its steps are checked. No step violates `PROGRESS`."""
+        self.stall: Stall | None = None
+        """How a healing phase at its end has failed."""
+        self.snapshots: dict[tuple[NodeId, NodeId], Sending[M]] = {}
+        """By link, the last snapshot that was sent; without any, the last unknown message."""
+        self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
+        """For each read, the term in which its leader sent a new round for it, if it did."""
+        self.overflows: tuple[tuple[NodeId, NodeId], ...] = ()
+        """For each message that was lost because its link was full, that link."""
         self.network = servers.setup.network
         self._led_with: dict[NodeId, Log] = {}
         """The log with which each server has last stepped down as leader."""
@@ -101,6 +118,19 @@ class Run(Generic[M]):
         """Likewise for a leader, the details of its followers; they last until the next step."""
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
         self._removed = _IDS.initial()
+
+    @classmethod
+    def of(cls, servers: Servers[M], actions: Iterable[Action[EnvironmentEvent, M]]) -> Run[M]:
+        """The run of ``actions``, which must be possible. They are not checked."""
+        run = cls(servers, only=PROGRESS).resume()
+        for action in actions:
+            if isinstance(action, Occur):
+                run.take(RunMove(action.node, action.event))
+                continue
+            known = (*run.pending, *run.delivered)
+            sending = next(each for each in known if each.message == action.message)
+            run.take(RunMove(sending.link[1], None, sending, isinstance(action, Lose)))
+        return run
 
     @property
     def nodes(self) -> range:
@@ -115,6 +145,7 @@ class Run(Generic[M]):
         other.delivered, other.judge = [*self.delivered], self.judge.copy()
         other._led_with, other._details = {**self._led_with}, {**self._details}
         other._of_followers = {}
+        other.snapshots, other.rounds_begun = {**self.snapshots}, {**self.rounds_begun}
         return other
 
     def resume(self) -> Run[M]:
@@ -147,6 +178,14 @@ class Run(Generic[M]):
             if any(each[0] == node for each in self._timers.received):
                 return
         yield RunMove(node, possible)
+
+    def work_left(self, nodes: Iterable[NodeId]) -> Iterator[RunMove[M]]:
+        """The next move of each disk and of each thread that applies, at these servers."""
+        for node in nodes:
+            if "write" in self.stances[node - 1].pending:
+                yield RunMove(node, WriteCompleted())
+            if self.servers.backlog(self.states[node - 1]):
+                yield RunMove(node, ApplyTurn())
 
     def _nearest(self, node: NodeId, event: EnvironmentEvent) -> EnvironmentEvent | None:
         """See `model_check.oracle.foreign.step.can_occur`."""
@@ -247,20 +286,36 @@ class Run(Generic[M]):
             self._timers = _CLOCKS.remember(self._timers, fact)
         if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
             self._removed = _IDS.remember(self._removed, ids)
-        self.violated = self.judge.violated(step, self.states)
+        if isinstance(step.event, ReadRequest):
+            self.rounds_begun[step.node, step.event.id] = self._term_of_round(step)
+        if self.is_judged:
+            self.violated = self.judge.violated(step, self.states)
         return step
 
+    def _term_of_round(self, step: MonitoredStep) -> Term | None:
+        earlier = self.servers.reads(step.before).round
+        sent = (each.message for each in step.outputs if isinstance(each, Send))
+        return next(
+            (it.term for it in sent if isinstance(it, AppendEntries) and it.round > earlier), None
+        )
+
     def _send(self, message: M) -> None:
-        link = message.source, message.destination
+        link, arrival = (message.source, message.destination), self.servers.arrival(message)
+        sending = Sending(message, arrival, link, len(self.moves) - 1)
+        if isinstance(arrival, Receive):
+            if isinstance(arrival.message, InstallSnapshot):
+                self.snapshots[link] = sending
+        elif not isinstance(self.snapshots.get(link, sending).arrival, Receive):
+            self.snapshots[link] = sending
         if self.network == "fifo":
             if sum(each.link == link for each in self.pending) >= self.servers.setup.max_in_flight:
+                self.overflows += (link,)
                 return
         elif self.network == "once" and any(
             each.message == message for each in (*self.pending, *self.delayed)
         ):
             return
-        arrival = self.servers.arrival(message)
-        self.pending.append(Sending(message, arrival, link, len(self.moves) - 1))
+        self.pending.append(sending)
 
     def _stance(self, node: NodeId) -> Stance:
         state: NodeState = self.states[node - 1]

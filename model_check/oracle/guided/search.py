@@ -10,11 +10,14 @@ from typing import Generic, cast
 
 from model_check.kernel.explore import without_garbage_collection
 from model_check.oracle.guided.environment import Environment
+from model_check.oracle.guided.healed import Healed, RunHealer
+from model_check.oracle.guided.healing import lacking
 from model_check.oracle.guided.rarity import Rarity
 from model_check.oracle.guided.rates import draw_rates
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import M, Servers
 from model_check.oracle.guided.situations import Detailed, Situation
+from model_check.oracle.stall import PROGRESS
 from raft_ref import (
     ChangeRefused,
     ElectionTimeout,
@@ -62,16 +65,23 @@ class Reach:
     """The classes of the events that have changed a state, or caused more than a refusal."""
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules that could not be checked on some step, each with what was not observed."""
+    healed: Healed = field(default_factory=Healed)
 
 
 class GuidedSearch(Generic[M]):
     """A search on ``servers``. The same ``seed`` gives the same runs.
 
-    ``before_each`` is called before each move, and may raise an exception.
+    ``before_each`` is called before each move, and may raise an exception. If it ``heals``, some
+    runs end with a healing phase.
     """
 
     def __init__(
-        self, servers: Servers[M], seed: str, before_each: Callable[[], None] = lambda: None
+        self,
+        servers: Servers[M],
+        seed: str,
+        before_each: Callable[[], None] = lambda: None,
+        *,
+        heals: bool = False,
     ) -> None:
         self._servers: Servers[M] = servers
         self._chance = Random(seed)  # noqa: S311 - no secret
@@ -82,10 +92,16 @@ class GuidedSearch(Generic[M]):
         self._kept: list[tuple[Detailed, Environment[M]]] = []
         """Runs, each with what it was the first to reach."""
         self.reach = Reach()
+        self._healer: RunHealer[M] | None = None
+        if heals and (missing := lacking(servers)):
+            self.reach.undecided[PROGRESS] = missing
+        elif heals and PROGRESS not in servers.setup.ignored:
+            self._healer = RunHealer(seed, self.reach.healed, before_each)
 
     @without_garbage_collection()
     def violating_run(self, steps: int) -> Run[M] | None:
-        """The first run with a violation, until `reach` counts so many steps."""
+        """The first run with a violation, until `reach` counts so many steps. The finding of a
+        healing phase counts only if there is no other, which may be its cause."""
         while (left := steps - self.reach.steps - self.reach.skipped) > 0:
             environment, length = self._next_run()
             self.reach.runs += 1
@@ -93,7 +109,9 @@ class GuidedSearch(Generic[M]):
             self.reach.undecided |= environment.run.judge.rules.undecided
             if environment.run.violated is not None:
                 return environment.run
-        return None
+            if self._healer is not None:
+                self._healer.offer(environment.run, self.reach.steps)
+        return self._healer.finding if self._healer else None
 
     def _next_run(self) -> tuple[Environment[M], int]:
         chance = self._chance

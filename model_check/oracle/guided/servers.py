@@ -63,6 +63,8 @@ class Servers(ABC, Generic[M]):
     """Whether it also takes those that the adapter protocol rules out."""
     has_unique_ids = False
     """Whether a server that was removed must never be added again."""
+    is_transparent = False
+    """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
 
     def drawn(self, chance: Random) -> Servers[M]:
         """The servers for a new run; with other features, if these can be chosen."""

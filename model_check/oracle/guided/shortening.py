@@ -13,15 +13,17 @@ from typing import Generic
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import Shortening, shorten
+from model_check.oracle.guided.healing import heal
 from model_check.oracle.guided.run import Run, RunMove, Sending
 from model_check.oracle.guided.servers import M, Servers
-from raft_ref import ElectionTimeout, Receive
+from raft_ref import ElectionTimeout, NodeId, Receive
 
 
 def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
     """``run`` without moves and features, until no single one can be left out.
 
-    At the deadline, or on an interrupt, it is returned as it is then.
+    At the deadline, or on an interrupt, it is returned as it is then. If its progress stops, moves
+    before its healing phase are left out, and the rest is healed anew.
     """
     deadline = deadline or Deadline()
     retaking = _Retaking[M](deadline.check)
@@ -38,19 +40,34 @@ def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
             | _leave_out_elections(shortening)
             | _leave_out(shortening, 1)
             or shortening.accept(retaking.with_a_feature_less(shortening.shortest))
+            or shortening.accept(retaking.with_a_server_more(shortening.shortest))
             or _leave_out(shortening, 2)
         ):
             pass
 
-    return shorten(
-        run, retaking.without, order, length=lambda each: len(each.moves), deadline=deadline
-    )
+    shortest = shorten(run, retaking.without, order, length=_length, deadline=deadline)
+    if shortest is run or shortest.stall is None or run.servers.is_transparent:
+        return shortest
+    with deadline.finishing():  # so far, a cycle of fingerprints has counted as a stall
+        before = Run.of(run.servers, (each.action for each in _moves(shortest)))
+        healing = heal(before, shortest.stall.down)
+    return run if healing.stall is None else healing.run
+
+
+def _moves(run: Run[M]) -> list[RunMove[M]]:
+    """The moves before a healing phase that has failed."""
+    return run.moves if run.stall is None else run.moves[: run.stall.begins]
+
+
+def _length(run: Run[M]) -> int:
+    """The last move stays, since it shows the violation. A healing phase counts as that move."""
+    return len(run.moves) if run.stall is None else run.stall.begins + 1
 
 
 def _leave_out_elections(shortening: Shortening[Run[M]]) -> bool:
     """Try to leave out all from one election timeout to a later one, the longest piece first.
     A piece that begins or ends within an election rarely leaves a run that makes sense."""
-    moves = shortening.shortest.moves
+    moves = _moves(shortening.shortest)
     cuts = [0, *(at for at, it in enumerate(moves) if at and it.event == ElectionTimeout())]
     for distance in range(len(cuts) - 1, 0, -1):
         for start, end in zip(cuts, cuts[distance:], strict=False):
@@ -76,7 +93,7 @@ def _leave_out_servers(shortening: Shortening[Run[M]]) -> bool:
     """Try to leave out all moves of each server."""
     before = shortening.length
     for node in shortening.shortest.nodes:
-        own = [place for place, move in enumerate(shortening.shortest.moves) if move.node == node]
+        own = [place for place, move in enumerate(_moves(shortening.shortest)) if move.node == node]
         if own:
             shortening.leave_out(own)
     return shortening.length < before
@@ -98,14 +115,21 @@ class _Retaking(Generic[M]):
             filter(None, (self._take(run, each, ()) for each in run.servers.simpler())), None
         )
 
-    def _take(self, old: Run[M], servers: Servers[M], without: Collection[int]) -> Run[M] | None:
+    def with_a_server_more(self, run: Run[M]) -> Run[M] | None:
+        down = frozenset[NodeId]() if run.stall is None else run.stall.down
+        tried = (self._take(run, run.servers, (), revived=each) for each in sorted(down))
+        return next(filter(None, tried), None)
+
+    def _take(
+        self, old: Run[M], servers: Servers[M], without: Collection[int], revived: NodeId = 0
+    ) -> Run[M] | None:
         """The other moves on ``servers``, if they lead to the same violation, and are fewer if any
-        was left out."""
+        was left out. The server that is ``revived`` takes part in the healing phase."""
         shared = min([*without, len(self._prefixes) - 1]) if without and self._prefixes else 0
         prefixes = self._prefixes[:shared]
         run = (self._prefixes[shared] if shared else Run(servers, only=old.violated)).resume()
         places = {place: place for place in range(shared)}
-        for place in range(shared, len(old.moves)):
+        for place in range(shared, len(_moves(old))):
             self._before_each()
             for each in () if place in without else _similar(run, old.moves[place], places):
                 places[place] = len(run.moves)
@@ -117,7 +141,14 @@ class _Retaking(Generic[M]):
                     return None
                 self._prefixes = prefixes
                 return run
-        return None
+        if old.stall is None or len(run.moves) > old.stall.begins - bool(without):
+            return None
+        down = old.stall.down - {revived}
+        healing = heal(run, down, trusts_fingerprints=True, before_each=self._before_each)
+        if healing.stall is None:
+            return None
+        self._prefixes = [*prefixes, run]
+        return healing.run
 
 
 def _similar(run: Run[M], move: RunMove[M], places: dict[int, int]) -> Iterator[RunMove[M]]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from model_check.kernel.actions import Deliver, Lose, Occur
@@ -18,6 +18,7 @@ from model_check.oracle.describe import describe_message
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.step import can_occur
+from model_check.oracle.guided.replay import foreign_healing
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.translation import MOST_UNKNOWN
@@ -29,12 +30,14 @@ from model_check.oracle.schedules.steps import (
     WRITES,
     EventStep,
     ExpectStep,
+    HealStep,
     MessageStep,
     ScheduleStep,
     SettleStep,
     TextSchedule,
 )
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.stall import Stall
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from raft_ref import (
     ApplyTurn,
@@ -107,7 +110,7 @@ def play_on(
     number, reason, skipped = None, "", []
     setup = setup.declaring(player.reader.init.features)
     live = player.begin(before_each)
-    interpreter = _Interpreter(live, schedule, player.reader)
+    interpreter = _Interpreter(live, schedule, player.reader, setup)
     for line in schedule.lines:
         if interpreter.is_foreign(line.step):
             skipped.append(line.number)
@@ -119,9 +122,9 @@ def play_on(
             verdict, number = end.verdict, line.number
             reason = end.reason and f"line {number}, {line.text}: {end.reason}"
             break
-    replay = ReplayResult.of(
-        setup, player.reader, live.so_far(), live.breach, live.coverage.undecided
-    )
+    run = live.so_far()
+    run = replace(run, violation=run.violation or interpreter.stall)
+    replay = ReplayResult.of(setup, player.reader, run, live.breach, live.coverage.undecided)
     for finding in replay.findings:
         verdict = "failed-step" if finding.is_failure else "violates"
     return PlayedSchedule(
@@ -137,7 +140,11 @@ def play_on(
 class _Interpreter:
     """Takes the steps of one run, and raises `_EndOfRun` where it cannot go on."""
 
-    def __init__(self, run: LiveRun, schedule: TextSchedule, reader: StepReader) -> None:
+    def __init__(
+        self, run: LiveRun, schedule: TextSchedule, reader: StepReader, setup: ForeignSetup
+    ) -> None:
+        self._setup = setup
+        self.stall: Stall | None = None
         self._run, self._manual, self._features = run, schedule.manual, reader.init.features
         self._mailbox = Mailbox(schedule.network)
         self._hidden = reader.hidden | ({"read", "members"} - reader.init.provided)
@@ -160,6 +167,8 @@ class _Interpreter:
                     self._carry(message, is_lost=step.verb == "lose")
             case SettleStep(nodes):
                 self._settle(nodes)
+            case HealStep(down):
+                self._heal(down)
             case ExpectStep(node, test):
                 field, observe = OBSERVATIONS[test.name]
                 if field in self._hidden:
@@ -230,6 +239,20 @@ class _Interpreter:
             self._carry(message)
         if any(map(is_inside, self._mailbox.pending)):
             raise _EndOfRun("inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries")
+
+    def _heal(self, down: frozenset[int]) -> None:
+        """Another process finds the actions of the phase; here they are checked like any other."""
+        before = [each.action for each in self._run.moments]
+        healing = foreign_healing(self._setup, before, down)
+        for move in healing.run.moves[len(before) :]:
+            self._take_alone(move.action)
+        if healing.undecided is not None:
+            raise _EndOfRun("inconclusive", healing.undecided)
+        if healing.stall is not None:
+            self.stall = healing.stall
+            raise _EndOfRun("violates")
+        for message in () if self._mailbox.is_fifo else [*self._mailbox.pending]:
+            self._mailbox.record(Lose(message))
 
     def _oldest(
         self, is_wanted: Callable[[ForeignMessage], bool], most: int

@@ -17,6 +17,7 @@ from model_check.oracle.schedules.steps import (
     EventStep,
     ExpectStep,
     FieldTest,
+    HealStep,
     MessageStep,
     ScheduleLine,
     ScheduleStep,
@@ -64,6 +65,7 @@ _FORMS = {
         ("deliver", "redeliver", "lose"), "[oldest|newest|all] [KIND] FROM -> TO [FIELD=VALUE]..."
     ),
     "settle": "[SERVER]...",
+    "heal": "[without SERVER...]",
     "expect": "leader|candidate|pre_candidate|follower SERVER, or "
     "term|vote|commit|last|log|snapshot|reads|voters|outgoing|learners SERVER = VALUE",
     **_SETTINGS,
@@ -165,6 +167,8 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
     match words:
         case ["settle", *nodes]:
             return SettleStep(frozenset(map(server, nodes) if nodes else range(1, servers + 1)))
+        case ["heal"] | ["heal", "without", _, *_]:
+            return HealStep(frozenset(map(server, words[2:])))
         case ["expect", _, node, *_]:
             return ExpectStep(server(node), _expectation(words))
         case ["deliver" | "redeliver" | "lose" as verb, *rest] if "->" in rest[1:-1]:

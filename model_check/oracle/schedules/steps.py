@@ -145,6 +145,13 @@ class SettleStep:
 
 
 @dataclass(frozen=True)
+class HealStep:
+    """A healing phase, without the servers that are ``down``."""
+
+    down: frozenset[NodeId]
+
+
+@dataclass(frozen=True)
 class ExpectStep:
     """An assertion about one of the `OBSERVATIONS` of a server."""
 
@@ -152,7 +159,7 @@ class ExpectStep:
     test: FieldTest
 
 
-ScheduleStep: TypeAlias = EventStep | MessageStep | SettleStep | ExpectStep
+ScheduleStep: TypeAlias = EventStep | MessageStep | SettleStep | HealStep | ExpectStep
 
 
 class ScheduleLine(NamedTuple):

@@ -28,6 +28,7 @@ from model_check.oracle.schedules.steps import (
     fields_of,
 )
 from model_check.oracle.setup import ForeignSetup, voters_at_start
+from model_check.oracle.stall import Stall
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
@@ -85,6 +86,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         steps.append(_line(action, mailbox))
         mailbox.record(action, sent)
         manual |= {each.kind for each in sent if each.kind not in FIGURE_2_KINDS}
+    if isinstance(stall := run.violation, Stall):
+        down = ["without", *map(str, sorted(stall.down))] if stall.down else []
+        steps[stall.begins :] = [" ".join(["heal", *down])]
     # The rungs of a ladder differ in their servers.
     space = replace(
         space, bounds=Bounds(servers=len(run.initial), voters=voters_at_start(run.initial))

@@ -10,6 +10,7 @@ from msgspec import UNSET, Meta
 
 from model_check.compat.files.check_reports import upgraded_report
 from model_check.kernel.explore import Verdict
+from model_check.present.json.healing import StallPart, stall_part
 from model_check.present.json.report import (
     BoundsPart,
     Count,
@@ -69,6 +70,8 @@ class ViolationPart(ReportPart, frozen=True, kw_only=True):
     depth: Count
     actions: Sequence[AnyActionPart]
     """From the initial state; a shortest run if `shortest` says so."""
+    healing: StallPart | None = None
+    """Null unless the property is Progress."""
 
 
 class CheckReport(ExplorationReport, frozen=True, kw_only=True):
@@ -129,6 +132,7 @@ def report(result: CheckResult) -> CheckReport:
             explanation=found.violation.explanation,
             depth=found.depth,
             actions=[_action_part(action) for action in found.actions],
+            healing=stall_part(found.violation),
         )
     return part_from(
         CheckReport,
@@ -170,8 +174,9 @@ class _Findings(msgspec.Struct):
     findings: list[CheckReport] | None = None
 
 
-def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction]]:
-    """The setup of the check that the report in ``text`` is about, and the run to its violation.
+def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
+    """The setup of the check that the report in ``text`` is about, the run to its violation, and
+    the healing phase in that run.
 
     Raises:
         ReportError: if ``text`` is not such a report, or reports no violation.
@@ -189,12 +194,16 @@ def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction]]:
     if found.violation is None:
         raise ReportError("it reports no violation, so there is nothing to replay")
     setup = _setup_of(found)
-    return setup, [
+    healing = found.violation.healing
+    if healing and any(each > setup.bounds.servers for each in healing.down):
+        raise ReportError("$.violation.healing.down names a server that does not exist")
+    actions = [
         decode_action(
             msgspec.to_builtins(action), f"$.violation.actions[{position}]", setup.bounds.servers
         )
         for position, action in enumerate(found.violation.actions)
     ]
+    return setup, actions, healing
 
 
 def _setup_of(found: CheckReport) -> Setup:

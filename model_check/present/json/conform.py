@@ -16,6 +16,7 @@ from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.learn.exploration import Conformance
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
+from model_check.present.json.healing import StallPart, stall_part
 from model_check.present.json.report import (
     BreachPart,
     Count,
@@ -83,6 +84,8 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     """Null if the run breaks no rule."""
     actions: Sequence[ScheduledAction]
     """As in a schedule."""
+    healing: StallPart | None = None
+    """Null unless the property is Progress."""
 
 
 Shortfalls = Annotated[
@@ -306,6 +309,7 @@ def finding_part(finding: Finding) -> FindingPart:
         depth=len(moments),
         first_breach=breach_part(finding.breach),
         actions=[encode_action(moment.action) for moment in moments],
+        healing=stall_part(finding.violation),
     )
 
 

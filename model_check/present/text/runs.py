@@ -21,6 +21,7 @@ from model_check.oracle.describe import (
     describe_message,
     describe_outputs,
 )
+from model_check.oracle.stall import Stall
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
 """The ways to show a run."""
@@ -49,13 +50,17 @@ def as_table(run: AnyReplay) -> Table:
 def rows_of(run: AnyReplay) -> Iterator[RunRow]:
     """One row for each action."""
     moments: tuple[AnyMoment, ...] = run.moments
-    for moment in moments:
+    stall = run.violation if isinstance(run.violation, Stall) else None
+    notes = {stall.cycle: "cycle: ", stall.begins: "healing: "} if stall else {}
+    if stall and stall.cycle == stall.begins:
+        notes[stall.begins] = "healing, cycle: "
+    for place, moment in enumerate(moments):
         changed, outputs = [], []
         if moment.before is not None and moment.outcome is not None:
             changed = changes(moment.before, moment.outcome.state)
             outputs = list(describe_outputs(moment.outcome))
             outputs += [f"fails: {moment.outcome.failure}"] if moment.outcome.failure else []
-        yield RunRow(describe_action(moment.action), changed, outputs)
+        yield RunRow(notes.get(place, "") + describe_action(moment.action), changed, outputs)
 
 
 # --- a sequence diagram ----------------------------------------------------------------------

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
+from model_check.oracle import stall
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
 from model_check.present.text.departures import describe_departures, notes_on_departures
@@ -214,7 +215,8 @@ def statement_of(name: str) -> str:
 
 
 STATEMENTS = {item.name: item.statement for item in ALL_PROPERTIES} | {
-    TOTALITY: "A step is defined for everything that can happen."
+    TOTALITY: "A step is defined for everything that can happen.",
+    stall.PROGRESS: stall.STATEMENT,
 }
 """By name, the statement of each property."""
 

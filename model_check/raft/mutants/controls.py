@@ -85,11 +85,13 @@ def candidate_clears_its_vote(state: NodeState, leader: NodeId) -> NodeState:
     rule="Persistent state: votedFor, candidate that received vote in current term",
     seen_in="willemt/raft before 75b0104",
     bounds=TERMS_AND_ENTRIES,
+    stops_progress=True,
 )
 def vote_kept_in_higher_term(state: NodeState, term: Term) -> Transition:
     """A server that adopts a higher term keeps its vote from the old term.
 
-    It votes less often than it may. Elections take longer, but stay safe.
+    It votes less often than it may, which is safe. Once a majority has stood for election, nobody
+    is elected any more.
     """
     if term <= state.current_term:
         return Transition(state)
@@ -157,6 +159,7 @@ def votes_counted_as_follower(
     rule=TERMS,
     seen_in="hashicorp/raft#666, where it matters for reads",
     bounds=TERMS_AND_ENTRIES,
+    stops_progress=True,
 )
 def leader_ignores_higher_terms(state: NodeState, term: Term) -> Transition:
     """A leader does not step down when it learns of a higher term.
@@ -214,6 +217,7 @@ def acknowledges_in_old_term(config: Config, state: NodeState, event: Event) -> 
     replication.handle_append_entries,
     rule="Candidates: if AppendEntries received from new leader, convert to follower (§5.2)",
     seen_in="willemt/raft before 271f080",
+    stops_progress=True,
 )
 def candidate_does_not_step_down(
     config: Config, state: NodeState, request: AppendEntries

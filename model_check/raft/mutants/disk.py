@@ -19,6 +19,7 @@ from raft_ref import (
     Index,
     Leader,
     Message,
+    NodeId,
     NodeState,
     PersistentState,
     RequestVote,
@@ -263,16 +264,23 @@ def leader_counts_what_it_has_not_written(
     return _submit_but(AppendEntries, disk, persistent, messages)
 
 
-def _has_majority_without_leader(
-    config: Config, state: NodeState, leader: Leader, index: Index
-) -> bool:
+def _acknowledge_own_write(server: NodeId, state: NodeState, durable: PersistentState) -> NodeState:
+    leader = state.role
+    if not isinstance(leader, Leader) or durable.log.last_term != state.current_term:
+        return state
+    match_index = leader.match_index.raised(server, durable.log.last_index)
+    return replace(state, role=replace(leader, match_index=match_index))
+
+
+def _has_durable_majority(config: Config, state: NodeState, leader: Leader, index: Index) -> bool:
     holders = {peer for peer, match_index in leader.match_index.items() if match_index >= index}
     return members(config, state).is_quorum(frozenset(holders))
 
 
 @mutant(
     disk.submit,
-    also=((commit.has_majority, _has_majority_without_leader),),
+    also=((commit.has_majority, _has_durable_majority),),
+    after_write=_acknowledge_own_write,
     rule="dissertation §10.2.1: the leader may write to its disk in parallel",
     seen_in="etcd, hashicorp/raft, TiKV",
     bounds=ENTRIES,
@@ -282,8 +290,8 @@ def _has_majority_without_leader(
 def leader_writes_in_parallel(
     disk: AsyncDisk, persistent: PersistentState, messages: tuple[Message, ...]
 ) -> tuple[AsyncDisk, tuple[Message, ...]]:
-    """A leader sends entries before its own write of them is completed, and commits them once a
-    majority of the others has acknowledged them.
+    """A leader sends entries before its own write of them is completed, and counts itself only
+    once it is.
 
     This is still Raft: every committed entry is durable on a majority.
     """

@@ -85,6 +85,7 @@ def commit_by_half_of_four(config: Config, state: NodeState, leader: Leader, ind
     election.become_leader,
     rule="Volatile state on leaders: matchIndex, initialized to 0",
     seen_in="Truxify#10682",
+    stops_progress=True,
 )
 def match_index_starts_at_last(config: Config, state: NodeState) -> Transition:
     """A new leader initializes matchIndex to its last log index, instead of 0.
@@ -139,6 +140,7 @@ def match_index_falls(
         "SandTable's WRaft#7",
         "RATIS-1883",
     ),
+    stops_progress=True,
 )
 def next_index_not_advanced(
     config: Config, state: NodeState, leader: Leader, peer: NodeId, match_index: Index
@@ -180,6 +182,7 @@ def stale_rejection_rewinds(
     commit.leader_commit_index,
     rule="Leaders: if there exists an N > commitIndex (§5.3, §5.4)",
     seen_in="raftos#30 (SandTable's RaftOS#4)",
+    stops_progress=True,
 )
 def commit_scan_stops_at_old_term(config: Config, state: NodeState, leader: Leader) -> Index:
     """A leader that looks for entries to commit stops at the first entry of an earlier term.
@@ -196,6 +199,7 @@ def commit_scan_stops_at_old_term(config: Config, state: NodeState, leader: Lead
     replication.requests_to_all,
     rule="Leaders: send AppendEntries to all servers (§5.2, §5.3)",
     seen_in=("SandTable's WRaft#8", "willemt/raft before 883d0d2", "RedisLabs/raft#49"),
+    stops_progress=True,
 )
 def sends_to_first_peer_only(
     config: Config, state: NodeState, leader: Leader

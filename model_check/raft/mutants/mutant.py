@@ -22,7 +22,7 @@ from typing import Any, Literal, ParamSpec, Required, TypeAlias, TypedDict, Type
 
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
-from raft_ref import Event, Message, NodeState, PersistentState, Send, Transition
+from raft_ref import Event, Message, NodeId, NodeState, PersistentState, Send, Transition
 from spec.properties import FIGURE_3, LinearizableReads, properties_of
 from spec.rule_forms import CoreFunction
 
@@ -33,6 +33,9 @@ M = TypeVar("M", bound=Message)
 CrashLeaves: TypeAlias = Callable[[Event, PersistentState, PersistentState], PersistentState]
 """The state on disk after a crash, given the event that caused a write and the states before and
 after it."""
+
+AfterWrite: TypeAlias = Callable[[NodeId, NodeState, PersistentState], NodeState]
+"""The state of a server that learns what its asynchronous disk has made durable."""
 
 MutantKind: TypeAlias = Literal["bug", "equivalent", "control"]
 """`bug`: it breaks Raft. `equivalent`: it is still Raft. `control`: it is not, but remains safe."""
@@ -92,6 +95,9 @@ class Mutant:
     """The beam search that finds it, if a complete search takes too long."""
     substitutions: tuple[Substitution, ...] = ()
     crash_leaves: CrashLeaves | None = None
+    after_write: AfterWrite | None = None
+    stops_progress: bool = False
+    """Whether it is a control that stays safe, but violates Progress."""
     initial: NodeState = field(default_factory=NodeState)
     """The initial state of a server; a subclass of `NodeState` if the mutant keeps more state."""
     declares: tuple[str, ...] = ()
@@ -146,6 +152,8 @@ class _Declared(TypedDict, total=False):
     seen_in: str | tuple[str, ...]
     expected: str | tuple[str, ...]
     kind: MutantKind
+    after_write: AfterWrite
+    stops_progress: bool
     eager: bool
     beam: Beam | None
     initial: NodeState

@@ -45,6 +45,10 @@ class MutantNode(RaftNode):
     def in_force(self) -> AbstractContextManager[None]:
         return self.mutant.in_force()
 
+    def after_write(self, node: NodeId, state: NodeState, durable: PersistentState) -> NodeState:
+        learn = self.mutant.after_write
+        return state if learn is None else learn(node, state, durable)
+
     def is_dead_message(self, state: NodeState, message: Message) -> bool:
         """Always False: a message that has no effect in Raft may have one in a mutant."""
         return False

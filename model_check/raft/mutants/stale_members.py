@@ -30,7 +30,7 @@ from raft_ref import (
     node,
     replication,
 )
-from raft_ref.extensions import membership, snapshots, transfer
+from raft_ref.extensions import contact, membership, snapshots, transfer
 from raft_ref.members import members
 
 LATEST = "A server always uses the latest configuration in its log, committed or not (§6)"
@@ -39,6 +39,7 @@ APPLIED = "On apply, a candidate has applied all committed configurations (disse
 
 _ADVANCE_COMMIT = commit.advance_commit
 _HANDLE_APPEND_ENTRIES = replication.handle_append_entries
+_HANDLE_CONTACT_LOST = contact.handle_contact_lost
 _MAY_LEAD = membership.may_lead
 _RESTART = node.restart
 _RESTORE = snapshots.restore
@@ -163,9 +164,14 @@ def campaign_with_unapplied_configuration(state: NodeState, commit_index: Index)
 _APPLIES_LATE = campaign_with_unapplied_configuration.replacements
 
 
+def _apply_when_contact_ends(state: NodeState) -> Transition:
+    applied = commit.apply_committed(state)
+    return applied.followed_by(_HANDLE_CONTACT_LOST(applied.state))
+
+
 @control(
     membership.may_lead,
-    also=_APPLIES_LATE,
+    also=(*_APPLIES_LATE, (contact.handle_contact_lost, _apply_when_contact_ends)),
     rule=APPLIED,
     seen_in="etcd, by design",
     bounds=on_apply(_LEFT_BEHIND),
@@ -173,7 +179,8 @@ _APPLIES_LATE = campaign_with_unapplied_configuration.replacements
 def campaign_waits_for_apply(config: Config, state: NodeState) -> bool:
     """A follower applies a configuration late, and does not campaign until then.
 
-    Only candidates and leaders count by their members.
+    Only candidates and leaders count by their members. Without a leader, it applies the
+    configuration when it times out.
     """
     return not _unapplied(state) and _MAY_LEAD(config, state)
 
@@ -194,7 +201,7 @@ def campaign_guard_misses_joint(config: Config, state: NodeState) -> bool:
 
 @unapplied(
     node.handle_timeout_now,
-    also=campaign_waits_for_apply.replacements,
+    also=campaign_waits_for_apply.replacements[:-1],
     seen_in="etcd e6ce296",
     bounds=on_apply("timeout 1, change 1, change 1, request 1", max_term=2, transfer=True),
 )

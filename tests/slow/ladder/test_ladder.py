@@ -33,7 +33,7 @@ __all__ = ["only"]  # fixtures
 KINDS = get_args(SubjectKind)
 DOUBTS = {"role-survives-restart": "no restart had any effect"}
 """Nothing tells this control from an implementation that is never restarted."""
-CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
+CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug" and not each.stops_progress]
 
 
 def test_a_finding_with_other_servers_is_saved_and_replayed(only: Callable[..., None]) -> None:
@@ -85,6 +85,13 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
     ]
     result = climb(subject, rungs, Deadline())
     assert ([each.names for each in result.faults], result.doubt) == ([], DOUBTS.get(control))
+
+
+@pytest.mark.parametrize("control", [each.id for each in MUTANTS.values() if each.stops_progress])
+def test_a_safe_change_that_stops_progress_violates_nothing_else(control: str) -> None:
+    subject = CoreSubject(mutant=control)
+    rungs = [each for each in ladder("core", "quick", subject.features) if each.steps]
+    assert [each.names for each in climb(subject, rungs, Deadline()).faults] == [("Progress",)]
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,314 @@
+"""The healing phase: what it demands, what it excuses, and how its findings are replayed."""
+
+from __future__ import annotations
+
+import json
+import runpy
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from model_check.cli.main import run as command
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.features import ALL_FEATURES
+from model_check.ladder.plan import RUNGS
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.core import COMMAND
+from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
+from model_check.oracle.guided import goals
+from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.healing import PERIODS, heal, lacking, stalled
+from model_check.oracle.guided.replay import replay_healed_schedule
+from model_check.oracle.guided.run import Run, RunMove
+from model_check.oracle.guided.search import GuidedSearch
+from model_check.oracle.guided.shortening import shortened
+from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.oracle.schedules.writer import core_schedule_text
+from model_check.oracle.setup import ForeignSetup, schedule_of
+from model_check.present.json.check import report
+from model_check.present.pytest_file import as_pytest
+from model_check.present.text.runs import rows_of
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from raft_ref import (
+    ChangeRequest,
+    ClientRequest,
+    Compact,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    Members,
+    ReadRequest,
+    TransferRequest,
+)
+from tests.oracle.test_guided import core
+from tests.support import in_process, stalling
+
+COMMAND_1 = ClientRequest("v1")
+NO_RETRY, NO_ROUND_FOR_DEMOTED, NO_SECOND_ROUND, SLOW = (
+    f"{stalling.__file__}:{name}"
+    for name in (
+        "handle_heartbeat_timeout",
+        "handle_event",
+        "number_heartbeats",
+        "send_what_it_lacks",
+    )
+)
+
+
+def played(servers, *steps):
+    """Each step is a server, an event, and the servers whose messages then arrive."""
+    run = Run(servers).resume()
+    for node, event, among in steps:
+        run.pending.clear()
+        run.take(RunMove(node, event))
+        while sending := next((it for it in run.pending if {*it.link} <= {*among}), None):
+            run.take(RunMove(sending.link[1], None, sending))
+    assert run.violated is None
+    return run
+
+
+def led(features, *steps, mutant=None, **shape):
+    servers = core(features, required=True, mutant=mutant, **shape)
+    every = range(1, len(servers.initial) + 1)
+    return played(servers, (1, ElectionTimeout(), every), (1, COMMAND_1, every), *steps)
+
+
+def change(voters, outgoing=(), learners=()):
+    return ChangeRequest(Members(*map(frozenset, (voters, outgoing, learners))))
+
+
+ALL = (1, 2, 3)
+LOST_ENTRY = ((1, COMMAND_1, ()),)
+LOST_SNAPSHOT = ((1, COMMAND_1, (1, 2)), (1, Compact(2), ()), (1, HeartbeatTimeout(), (1, 2)))
+DEMOTION = ((1, change([1], ALL, [3]), ALL),)
+
+CASES = {
+    "entry": (NO_RETRY, (), LOST_ENTRY, (), "the leader S1 does not commit entry 2"),
+    "snapshot": (NO_RETRY, ["snapshots", "pre_vote"], LOST_SNAPSHOT, (), "S3 does not catch up"),
+    "old read": (
+        NO_SECOND_ROUND,
+        ["read_index"],
+        [(1, ReadRequest(1), ())],
+        (),
+        "S1 does not end read 1",
+    ),
+    "new read": (
+        NO_ROUND_FOR_DEMOTED,
+        ["read_index", "joint_consensus"],
+        DEMOTION,
+        [2],
+        "S1 does not end read 1",
+    ),
+    "transfer": (
+        "transfer-blocks-forever",
+        ["transfer"],
+        [(1, TransferRequest(3), ())],
+        [3],
+        "the leader S1 does not end its transfer to S3",
+    ),
+    "election": (
+        "vote-kept-in-higher-term",
+        (),
+        [(2, ElectionTimeout(), ()), (3, ElectionTimeout(), ())],
+        [1],
+        "no leader is elected",
+    ),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
+    mutant, features, steps, down, words = CASES[case]
+    stall = heal(led(features, *steps, mutant=mutant), frozenset(down)).stall
+    assert stall.explanation.startswith(words)
+    healing = heal(led(features, *steps), frozenset(down))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+
+
+@pytest.mark.parametrize(("mutant", "is_stuck"), [("joint-config-never-left", True), (None, False)])
+def test_a_new_leader_must_leave_a_joint_configuration(mutant, is_stuck):
+    run = led(["joint_consensus", "auto_leave"], (1, change([2, 3], ALL), ()), mutant=mutant)
+    run.take(RunMove(2, None, next(each for each in run.pending if each.link == (1, 2))))
+    run.take(RunMove(2, ElectionTimeout()))
+    stall = heal(run, frozenset({1})).stall
+    assert bool(stall and "does not leave its joint" in stall.explanation) == is_stuck
+
+
+def test_a_cycle_of_a_core_is_certain_and_other_findings_are_bounded():
+    run = stalled(led((), *LOST_ENTRY, mutant=NO_RETRY))
+    assert (run.stall.is_exact, run.stall.timeouts < 4) == (True, True)
+    assert run.stall.explanation.endswith(
+        f"to {len(run.moves)} repeat for ever, in the same states"
+    )
+    mutant, features, steps, down, _ = CASES["election"]
+    rising = heal(led(features, *steps, mutant=mutant), frozenset(down)).stall
+    assert (rising.is_exact, rising.timeouts > PERIODS) == (False, True)
+    assert "repeat with other numbers; this is a bounded finding" in rising.explanation
+
+
+def test_a_leader_that_sends_one_entry_for_each_heartbeat_has_the_time():
+    servers = core((), required=True, mutant=SLOW)
+    setup = servers.setup
+    slow = type(servers)(
+        replace(setup, bounds=replace(setup.bounds, max_entries=1)), servers._swarm
+    )
+    run = played(slow, (1, ElectionTimeout(), ALL), *[(1, COMMAND_1, ())] * 5 * PERIODS)
+    healing = heal(run)
+    assert healing.run.violated is None
+    assert healing.run.states[2].commit_index > 5 * PERIODS
+
+
+def test_a_removed_server_that_would_depose_every_leader_is_stopped():
+    healing = heal(led(["single_server_changes"], (1, change([1, 2]), (1, 2))))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+
+
+def test_servers_that_are_no_quorum_need_make_no_progress():
+    assert heal(led(()), frozenset({2, 3})).undecided == goals.NO_QUORUM
+    run = led(["single_server_changes"], (1, change([1, 2]), ()))
+    assert heal(run, frozenset({2})).undecided == goals.NO_QUORUM
+
+
+@pytest.mark.parametrize(("on_apply", "undecided"), [(True, goals.DEAD_END), (False, None)])
+def test_the_dead_end_of_configurations_on_apply_is_no_finding(on_apply, undecided):
+    features = ["single_server_changes", *["members_on_apply"] * on_apply]
+    run = led(features, (1, change([2]), ()), servers=2)
+    run.take(RunMove(2, None, run.pending[0]))
+    acknowledgement = run.pending[0]
+    run.take(RunMove(1, COMMAND_1))
+    run.take(RunMove(1, None, acknowledgement))
+    healing = heal(run)
+    assert (healing.run.violated, healing.undecided) == (None, undecided)
+
+
+@pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
+def test_the_core_makes_progress_and_healing_does_not_change_the_runs(network):
+    def reach(heals):
+        search = GuidedSearch(core(ALL_FEATURES, network=network), "0", heals=heals)
+        assert search.violating_run(200) is None
+        return search.reach
+
+    healed, plain = reach(True), reach(False)
+    assert (healed.healed.phases > 0, plain.healed.phases) == (True, 0)
+    assert healed.situations == plain.situations
+
+
+# --- adapters ------------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def adapter(monkeypatch, tmp_path):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    monkeypatch.chdir(tmp_path)
+
+    def setup(**options):
+        named = tuple((name, value) for name, value in options.items() if value)
+        started = Adapter(command=COMMAND, servers=3, options=named, step_timeout=10)
+        return ForeignSetup(adapter=started, space=Setup(bounds=Bounds(), rules=True))
+
+    return setup
+
+
+def opaque(setup, features=()):
+    servers = AdapterServers(setup.declaring(features))
+    servers.is_transparent = False
+    return closing(servers)
+
+
+START = (1, ElectionTimeout(), ALL), (1, COMMAND_1, ALL)
+
+
+def test_a_library_may_wait_to_be_told_that_a_snapshot_has_failed(adapter):
+    with opaque(
+        adapter(mutant=NO_RETRY, snapshots="true", pre_vote="true"), ["snapshots", "pre_vote"]
+    ) as servers:
+        healing = heal(played(servers, *START, *LOST_SNAPSHOT[:2], (1, COMMAND_1, (1, 2))))
+    assert (healing.stall, healing.undecided) == (None, goals.LOST_SNAPSHOT)
+
+
+def test_an_adapter_owes_only_the_reads_for_which_it_has_sent_a_round(adapter):
+    with opaque(adapter(mutant=NO_SECOND_ROUND, reads="index"), ["read_index"]) as servers:
+        run = played(servers, *START, (1, ReadRequest(1), ()))
+        assert "S1 does not end read 1" in heal(run, trusts_fingerprints=True).stall.explanation
+        run.rounds_begun.clear()
+        assert heal(run.resume()).run.violated is None
+
+
+def test_a_finding_of_an_adapter_is_bounded_shortened_and_replayed(adapter):
+    setup = adapter(mutant=NO_RETRY)
+    with opaque(setup) as servers:
+        run = played(servers, *START, *LOST_ENTRY)
+        run = shortened(heal(run, trusts_fingerprints=True).run)
+    assert (run.stall.begins, run.stall.timeouts > PERIODS) == (4, True)
+    assert "this is a bounded finding" in run.stall.explanation
+    schedule = parse_schedule(
+        write_schedule(schedule_of(setup, confirmed(setup, run).run)).encode()
+    )
+    assert replay_healed_schedule(setup, schedule).run.violation.property == "Progress"
+    assert replay_healed_schedule(adapter(), schedule).verdict is None
+
+
+def test_without_a_timer_of_its_features_progress_is_not_judged():
+    servers = core(["check_quorum"], required=True)
+    checker = replace(servers.checks.checker, unobserved=frozenset({"quorum_check", "voted_for"}))
+    servers.checks = replace(servers.checks, checker=checker)
+    assert lacking(servers) == ("quorum_check",)
+    assert GuidedSearch(servers, "0", heals=True).reach.undecided == {"Progress": ("quorum_check",)}
+
+
+# --- findings of the ladder ----------------------------------------------------------------------
+
+
+@pytest.fixture(scope="module")
+def finding():
+    rung = replace(next(each for each in RUNGS["core"] if each.steps), steps=300)
+    subject = CoreSubject(mutant="commit-scan-stops-at-old-term")
+    (fault,) = subject.run(rung, frozenset(), Deadline()).faults
+    assert subject.run(rung, frozenset(fault.names), Deadline()).faults == ()
+    return fault.finding
+
+
+def test_the_run_shows_where_healing_and_its_cycle_begin(finding):
+    stall, rows = finding.counterexample.violation, [*rows_of(finding.counterexample)]
+    assert stall.begins <= 5
+    assert rows[stall.begins].happens.startswith("healing")
+    assert "cycle: " in rows[stall.cycle].happens
+
+
+def test_each_form_of_a_finding_is_replayed_and_passes_once_the_bug_is_mended(finding, adapter):
+    run, mutant = finding.counterexample, finding.setup.mutant
+    Path("run.txt").write_text(core_schedule_text(finding.setup, run))
+    assert command(["schedule", "run.txt", "--mutant", mutant]) == 1
+    assert command(["schedule", "run.txt"]) == 0
+    stored = json.loads(msgspec.json.encode(report(finding)))
+    for name, code in ((mutant, 1), (None, 0)):
+        Path("report.json").write_text(json.dumps({**stored, "mutant": name}))
+        assert command(["check", "replay", "report.json"]) == code
+    Path("failing.py").write_text(as_pytest(finding.setup, run))
+    with pytest.raises(AssertionError):
+        runpy.run_path("failing.py")["test_progress"]()
+    Path("passing.py").write_text(as_pytest(replace(finding.setup, mutant=None), run))
+    runpy.run_path("passing.py")["test_progress"]()
+
+
+@pytest.mark.parametrize(
+    ("lines", "code"),
+    [
+        ("heal\nexpect commit 3 > 0", 0),
+        ("heal without 3\nexpect commit 3 = 0", 0),
+        ("heal without 2 3", 4),
+    ],
+)
+def test_a_schedule_goes_on_after_healing(adapter, lines, code):
+    Path("run.txt").write_text(f"timeout 1\n{lines}\n")
+    assert command(["schedule", "run.txt"]) == code
+
+
+@pytest.mark.parametrize("line", ["heal 2", "heal without", "heal without 4"])
+def test_a_wrong_line_heal_is_refused(line):
+    with pytest.raises(ScheduleError, match="line 1"):
+        parse_text_schedule(line)
