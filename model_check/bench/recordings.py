@@ -1,0 +1,139 @@
+"""Long traces of the core, for the benchmark of ``raft-ref trace``.
+
+Three servers have no-ops, pre-votes, pipelining and snapshots. Messages arrive in order, but some
+are lost. The same workload and length always give the same lines.
+"""
+
+from __future__ import annotations
+
+import random
+from collections import deque
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import msgspec
+
+from raft_ref import (
+    ClientRequest,
+    Compact,
+    Config,
+    ElectionTimeout,
+    Event,
+    HeartbeatTimeout,
+    Leader,
+    Message,
+    NodeId,
+    NodeState,
+    Receive,
+    Restart,
+    Send,
+    step,
+)
+from raft_ref.config import Window
+from raft_ref.tracing import TracePart, event_line, header, output_lines, start_line, state_part
+from spec.observation.shared_log import differences
+
+_SERVERS = 1, 2, 3
+_CONFIG = Config(
+    id=1,
+    servers=frozenset(_SERVERS),
+    pipelining=Window(max_entries=64),
+    noop=True,
+    pre_vote=True,
+    snapshots=True,
+)
+_LOSS = 0.01
+_KEPT_ENTRIES = 500
+"""A server compacts its log to this length when it has applied twice as many."""
+
+
+@dataclass(frozen=True, slots=True)
+class Workload:
+    """What the clients and the faults of a recorded run are like."""
+
+    name: str
+    clients: int
+    """The number of commands that arrive together."""
+    lines_per_crash: int
+    """The leader crashes after so many lines."""
+    has_one_file: bool = True
+
+
+WORKLOADS = (
+    Workload("one client", 1, 20_000),
+    Workload("20 clients, a file for each server", 20, 20_000, has_one_file=False),
+    Workload("one client, a crash every 100 lines", 1, 100),
+)
+
+
+def record(workload: Workload, lines: int, directory: Path) -> int:
+    """Write a trace of at least so many lines into an empty directory, and return their number."""
+    encode, written = msgspec.json.Encoder().encode, 0
+    names = {each: "all" if workload.has_one_file else f"s{each}" for each in _SERVERS}
+    with ExitStack() as stack:
+        files = {
+            name: stack.enter_context((directory / f"{name}.ndjson").open("wb"))
+            for name in set(names.values())
+        }
+        for file in files.values():
+            file.write(encode(header(_SERVERS, features=["pre_vote"])) + b"\n")
+        for server, of_step in _RecordedCluster(workload).steps():
+            files[names[server]].writelines(encode(each) + b"\n" for each in of_step)
+            written += len(of_step)
+            if written >= lines:
+                break
+    return written
+
+
+class _RecordedCluster:
+    def __init__(self, workload: Workload) -> None:
+        self._workload, self._chance = workload, random.Random(0)  # noqa: S311
+        self._states = dict.fromkeys(_SERVERS, NodeState())
+        self._in_flight: deque[Message] = deque()
+        self._lines = 0
+
+    def steps(self) -> Iterator[tuple[NodeId, list[TracePart]]]:
+        """The lines of each step, without end."""
+        configs = {each: replace(_CONFIG, id=each) for each in _SERVERS}
+        for server, state in self._states.items():
+            yield server, [start_line(server, state_part(state, start=1))]
+        for server, event in self._events():
+            before = self._states[server].log
+            transition = step(configs[server], self._states[server], event)
+            after = self._states[server] = transition.state
+            start = after.log.last_index + 1
+            if after.log is not before:
+                is_longer = after.log.term_at(before.last_index) == before.last_term
+                changes = [before.last_index + 1] if is_longer else differences(before, after.log)
+                start = min(start, next(iter(changes), start))
+            lines = [event_line(server, event, state_part(after, start=start))]
+            for output in transition.outputs:
+                lines += output_lines(server, output)
+                if isinstance(output, Send) and self._chance.random() > _LOSS:
+                    self._in_flight.append(output.message)
+            self._lines += len(lines)
+            yield server, lines
+
+    def _events(self) -> Iterator[tuple[NodeId, Event]]:
+        crashes = 0
+        while True:
+            leaders = [each for each in _SERVERS if isinstance(self._states[each].role, Leader)]
+            leader = max(leaders, key=lambda each: self._states[each].current_term, default=None)
+            if leader is None:
+                yield self._chance.choice(_SERVERS), ElectionTimeout()
+            elif self._lines // self._workload.lines_per_crash > crashes:
+                crashes = self._lines // self._workload.lines_per_crash
+                yield leader, Restart()
+            else:
+                for _ in range(self._workload.clients):
+                    yield leader, ClientRequest(f"set key{self._lines % 1000} {self._lines}")
+                if self._chance.random() < 0.1:
+                    yield leader, HeartbeatTimeout()
+            while self._in_flight:
+                message = self._in_flight.popleft()
+                yield message.destination, Receive(message)
+            for server, state in self._states.items():
+                if state.last_applied > state.log.snapshot_index + 2 * _KEPT_ENTRIES:
+                    yield server, Compact(state.last_applied - _KEPT_ENTRIES)
