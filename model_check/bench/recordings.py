@@ -56,15 +56,15 @@ class Workload:
     name: str
     clients: int
     """The number of commands that arrive together."""
-    lines_per_crash: int
-    """The leader crashes after so many lines."""
+    steps_per_crash: int
+    """The leader crashes after so many steps."""
     has_one_file: bool = True
 
 
 WORKLOADS = (
-    Workload("one client", 1, 20_000),
-    Workload("20 clients, a file for each server", 20, 20_000, has_one_file=False),
-    Workload("one client, a crash every 100 lines", 1, 100),
+    Workload("one client", 1, 10_000),
+    Workload("20 clients, a file for each server", 20, 10_000, has_one_file=False),
+    Workload("one client, a crash every 200 steps", 1, 200),
 )
 
 
@@ -92,7 +92,7 @@ class _RecordedCluster:
         self._workload, self._chance = workload, random.Random(0)  # noqa: S311
         self._states = dict.fromkeys(_SERVERS, NodeState())
         self._in_flight: deque[Message] = deque()
-        self._lines = 0
+        self._steps = 0
 
     def steps(self) -> Iterator[tuple[NodeId, list[TracePart]]]:
         """The lines of each step, without end."""
@@ -113,7 +113,7 @@ class _RecordedCluster:
                 lines += output_lines(server, output)
                 if isinstance(output, Send) and self._chance.random() > _LOSS:
                     self._in_flight.append(output.message)
-            self._lines += len(lines)
+            self._steps += 1
             yield server, lines
 
     def _events(self) -> Iterator[tuple[NodeId, Event]]:
@@ -123,12 +123,12 @@ class _RecordedCluster:
             leader = max(leaders, key=lambda each: self._states[each].current_term, default=None)
             if leader is None:
                 yield self._chance.choice(_SERVERS), ElectionTimeout()
-            elif self._lines // self._workload.lines_per_crash > crashes:
-                crashes = self._lines // self._workload.lines_per_crash
+            elif self._steps // self._workload.steps_per_crash > crashes:
+                crashes = self._steps // self._workload.steps_per_crash
                 yield leader, Restart()
             else:
                 for _ in range(self._workload.clients):
-                    yield leader, ClientRequest(f"set key{self._lines % 1000} {self._lines}")
+                    yield leader, ClientRequest(f"set key{self._steps % 1000} {self._steps}")
                 if self._chance.random() < 0.1:
                     yield leader, HeartbeatTimeout()
             while self._in_flight:

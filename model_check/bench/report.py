@@ -12,6 +12,7 @@ from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement, Size
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
+from model_check.bench.traces import TraceSpeed
 from model_check.present.json.report import Report
 
 
@@ -39,6 +40,13 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
     """The function of the core that each bug is in."""
     installations: Annotated[Sequence[OracleSpeed], Meta(min_length=1)]
     """This one, and then that of `--against`."""
+
+
+class TraceBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """Installations of `raft-ref trace`, measured on one machine."""
+
+    command: Literal["bench trace"] = "bench trace"
+    traces: Annotated[Sequence[TraceSpeed], Meta(min_length=1)]
 
 
 class BenchReport(MeasuredReport, frozen=True, kw_only=True):

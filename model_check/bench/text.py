@@ -10,6 +10,7 @@ from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
+from model_check.bench.traces import TraceSpeed
 
 LEAST_STORED = 10_000
 """With fewer states than this, bytes per state are not shown."""
@@ -112,6 +113,18 @@ def conform_table(speeds: Sequence[OracleSpeed]) -> Table:
     for name, (own, *others) in rows.items():
         ratios = (own / other if own is not None and other else None for other in others)
         table.add_row(name, *(_times(each).removesuffix(".0") for each in (own, *others, *ratios)))
+    return table
+
+
+def traces_table(speeds: Sequence[TraceSpeed]) -> Table:
+    """The lines that each installation judges in a processor second, and their ratio."""
+    others = ["the other", "ratio"] if speeds[0].processor_seconds[1:] else []
+    table = Table("lines a second", "this", *others, "time, to that of a tenth")
+    for each in speeds:
+        own, *rest = each.processor_seconds
+        rates = (f"{each.lines / seconds:,.0f}" for seconds in each.processor_seconds)
+        ratios = (*(other / own for other in rest), own / each.processor_seconds_of_a_tenth)
+        table.add_row(each.workload, *rates, *map(_times, ratios))
     return table
 
 

@@ -14,15 +14,22 @@ from model_check.bench.engines import SIZES, Size, compare_with_tlc, measure
 from model_check.bench.installations import THIS, BenchFailed
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
-from model_check.bench.report import BenchReport, ConformBenchReport, RayBenchReport
+from model_check.bench.report import (
+    BenchReport,
+    ConformBenchReport,
+    RayBenchReport,
+    TraceBenchReport,
+)
 from model_check.bench.text import (
     conform_table,
     engines_table,
     profiles_table,
     ray_table,
     tlc_table,
+    traces_table,
 )
 from model_check.bench.tlc import TlcMissing, require_tlc
+from model_check.bench.traces import measure_traces
 from model_check.cli.cluster.commands import complaining
 from model_check.cli.options.common import json_option
 from model_check.cli.options.values import POSITIVE
@@ -162,6 +169,28 @@ def conform_command(
     report = ConformBenchReport(budget=seconds, bugs=names, installations=speeds)
     if write_json(report, json_path):
         show_table(conform_table(speeds))
+    return 0
+
+
+@bench_command.command("trace")
+@against_option
+@click.option(
+    "--lines", type=click.IntRange(1000), default=100_000, help="The length of each trace."
+)
+@json_option
+def traces_command(*, against: str | None, lines: int, json_path: Path | None) -> int:
+    """Measure how fast trace judges long traces that show everything.
+
+    They are recorded from the core. The times are processor seconds of the whole command. The last
+    column shows how the time grows with ten times the lines.
+
+    Exit codes: 0 measured; 2 usage, or it could not be measured.
+    """
+    require_writable(json_path)
+    with _measuring() as on_progress:
+        speeds = list(measure_traces(_installations(against), lines, on_progress))
+    if write_json(TraceBenchReport(traces=speeds), json_path):
+        show_table(traces_table(speeds))
     return 0
 
 

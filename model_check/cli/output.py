@@ -106,6 +106,20 @@ def live_status(starting: str) -> Iterator[Callable[[str], None]]:
 
 
 @contextmanager
+def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
+    """Show how much is done of how much, if stderr is a terminal. The total may be unknown."""
+    if not sys.stderr.isatty():
+        yield lambda _done, _total: None
+        return
+    from rich.console import Console
+    from rich.progress import Progress
+
+    with Progress(console=Console(stderr=True), transient=True, refresh_per_second=4) as progress:
+        task = progress.add_task(description, total=None)
+        yield lambda done, total: progress.update(task, completed=done, total=total)
+
+
+@contextmanager
 def live_progress(starting: str) -> Iterator[Callable[[Figures], None]]:
     """Show the progress of an exploration, if stderr is a terminal."""
     with live_status(starting) as update:

@@ -14,7 +14,7 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.options.profile import profile_option
-from model_check.cli.output import live_status, require_writable, write_json
+from model_check.cli.output import live_bar, require_writable, write_json
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
 from model_check.oracle.traces.files import TraceFormat, read_trace
@@ -69,8 +69,13 @@ def trace_command(
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
     try:
-        with _temporary_files(), enforced(deadline), deadline.phase("reading the trace"):
-            trace = read_trace(paths, trace_format)
+        with (
+            _temporary_files(),
+            live_bar("reading") as update,
+            enforced(deadline),
+            deadline.phase("reading the trace"),
+        ):
+            trace = read_trace(paths, trace_format, update)
     except TraceError as error:
         write_json(malformed_report(paths, trace_format, str(error)), json_path)
         click.echo(f"malformed: {error}", err=True)
@@ -81,10 +86,8 @@ def trace_command(
         trace = trace.without_claims()
     chosen = profile or PROFILES[PROFILE_OF[trace_format]]
     steps = len(trace.steps)
-    with _temporary_files(), live_status("checking") as update, enforced(deadline):
-        verdict = judge_trace(
-            trace, chosen, deadline, lambda done: update(f"{done:,} of {steps:,} steps checked")
-        )
+    with _temporary_files(), live_bar(f"checking {steps:,} steps") as update, enforced(deadline):
+        verdict = judge_trace(trace, chosen, deadline, lambda done: update(done, steps))
         if not incomplete:
             verdict = with_note_on_claims(verdict, deadline)
     if write_json(trace_report(verdict, paths, trace_format), json_path):

@@ -23,7 +23,12 @@ from msgspec import UNSET, Meta, Struct
 from msgspec.inspect import DataclassType, StructType, multi_type_info
 
 from model_check.bench.cluster_report import ClusterBenchReport
-from model_check.bench.report import BenchReport, ConformBenchReport, RayBenchReport
+from model_check.bench.report import (
+    BenchReport,
+    ConformBenchReport,
+    RayBenchReport,
+    TraceBenchReport,
+)
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
 from model_check.compat.files.report_fields import DEPRECATED_FIELDS
@@ -135,6 +140,7 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "adapter_test_report": Schema("Report of raft-ref adapter test", (SelfTestReport,)),
     "bench_cluster_report": Schema("Report of raft-ref bench cluster", (ClusterBenchReport,)),
+    "bench_trace_report": Schema("Report of raft-ref bench trace", (TraceBenchReport,)),
     "bench_conform_report": Schema("Report of raft-ref bench conform", (ConformBenchReport,)),
     "bench_ray_report": Schema("Report of raft-ref bench ray", (RayBenchReport,)),
     "bench_report": Schema("Report of raft-ref bench", (BenchReport,)),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
@@ -22,7 +22,10 @@ from raft_ref.files.sources import InputFile
 from raft_ref.files.text import abridged, listed, printable
 
 TraceFormat: TypeAlias = Literal["raft-ref", "etcd"]
+OnBytesRead: TypeAlias = Callable[[int, int | None], None]
+"""Gets the bytes that were read so far, and those of all files; None with a pipe among them."""
 
+_RECORDS_PER_UPDATE = 1024
 _SET_ASIDE = ".incomplete"
 """The suffix of a trace that a live server has given up, and that does not go with others."""
 _NO_LOGS = frozenset(
@@ -32,7 +35,9 @@ _NO_LOGS = frozenset(
 """The suffixes of files that nobody expects to be read."""
 
 
-def read_trace(paths: Sequence[Path], trace_format: TraceFormat) -> Trace:
+def read_trace(
+    paths: Sequence[Path], trace_format: TraceFormat, on_progress: OnBytesRead = lambda *_: None
+) -> Trace:
     """The trace in a file, or in several files that the servers of a cluster have written.
 
     Raises:
@@ -41,7 +46,8 @@ def read_trace(paths: Sequence[Path], trace_format: TraceFormat) -> Trace:
     """
     variants = Variants()
     try:
-        files = _TraceFiles(paths, etcd.FORMAT if trace_format == "etcd" else variants.format)
+        form = etcd.FORMAT if trace_format == "etcd" else variants.format
+        files = _TraceFiles(paths, form, on_progress)
         return files.added_to(_read(files, trace_format, variants))
     except InputError as error:
         raise TraceError(str(error)) from None
@@ -90,8 +96,12 @@ class _OpenFile:
 class _TraceFiles:
     """The files of one trace."""
 
-    def __init__(self, paths: Sequence[Path], form: RecordFormat[Any]) -> None:
-        self._form, self._is_one = form, len(paths) == 1
+    def __init__(
+        self, paths: Sequence[Path], form: RecordFormat[Any], on_progress: OnBytesRead
+    ) -> None:
+        self._form, self._is_one, self._on_progress = form, len(paths) == 1, on_progress
+        is_known = all(path.is_file() for path in paths)
+        self._size = sum(path.stat().st_size for path in paths) if is_known else None
         self._logs = [
             [_OpenFile(path, log[0]) for path in log] for log in logs_of(paths, self._begins_log)
         ]
@@ -122,6 +132,8 @@ class _TraceFiles:
                         rank += 1
                     last = number
                     each.records += 1
+                    if not each.records % _RECORDS_PER_UPDATE:
+                        self._on_progress(sum(one.file.position for one in self._files), self._size)
                     yield Place(number, name, rank=rank), record
             except NotText as error:
                 if self._is_one or len(log) > 1 or isinstance(error, PackedFile):
