@@ -82,7 +82,7 @@ def explore(
 def assert_reduced_alike(command: tuple[str, ...], bounds: Bounds, profile: str = "paper") -> None:
     """On FIFO links, it conforms in the same steps and states, of which far fewer are stored."""
     full, reduced = (
-        explore(command, bounds, network="fifo", profile=profile, reduce=reduce)
+        explore(command, bounds, network="fifo", profile=profile, reduce=reduce, options=BASIC)
         for reduce in (False, True)
     )
     assert full.verdict == reduced.verdict == "conforms"
@@ -156,6 +156,9 @@ def _reads_at_stale_leader(run: ForeignReplay) -> bool:
 OF_SNAPSHOTS = {name for name, each in RULES_BY_ID.items() if each.group == "snapshot"}
 OF_READS = {name for name, each in RULES_BY_ID.items() if each.group == "read"}
 OF_MEMBERSHIP = {name for name, each in RULES_BY_ID.items() if each.group == "membership"}
+
+BASIC = (("basic", "true"),)
+"""Without any option, the adapters of real implementations turn on all features."""
 
 PRE_VOTE = (("pre_vote", "true"),)
 

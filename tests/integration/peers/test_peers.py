@@ -10,7 +10,7 @@ import pytest
 from model_check.cli import main
 from model_check.oracle.learn.exploration import Conformance
 from model_check.raft.bounds import Bounds
-from tests.support.peers import ASYNC_DISK, PRE_VOTE, Build, explore, play
+from tests.support.peers import ASYNC_DISK, BASIC, PRE_VOTE, Build, explore, play
 
 
 def broken(result: Conformance) -> tuple[str, str]:
@@ -68,13 +68,13 @@ def test_etcd_without_a_rule_is_caught(
 def assert_caught_by_exploring(
     mutant: str, bounds: Bounds, violated: str, rule: str, build: Build
 ) -> None:
-    result = explore(build("etcd", mutant), bounds, eager=True)
+    result = explore(build("etcd", mutant), bounds, eager=True, options=BASIC)
     assert broken(result) == (violated, rule)
     assert len(result.findings[0].run.moments) <= 20
 
 
 def test_etcd_conforms_in_a_campaign(build: Build) -> None:
-    result = play(build("etcd"), "mutants", "random")
+    result = play(build("etcd"), "mutants", "random", options=BASIC)
     assert result.verdict == "conforms"
     assert result.progress.left_out < result.progress.actions / 5
 
@@ -127,7 +127,7 @@ def test_etcd_violates_if_a_message_does_not_wait_for_the_disk(
 
 def test_canonical_raft_conforms_in_its_first_election(build: Build) -> None:
     bounds = Bounds(max_term=2, max_log=2, values=1)
-    result = explore(build("canonical_raft"), bounds)
+    result = explore(build("canonical_raft"), bounds, options=BASIC)
     assert result.verdict == "conforms"
 
 
@@ -140,13 +140,14 @@ def test_pysyncobj_forgets_its_vote(build: Build) -> None:
         RESTART,
         network="fifo",
         properties=FIGURE_3,
+        options=BASIC,
     )
     assert broken(result) == ("ElectionSafety", "RESTART-TERM")
 
 
 def test_pysyncobj_conforms_in_a_campaign(build: Build) -> None:
     build_of_today = build("pysyncobj")
-    result = play(build_of_today, "mutants", "random", network="fifo")
+    result = play(build_of_today, "mutants", "random", network="fifo", options=BASIC)
     assert result.verdict == "conforms"
 
 
@@ -169,7 +170,7 @@ def test_pysyncobj_sends_less_than_before(build: Build) -> None:
 
 
 def test_pyraftlog_forgets_its_vote(build: Build) -> None:
-    result = explore(build("pyraftlog"), RESTART, properties=FIGURE_3, eager=True)
+    result = explore(build("pyraftlog"), RESTART, properties=FIGURE_3, eager=True, options=BASIC)
     assert broken(result) == ("ElectionSafety", "RESTART-TERM")
 
 

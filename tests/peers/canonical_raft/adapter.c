@@ -3,6 +3,7 @@
  * The protocol is described in spec/formats/adapter_protocol.md. */
 #include "messages.h"
 #include "observe.h"
+#include "options.h"
 #include "server.h"
 
 #include <stdio.h>
@@ -13,7 +14,6 @@ enum { NOT_SUPPORTED = 10, MALFORMED_REQUEST = 12, CRASH = 13 };
 
 struct cluster {
     struct cluster_options options;
-    raft_id *ids;
     struct server *servers;
     size_t n_servers;
 };
@@ -26,77 +26,21 @@ static json_t *error_reply(json_int_t msg_id, int code, const char *text)
 
 /* --- init ----------------------------------------------------------------------------------- */
 
-/* Read the options. Returns NULL, or what is wrong with them. */
-static const char *read_options(struct cluster *cluster, json_t *options)
-{
-    const char *name;
-    json_t *value;
-    json_object_foreach(options, name, value) {
-        const char *text = json_string_value(value);
-        if (strcmp(name, "snapshot_threshold") == 0) {
-            if (text == NULL || strspn(text, "0123456789") != strlen(text) ||
-                sscanf(text, "%9u", &cluster->options.snapshot_threshold) != 1) {
-                return "snapshot_threshold is a number";
-            }
-            continue;
-        }
-        bool *option = strcmp(name, "pre_vote") == 0       ? &cluster->options.pre_vote
-                       : strcmp(name, "check_quorum") == 0 ? &cluster->options.check_quorum
-                       : strcmp(name, "transfer") == 0     ? &cluster->options.transfer
-                                                           : NULL;
-        if (option == NULL) {
-            return "no such option; there are pre_vote, check_quorum, transfer, snapshot_threshold";
-        }
-        if (text == NULL || (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)) {
-            return "an option is true or false";
-        }
-        *option = strcmp(text, "true") == 0;
-    }
-    return NULL;
-}
-
-static void create_servers(struct cluster *cluster, json_t *nodes)
+static void create_servers(struct cluster *cluster, json_t *nodes, json_t *voters)
 {
     size_t n = json_array_size(nodes);
     cluster->n_servers = n;
     cluster->servers = calloc(n, sizeof *cluster->servers);
-    cluster->ids = calloc(n, sizeof *cluster->ids);
-    cluster->options.ids = cluster->ids;
-    cluster->options.n_ids = n;
+    cluster->options.initial = no_members();
     for (size_t i = 0; i < n; i++) {
         raft_id id = (raft_id)json_integer_value(json_array_get(nodes, i));
-        cluster->ids[i] = id;
+        bool votes = voters == NULL || i < json_array_size(voters); /* they are the first */
+        set_role(&cluster->options.initial, id, votes ? RAFT_VOTER : RAFT_SPARE);
         cluster->servers[i].id = id;
         cluster->servers[i].options = &cluster->options;
         cluster->servers[i].sent = json_array();
         cluster->servers[i].applied = json_array();
     }
-}
-
-/* Add the features and their events to init_ok. */
-static void declare(const struct cluster_options *options, json_t *reply)
-{
-    json_t *features = json_array(), *reports = json_array();
-    if (options->pre_vote) {
-        json_array_append_new(features, json_string("pre_vote"));
-    }
-    if (options->check_quorum) {
-        json_array_append_new(features, json_string("sticky"));
-        json_array_append_new(reports, json_string("contact_lost"));
-        json_array_append_new(features, json_string("check_quorum"));
-        json_array_append_new(reports, json_string("quorum_check"));
-    }
-    if (options->transfer) {
-        json_array_append_new(features, json_string("transfer"));
-        json_array_append_new(reports, json_string("transfer"));
-        json_array_append_new(reports, json_string("transfer_timeout"));
-    }
-    if (options->snapshot_threshold > 0) {
-        json_array_append_new(features, json_string("snapshots"));
-        json_array_append_new(reports, json_string("applied"));
-    }
-    json_object_set_new(reply, "features", features);
-    json_object_set_new(reply, "reports", reports);
 }
 
 static json_t *init(struct cluster *cluster, json_t *request, json_int_t msg_id)
@@ -107,14 +51,17 @@ static json_t *init(struct cluster *cluster, json_t *request, json_int_t msg_id)
     if (version != 1) {
         return error_reply(msg_id, NOT_SUPPORTED, "only version 1 of the protocol is known");
     }
-    const char *complaint = read_options(cluster, json_object_get(request, "options"));
+    const char *complaint = read_options(&cluster->options, json_object_get(request, "options"));
     if (complaint != NULL) {
         return error_reply(msg_id, NOT_SUPPORTED, complaint);
     }
     if (json_array_size(nodes) == 0 || cluster->n_servers > 0) {
         return error_reply(msg_id, MALFORMED_REQUEST, "init must name servers, and come only once");
     }
-    create_servers(cluster, nodes);
+    if (json_array_size(nodes) > MAX_SERVERS) {
+        return error_reply(msg_id, NOT_SUPPORTED, "there are too many servers");
+    }
+    create_servers(cluster, nodes, json_object_get(request, "voters"));
     json_t *states = json_array();
     for (size_t i = 0; i < cluster->n_servers; i++) {
         struct server *server = &cluster->servers[i];
@@ -213,6 +160,19 @@ static struct result transfer_timeout(struct server *server, json_t *request)
     return done;
 }
 
+static struct result persist(struct server *server, json_t *request)
+{
+    (void)request;
+    server_persist(server);
+    return done;
+}
+
+static struct result change(struct server *server, json_t *request)
+{
+    server_change(server, json_object_get(request, "members"));
+    return done;
+}
+
 static struct result propose(struct server *server, json_t *request)
 {
     const char *command;
@@ -253,6 +213,8 @@ static const struct event {
     {"quorum_check", quorum_check, true, false},
     {"transfer", transfer, true, false},
     {"transfer_timeout", transfer_timeout, true, false},
+    {"persist", persist, true, false},
+    {"change", change, true, false},
     {"crash", crash, true, false},
     {"restart", restart, false, true},
 };

@@ -19,7 +19,12 @@ const char *command_of(const struct raft_entry *entry)
 
 json_t *encode_entry(const struct raft_entry *entry)
 {
-    return json_pack("{s:I, s:s}", "term", NUMBER(entry->term), "command", command_of(entry));
+    json_t *encoded =
+        json_pack("{s:I, s:s}", "term", NUMBER(entry->term), "command", command_of(entry));
+    if (members_change && entry->type == RAFT_CHANGE) {
+        json_object_set_new(encoded, "members", encode_members(members_in(entry)));
+    }
+    return encoded;
 }
 
 /* --- entries in a payload: [term, type, data in hexadecimal] --------------------------------- */
@@ -27,6 +32,9 @@ json_t *encode_entry(const struct raft_entry *entry)
 static json_t *payload_of_entry(const struct raft_entry *entry)
 {
     static const char digits[] = "0123456789abcdef";
+    if (entry->type == RAFT_CHANGE) {
+        clear_padding(entry);
+    }
     const unsigned char *data = entry->buf.base;
     size_t length = 2 * entry->buf.len;
     char *hex = malloc(length + 1);
@@ -263,18 +271,15 @@ static bool decode_timeout_now(json_t *payload, struct raft_message *message)
 static json_t *encode_install_snapshot(raft_id from, const struct raft_message *message)
 {
     const struct raft_install_snapshot *args = &message->install_snapshot;
-    json_t *voters = json_array();
-    for (unsigned i = 0; i < args->conf.n; i++) {
-        json_array_append_new(voters, json_integer(NUMBER(args->conf.servers[i].id)));
-    }
-    json_t *fields =
-        json_pack("{s:I, s:I, s:I, s:{s:O, s:[], s:[]}}", "term", NUMBER(args->term),
-                  "last_included_index", NUMBER(args->last_index), "last_included_term",
-                  NUMBER(args->last_term), "members", "voters", voters, "outgoing", "learners");
+    struct members members = members_of(&args->conf);
+    json_t *fields = json_pack("{s:I, s:I, s:I, s:o}", "term", NUMBER(args->term),
+                               "last_included_index", NUMBER(args->last_index), "last_included_term",
+                               NUMBER(args->last_term), "members", encode_members(members));
     json_t *payload =
-        json_pack("{s:i, s:I, s:I, s:I, s:I, s:o}", "type", message->type, "term",
+        json_pack("{s:i, s:I, s:I, s:I, s:I, s:s}", "type", message->type, "term",
                   NUMBER(args->term), "last_index", NUMBER(args->last_index), "last_term",
-                  NUMBER(args->last_term), "conf_index", NUMBER(args->conf_index), "conf", voters);
+                  NUMBER(args->last_term), "conf_index", NUMBER(args->conf_index), "conf",
+                  members.roles);
     return encode(from, message->server_id, "raft.InstallSnapshot", fields, payload);
 }
 
@@ -282,9 +287,11 @@ static bool decode_install_snapshot(json_t *payload, struct raft_message *messag
 {
     struct raft_install_snapshot *args = &message->install_snapshot;
     json_int_t term, last_index, last_term, conf_index;
-    json_t *voters;
-    if (json_unpack(payload, "{s:I, s:I, s:I, s:I, s:o}", "term", &term, "last_index", &last_index,
-                    "last_term", &last_term, "conf_index", &conf_index, "conf", &voters) != 0) {
+    const char *roles;
+    struct members members;
+    if (json_unpack(payload, "{s:I, s:I, s:I, s:I, s:s}", "term", &term, "last_index", &last_index,
+                    "last_term", &last_term, "conf_index", &conf_index, "conf", &roles) != 0 ||
+        strlen(roles) + 1 != sizeof members.roles) {
         return false;
     }
     args->term = (raft_term)term;
@@ -292,10 +299,8 @@ static bool decode_install_snapshot(json_t *payload, struct raft_message *messag
     args->last_term = (raft_term)last_term;
     args->conf_index = (raft_index)conf_index;
     args->data = snapshot_data();
-    raft_configuration_init(&args->conf);
-    for (size_t i = 0; i < json_array_size(voters); i++) {
-        add_voter(&args->conf, (raft_id)json_integer_value(json_array_get(voters, i)));
-    }
+    strcpy(members.roles, roles);
+    args->conf = configuration_of(members);
     return true;
 }
 

@@ -1,21 +1,12 @@
 #include "server.h"
 
-#include "messages.h"
+#include "io.h"
 #include "snapshots.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* The constant time, in milliseconds.
- *
- * No time passes between events. To let a timer fire, the adapter sets its start back. The library
- * cannot tell the difference, because it only compares the start of a timer with the time, and sets
- * the start to the time when it has handled the timer. So after every event each start is NOW (or 0
- * for never), and states can repeat however long a run is. Timers that do not fire behave as if
- * they had just been restarted, which is possible in an asynchronous system. */
-#define NOW ((raft_time)1000 * 1000)
 
 void *checked(void *pointer)
 {
@@ -30,219 +21,6 @@ const char *address_of(raft_id id, char address[ADDRESS_SIZE])
 {
     snprintf(address, ADDRESS_SIZE, "%llu", id);
     return address;
-}
-
-/* --- entries ------------------------------------------------------------------------------- */
-
-struct raft_entry *allocate_entries(size_t n, size_t size)
-{
-    if (n == 0) {
-        return NULL;
-    }
-    struct raft_entry *entries = checked(raft_calloc(n, sizeof *entries));
-    void *batch = checked(raft_malloc(size));
-    for (size_t i = 0; i < n; i++) {
-        entries[i].batch = batch;
-    }
-    return entries;
-}
-
-static struct raft_entry *copy_entries(const struct raft_entry *entries, size_t n)
-{
-    size_t size = 0;
-    for (size_t i = 0; i < n; i++) {
-        size += entries[i].buf.len;
-    }
-    struct raft_entry *copies = allocate_entries(n, size);
-    char *data = n == 0 ? NULL : copies[0].batch;
-    for (size_t i = 0; i < n; i++) {
-        copies[i].term = entries[i].term;
-        copies[i].type = entries[i].type;
-        copies[i].buf = (struct raft_buffer){.base = data, .len = entries[i].buf.len};
-        memcpy(data, entries[i].buf.base, entries[i].buf.len);
-        data += entries[i].buf.len;
-    }
-    return copies;
-}
-
-/* --- the disk ------------------------------------------------------------------------------ */
-
-/* Remove the entry `index` and all entries after it. */
-static void disk_truncate(struct disk *disk, raft_index index)
-{
-    while (disk->n_entries > 0 && disk->base.index + disk->n_entries >= index) {
-        raft_free(disk->entries[--disk->n_entries].buf.base);
-    }
-}
-
-/* Takes ownership of `data`, which was allocated with raft_malloc(). */
-static void disk_append(struct disk *disk, raft_term term, int type, struct raft_buffer data)
-{
-    size_t size = (disk->n_entries + 1) * sizeof *disk->entries;
-    disk->entries = checked(realloc(disk->entries, size));
-    disk->entries[disk->n_entries++] =
-        (struct raft_entry){.term = term, .type = (unsigned short)type, .buf = data};
-}
-
-/* --- the I/O backend ----------------------------------------------------------------------- */
-
-static struct server *server_of(struct raft_io *io)
-{
-    return io->impl;
-}
-
-static int io_init(struct raft_io *io, raft_id id, const char *address)
-{
-    (void)io, (void)id, (void)address;
-    return 0;
-}
-
-static void io_close(struct raft_io *io, raft_io_close_cb cb)
-{
-    cb(io);
-}
-
-static int io_load(struct raft_io *io,
-                   raft_term *term,
-                   raft_id *voted_for,
-                   struct raft_snapshot **snapshot,
-                   raft_index *start_index,
-                   struct raft_entry *entries[],
-                   size_t *n_entries)
-{
-    const struct disk *disk = &server_of(io)->disk;
-    *term = disk->term;
-    *voted_for = disk->voted_for;
-    *snapshot = load_snapshot(server_of(io));
-    *start_index = disk->base.index + 1;
-    *entries = copy_entries(disk->entries, disk->n_entries);
-    *n_entries = disk->n_entries;
-    return 0;
-}
-
-static int io_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, raft_io_recv_cb recv)
-{
-    (void)msecs;
-    server_of(io)->tick = tick;
-    server_of(io)->receive = recv;
-    return 0;
-}
-
-static int io_bootstrap(struct raft_io *io, const struct raft_configuration *configuration)
-{
-    struct disk *disk = &server_of(io)->disk;
-    struct raft_buffer data;
-    int error = raft_configuration_encode(configuration, &data);
-    if (error == 0) {
-        disk->term = 1;
-        disk_append(disk, 1, RAFT_CHANGE, data);
-    }
-    return error;
-}
-
-static int io_set_term(struct raft_io *io, raft_term term)
-{
-    server_of(io)->disk.term = term;
-    server_of(io)->disk.voted_for = 0;
-    return 0;
-}
-
-static int io_set_vote(struct raft_io *io, raft_id id)
-{
-    server_of(io)->disk.voted_for = id;
-    return 0;
-}
-
-void wait_for(struct server *server, struct request request)
-{
-    size_t size = (server->n_requests + 1) * sizeof *server->requests;
-    server->requests = checked(realloc(server->requests, size));
-    server->requests[server->n_requests++] = request;
-}
-
-static int io_append(struct raft_io *io,
-                     struct raft_io_append *req,
-                     const struct raft_entry entries[],
-                     unsigned n,
-                     raft_io_append_cb cb)
-{
-    struct server *server = server_of(io);
-    for (unsigned i = 0; i < n; i++) {
-        struct raft_buffer data = {checked(raft_malloc(entries[i].buf.len)), entries[i].buf.len};
-        memcpy(data.base, entries[i].buf.base, data.len);
-        disk_append(&server->disk, entries[i].term, entries[i].type, data);
-    }
-    req->cb = cb;
-    wait_for(server, (struct request){.append = req});
-    return 0;
-}
-
-static int io_truncate(struct raft_io *io, raft_index index)
-{
-    disk_truncate(&server_of(io)->disk, index);
-    return 0;
-}
-
-static int io_send(struct raft_io *io,
-                   struct raft_io_send *req,
-                   const struct raft_message *message,
-                   raft_io_send_cb cb)
-{
-    struct server *server = server_of(io);
-    json_t *encoded = encode_message(server->id, message);
-    /* A refused pre-vote echoes the proposed term, which its receiver does not enter. */
-    const struct raft_request_vote_result *result = &message->request_vote_result;
-    if (message->type == RAFT_IO_REQUEST_VOTE_RESULT && !result->vote_granted &&
-        result->term > server->raft.current_term) {
-        json_object_set_new(json_object_get(encoded, "fields"), "term",
-                            json_integer((json_int_t)server->raft.current_term));
-    }
-    json_array_append_new(server->sent, encoded);
-    req->cb = cb;
-    wait_for(server, (struct request){.send = req});
-    return 0;
-}
-
-static raft_time io_time(struct raft_io *io)
-{
-    (void)io;
-    return NOW;
-}
-
-static int io_random(struct raft_io *io, int min, int max)
-{
-    (void)io, (void)max;
-    return min;
-}
-
-/* This is never called, because no configuration is forced. */
-static int io_recover(struct raft_io *io, const struct raft_configuration *configuration)
-{
-    (void)io, (void)configuration;
-    return RAFT_INVALID;
-}
-
-static struct raft_io io_of(struct server *server)
-{
-    return (struct raft_io){
-        .version = 1,
-        .impl = server,
-        .init = io_init,
-        .close = io_close,
-        .load = io_load,
-        .start = io_start,
-        .bootstrap = io_bootstrap,
-        .recover = io_recover,
-        .set_term = io_set_term,
-        .set_vote = io_set_vote,
-        .send = io_send,
-        .append = io_append,
-        .truncate = io_truncate,
-        .snapshot_put = io_snapshot_put,
-        .snapshot_get = io_snapshot_get,
-        .time = io_time,
-        .random = io_random,
-    };
 }
 
 /* --- start and stop ------------------------------------------------------------------------- */
@@ -284,10 +62,10 @@ static int initialise(struct server *server)
     return error;
 }
 
-/* Write the configuration, in which all servers vote, to an empty disk. */
+/* Write the initial configuration to an empty disk. */
 static int bootstrap(struct server *server)
 {
-    struct raft_configuration configuration = configuration_of(server->options);
+    struct raft_configuration configuration = configuration_of(server->options->initial);
     int error = raft_bootstrap(&server->raft, &configuration);
     raft_configuration_close(&configuration);
     return error;
@@ -318,10 +96,8 @@ int server_restart(struct server *server)
 int server_reset(struct server *server)
 {
     server_crash(server);
-    disk_truncate(&server->disk, 1);
-    server->disk.base = server->disk.snapshot = (struct position){0};
-    server->disk.term = 0;
-    server->disk.voted_for = 0;
+    disk_clear(&server->disk);
+    server->term = server->voted_for = 0;
     int error = initialise(server);
     if (error == 0) {
         error = bootstrap(server);
@@ -379,6 +155,21 @@ void server_transfer_timeout(struct server *server)
     }
 }
 
+void server_persist(struct server *server)
+{
+    if (server->n_writes > 0) {
+        complete_write(server);
+        run_to_end(server);
+    }
+}
+
+void server_change(struct server *server, json_t *members)
+{
+    if (request_change(&server->raft, &server->change, members) == 0) {
+        run_to_end(server);
+    }
+}
+
 bool server_is_heartbeat_due(const struct server *server, raft_time last_send)
 {
     return NOW - last_send >= server->raft.heartbeat_timeout;
@@ -409,6 +200,10 @@ int server_propose(struct server *server, const char *command)
 
 void server_deliver(struct server *server, struct raft_message *message)
 {
+    if (message->type == RAFT_IO_APPEND_ENTRIES) {
+        server->leader_commit = message->append_entries.leader_commit;
+    }
     server->receive(&server->io, message);
+    server->leader_commit = 0;
     run_to_end(server);
 }

@@ -2,17 +2,17 @@
 #ifndef SERVER_H
 #define SERVER_H
 
-#include <jansson.h>
-#include <raft.h>
+#include "disk.h"
 
 /* The size of a buffer for any server's address, which is its number. */
 #define ADDRESS_SIZE 24
 
 /* What is the same for all servers. */
 struct cluster_options {
-    const raft_id *ids;
-    size_t n_ids;
+    struct members initial;
     bool pre_vote;
+    /* Entries are written only on the event `persist`. */
+    bool async_disk;
     /* The library always has these two. They say whether the adapter declares them. */
     bool check_quorum; /* with stickiness */
     bool transfer;
@@ -20,19 +20,11 @@ struct cluster_options {
     unsigned snapshot_threshold;
 };
 
-struct position {
-    raft_index index;
-    raft_term term;
-};
-
-/* The state that survives a crash. The first entry follows `base`. */
-struct disk {
-    raft_term term;
-    raft_id voted_for;
-    struct position base;     /* the last discarded entry */
-    struct position snapshot; /* the last entry of the snapshot */
-    struct raft_entry *entries;
-    size_t n_entries;
+/* Entries that are being written, and the disk once they are. */
+struct write {
+    struct raft_io_append *append;
+    struct disk result;
+    raft_index leader_commit; /* the library keeps this of a request until its entries are written */
 };
 
 /* An operation for whose completion the library waits; exactly one field is set. */
@@ -47,6 +39,14 @@ struct server {
     raft_id id;
     const struct cluster_options *options;
     bool is_up;
+
+    /* The state that survives a crash. The library waits until term and vote are written. */
+    raft_term term;
+    raft_id voted_for;
+    struct disk durable;
+    /* The outstanding writes, the oldest first, and the disk after all of them. */
+    struct write *writes;
+    size_t n_writes;
     struct disk disk;
 
     /* Valid only while the server is up: */
@@ -54,8 +54,12 @@ struct server {
     struct raft_fsm fsm;
     struct raft_io io;
     struct raft_transfer transfer;
+    struct raft_change change;
     raft_io_tick_cb tick;
     raft_io_recv_cb receive;
+
+    /* Of the request that is being delivered, or 0. */
+    raft_index leader_commit;
 
     /* The writes and messages of the current event, in order. */
     struct request *requests;
@@ -88,6 +92,8 @@ void server_heartbeat_timeout(struct server *server);
 void server_quorum_check(struct server *server);
 void server_transfer(struct server *server, raft_id target);
 void server_transfer_timeout(struct server *server);
+void server_persist(struct server *server);
+void server_change(struct server *server, json_t *members);
 int server_propose(struct server *server, const char *command);
 
 /* Takes ownership of the entries of `message`, whose `server_id` is the sender. */
@@ -104,6 +110,9 @@ void *checked(void *pointer);
 
 /* The library must not be told that a request is complete before its own call has returned. */
 void wait_for(struct server *server, struct request request);
+
+/* Complete the oldest outstanding write. The library learns of it at the end of the event. */
+void complete_write(struct server *server);
 
 /* Allocate `n` entries with `size` bytes of data in total, in the form that the library requires:
  * one array, and one batch of data. Returns NULL if `n` is 0. */

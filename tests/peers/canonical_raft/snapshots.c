@@ -2,9 +2,6 @@
 
 #include "messages.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 /* --- the state machine, which ignores all commands ------------------------------------------- */
 
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *data, void **result)
@@ -63,24 +60,6 @@ void report_applied(struct server *server)
 
 /* --- snapshots ------------------------------------------------------------------------------- */
 
-void add_voter(struct raft_configuration *configuration, raft_id id)
-{
-    char address[ADDRESS_SIZE];
-    if (raft_configuration_add(configuration, id, address_of(id, address), RAFT_VOTER) != 0) {
-        abort();
-    }
-}
-
-struct raft_configuration configuration_of(const struct cluster_options *options)
-{
-    struct raft_configuration configuration;
-    raft_configuration_init(&configuration);
-    for (size_t i = 0; i < options->n_ids; i++) {
-        add_voter(&configuration, options->ids[i]);
-    }
-    return configuration;
-}
-
 struct raft_snapshot *load_snapshot(const struct server *server)
 {
     if (server->disk.snapshot.index == 0) {
@@ -89,21 +68,14 @@ struct raft_snapshot *load_snapshot(const struct server *server)
     struct raft_snapshot *snapshot = checked(raft_malloc(sizeof *snapshot));
     snapshot->index = server->disk.snapshot.index;
     snapshot->term = server->disk.snapshot.term;
-    snapshot->configuration = configuration_of(server->options);
-    snapshot->configuration_index = 1;
+    snapshot->configuration = configuration_of(server->disk.snapshot_members);
+    snapshot->configuration_index = server->disk.snapshot_members_index;
     fsm_snapshot(NULL, &snapshot->bufs, &snapshot->n_bufs);
     return snapshot;
 }
 
-static void discard_first(struct disk *disk)
-{
-    disk->base = (struct position){disk->base.index + 1, disk->entries[0].term};
-    raft_free(disk->entries[0].buf.base);
-    memmove(disk->entries, disk->entries + 1, --disk->n_entries * sizeof *disk->entries);
-}
-
 /* `trailing` of the snapshot's entries stay in the log. With 0, it is a leader's snapshot, which
- * replaces the whole log. */
+ * replaces the whole log. A snapshot is written at once, after the outstanding writes. */
 int io_snapshot_put(struct raft_io *io,
                     unsigned trailing,
                     struct raft_io_snapshot_put *req,
@@ -113,13 +85,20 @@ int io_snapshot_put(struct raft_io *io,
     struct server *server = io->impl;
     struct disk *disk = &server->disk;
     report_applied(server);
+    while (server->n_writes > 0) {
+        complete_write(server);
+    }
     disk->snapshot = (struct position){snapshot->index, snapshot->term};
+    disk->snapshot_members = members_of(&snapshot->configuration);
+    disk->snapshot_members_index = snapshot->configuration_index;
     while (disk->n_entries > 0 && (trailing == 0 || disk->base.index + trailing < snapshot->index)) {
-        discard_first(disk);
+        disk_discard_first(disk);
     }
     if (trailing == 0) {
         server->restored = disk->base = disk->snapshot;
+        disk->members = disk->snapshot_members;
     }
+    disk_assign(&server->durable, disk);
     req->cb = cb;
     wait_for(server, (struct request){.put = req});
     return 0;

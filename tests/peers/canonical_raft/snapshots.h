@@ -9,11 +9,6 @@ struct raft_fsm empty_state_machine(void);
 /* The contents of a snapshot, which the library frees. */
 struct raft_buffer snapshot_data(void);
 
-void add_voter(struct raft_configuration *configuration, raft_id id);
-
-/* The only configuration, in which all servers vote. */
-struct raft_configuration configuration_of(const struct cluster_options *options);
-
 /* Add the entries that the library has applied since the last call to `server->applied`. */
 void report_applied(struct server *server);
 

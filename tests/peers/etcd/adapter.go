@@ -182,7 +182,7 @@ func (c *cluster) event(r request) (reply interface{}, err error) {
 	if r.Type == "propose" {
 		redirect = serverOrNull(s.knownLeader())
 	}
-	return eventOk{r.Type + "_ok", r.MsgID, encodeMessages(out.sent), handed, redirect, out.answered, state, s.fingerprint(state)}, nil
+	return eventOk{r.Type + "_ok", r.MsgID, s.encodeMessages(out.sent), handed, redirect, out.answered, state, s.fingerprint(state)}, nil
 }
 
 func (c *cluster) init(r request) (interface{}, error) {
@@ -233,6 +233,13 @@ func (c *cluster) init(r request) (interface{}, error) {
 	return initOk{"init_ok", r.MsgID, "etcd raft 3.4", []string{}, []string{}, reports, features, states}, nil
 }
 
+// allFeatures are the options that hold if none is given.
+var allFeatures = map[string]string{
+	"pre_vote": "true", "check_quorum": "true", "transfer": "true", "snapshots": "true",
+	"read_index": "true", "forwarding": "true", "membership": "true", "auto_leave": "true",
+	"async_disk": "true",
+}
+
 // configure reads the options, which README.md lists.
 // By default a message has one entry, so that each entry is acknowledged separately. With larger
 // messages, a new leader's own entry is always acknowledged together with those before it, which
@@ -244,9 +251,14 @@ func (c *cluster) configure(options map[string]string) error {
 		DisableProposalForwarding: true,
 		Logger:                    &raft.DefaultLogger{Logger: log.New(ioutil.Discard, "", 0)},
 	}
+	if len(options) == 0 {
+		options = allFeatures
+	}
 	for name, value := range options {
 		var err error
 		switch name {
+		case "basic": // any option turns off the features that are not named
+			_, err = strconv.ParseBool(value)
 		case "pre_vote":
 			c.config.PreVote, err = strconv.ParseBool(value)
 		case "check_quorum":
@@ -279,7 +291,7 @@ func (c *cluster) configure(options map[string]string) error {
 				err = fmt.Errorf("early: no type of message %s; try MsgAppResp", value)
 			}
 		default:
-			err = fmt.Errorf("no option %s; there are pre_vote, check_quorum, transfer, snapshots, read_index, membership, auto_leave, conf_change_v1, forwarding, max_size_per_msg, async_disk, defer_campaign, early", name)
+			err = fmt.Errorf("no option %s; there are basic, pre_vote, check_quorum, transfer, snapshots, read_index, membership, auto_leave, conf_change_v1, forwarding, max_size_per_msg, async_disk, defer_campaign, early", name)
 		}
 		if err != nil {
 			return unsupported{err.Error()}

@@ -105,10 +105,10 @@ func (c *cluster) observeDisk(s *server, inMemory stored) *diskState {
 		hard = s.writing.HardState
 	}
 	oldest := c.encodeStored(hard, s.logWith(s.writing.Snapshot, s.writing.Entries))
-	observed.Writes = append(observed.Writes, outstanding{oldest, encodeMessages(s.writing.Messages)})
+	observed.Writes = append(observed.Writes, outstanding{oldest, s.encodeMessages(s.writing.Messages)})
 	later := distinct(s.unsent())
 	if len(later) > 0 || !reflect.DeepEqual(oldest, inMemory) {
-		observed.Writes = append(observed.Writes, outstanding{inMemory, encodeMessages(later)})
+		observed.Writes = append(observed.Writes, outstanding{inMemory, s.encodeMessages(later)})
 	}
 	return observed
 }

@@ -144,10 +144,13 @@ func encodeMessage(m raftpb.Message) message {
 	return message{m.From, m.To, kind, fields, hex.EncodeToString(bytes)}
 }
 
-func encodeMessages(messages []raftpb.Message) []message {
+// encodeMessages names this server as the sender, also of what it forwards for another one.
+func (s *server) encodeMessages(messages []raftpb.Message) []message {
 	encoded := []message{}
 	for _, m := range messages {
-		encoded = append(encoded, encodeMessage(m))
+		one := encodeMessage(m)
+		one.From = s.id
+		encoded = append(encoded, one)
 	}
 	return encoded
 }

@@ -74,8 +74,11 @@ class PyraftlogServer(AdapterServer):
     """A server of the library."""
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
-        for name in options:
-            raise Unsupported(f"no option {name}; there are none")
+        if options not in ({}, {"basic": "true"}):
+            raise Unsupported("the only option is basic=true")
+        self._reduces = not options
+        self._terms = {0: 0}
+        """The term of each entry that it has had, since it forgets those that it discards."""
         self._name, self._nodes = str(node), [str(each) for each in nodes]
         self._disk = Memory()
         self._start()
@@ -83,7 +86,12 @@ class PyraftlogServer(AdapterServer):
     def _start(self) -> None:
         self._node = CrashableNode(NODE_MODE_ACTIVE, self._name, self._nodes, self._disk)
         self._node.neighbours.sort()
+        self._node.state.log_reduction = self._reduces
         self._outbox = Outbox(self._node.neighbours)
+
+    def features(self) -> list[str]:
+        """It discards the entries that all servers have applied, so it sends no snapshot."""
+        return ["snapshots"] if self._reduces else []
 
     def election_timeout(self) -> list[Json]:
         node = self._node
@@ -133,13 +141,15 @@ class PyraftlogServer(AdapterServer):
             "role": ROLES[state.role],
             "log": [{"term": entry.term, "command": entry.value} for entry in state.log.entries],
             "commit_index": state.commit_index,
+            "snapshot_index": state.log.offset,
+            "snapshot_term": self._terms[state.log.offset],
         }
 
     def fingerprint(self) -> str:
         unread = UNREAD | {name for name, role in OF_ROLE.items() if role != self._node.state.role}
         fields = {**vars(self._node), **vars(self._node.state)}
         read = [(name, _plain(fields[name])) for name in sorted(fields.keys() - unread)]
-        return repr([*read, self._disk.fields()])
+        return repr([*read, self._disk.fields(), self.state()["snapshot_term"]])
 
     def _send_to_all(self) -> None:
         """Do what the threads of a leader do after their timeouts."""
@@ -159,6 +169,7 @@ class PyraftlogServer(AdapterServer):
         sent, self._outbox.sent = self._outbox.sent, []
         messages = [_encode(message) for message in sent]
         state = self._node.state
+        self._terms |= {entry.idx: entry.term for entry in state.log.entries}
         while state.commit_index > state.last_applied:
             self._node.apply_entry(state)
         return messages

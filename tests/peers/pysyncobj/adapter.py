@@ -13,13 +13,12 @@ import logging
 import pickle
 from typing import Any
 
-import pysyncobj.journal
 import pysyncobj.syncobj
 from pysyncobj import SyncObj, SyncObjConf, replicated
 from pysyncobj.journal import Journal
 from pysyncobj.node import Node
-from pysyncobj.transport import Transport
 from pysyncobj.version import VERSION
+from stand_ins import MemoryFile, MemoryMeta, Outbox
 
 from raft_ref.adapter import AdapterServer, Json, Unsupported, serve
 
@@ -33,58 +32,14 @@ ROLES = ("follower", "candidate", "leader")
 BATCH = "appendEntriesBatchSizeBytes"
 """An option of the library: messages are filled with entries up to this many bytes."""
 
+FEATURES = {
+    "check_quorum": ("check_quorum", "quorum_check"),
+    "membership": ("single_server_changes", "change"),
+    "snapshots": ("snapshots", "compact"),
+} | ({"transfer": ("transfer", "transfer")} if hasattr(SyncObj, "transferLeadership") else {})
+"""Each option, with the feature that it declares and the event of that."""
 
-class MemoryFile:
-    """A `ResizableFile` in memory. As with real files, contents that were written survive a crash
-    of the process; a crash of the operating system is not modelled."""
-
-    contents: dict[str, bytearray] = {}  # noqa: RUF012 - shared by all servers, like files
-
-    def __init__(self, name: str, defaultContent: bytes) -> None:  # noqa: N803 - the library's
-        self._content = self.contents.setdefault(name, bytearray(defaultContent))
-
-    def write(self, offset: int, values: bytes) -> None:
-        self._content[offset : offset + len(values)] = values
-
-    def read(self, offset: int, size: int) -> bytes:
-        return bytes(self._content[offset : offset + size])
-
-
-class MemoryMeta:
-    """A `MetaStorer` in memory."""
-
-    contents: dict[str, Json] = {}  # noqa: RUF012 - shared by all servers, like files
-
-    def __init__(self, name: str) -> None:
-        self._name = name
-
-    def getMeta(self) -> Json:  # noqa: N802 - the library's
-        return dict(self.contents.get(self._name, {}))
-
-    def storeMeta(self, meta: Json) -> None:  # noqa: N802 - the library's
-        self.contents[self._name] = dict(meta)
-
-
-pysyncobj.journal.ResizableFile = MemoryFile
-pysyncobj.journal.MetaStorer = MemoryMeta
-
-
-class Outbox(Transport):  # type: ignore[misc]  # the library has no types
-    """A transport that is connected to all servers, and only collects messages."""
-
-    def __init__(self) -> None:
-        super().__init__(None, None, [])
-        self.sent: list[tuple[int, Json]] = []
-
-    def send(self, node: Any, message: Json) -> bool:
-        self.sent.append((node.id, message))
-        return True
-
-    def connect(self, node: Any) -> None:
-        self._onNodeConnected(node)
-
-    def receive(self, node: Any, message: Json) -> None:
-        self._onMessageReceived(node, message)
+MEMBERSHIP = pysyncobj.syncobj._COMMAND_TYPE.MEMBERSHIP
 
 
 class Replicated(SyncObj):  # type: ignore[misc]  # the library has no types
@@ -99,23 +54,49 @@ class PySyncObjServer(AdapterServer):
     """A server of the library."""
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
-        self._sizes = _sizes(options)
-        self._node, self._others = node, [Node(other) for other in nodes if other != node]
+        self._sizes, self._features = _chosen(options)
+        self._node, self._nodes = node, nodes
         self._journal = f"journal of {node}"
         self._meta = f"{self._journal}.meta"
+        self.bootstrap(nodes)
+
+    def bootstrap(self, voters: list[int]) -> None:
         MemoryFile.contents.pop(self._journal, None)
         MemoryMeta.contents.pop(self._meta, None)
-        self._start()
+        self._voters = voters
+        self._base: Json = {"snapshot_index": 0, "snapshot_term": 0}
+        self._base_voters = voters
+        self._start(None)
 
-    def _start(self) -> None:
+    def _start(self, snapshot: Any) -> None:
         conf = SyncObjConf(
-            autoTick=False, journalFile=self._journal, pollerType="select", **self._sizes
+            autoTick=False,
+            journalFile=self._journal,
+            pollerType="select",
+            dynamicMembershipChange="membership" in self._features,
+            **self._sizes,
         )
         self._outbox = Outbox()
-        self._raft = Replicated(Node(self._node), self._others, conf, transport=self._outbox)
-        for other in self._others:
-            self._outbox.connect(other)
+        partners = [Node(each) for each in self._voters if each != self._node]
+        self._raft = Replicated(Node(self._node), partners, conf, transport=self._outbox)
+        for other in self._nodes:
+            if other != self._node:
+                self._outbox.connect(Node(other))
+        if snapshot is not None:
+            self._get("serializer").content = snapshot
+            self._get("loadDumpFile")(clearJournal=False)
+        self._reported = self._get("raftLastApplied")
         self._raft.doTick()
+
+    def features(self) -> list[str]:
+        return [FEATURES[name][0] for name in self._features]
+
+    def provides(self, method: str) -> bool:
+        if method == "applied":
+            return "snapshots" in self._features
+        if method in ("quorum_check", "change", "compact", "transfer"):
+            return any(FEATURES[name][1] == method for name in self._features)
+        return super().provides(method)
 
     def _get(self, name: str) -> Any:
         return getattr(self._raft, PRIVATE + name)
@@ -127,7 +108,8 @@ class PySyncObjServer(AdapterServer):
         return ROLES[self._get("raftState")]
 
     def election_timeout(self) -> list[Json]:
-        if self._role() != "leader":
+        """A server that is no member has not been started yet, or has been stopped."""
+        if self._role() != "leader" and self._node in self._latest_voters():
             self._set("raftElectionDeadline", NOW - 1)
         return self._tick()
 
@@ -141,31 +123,100 @@ class PySyncObjServer(AdapterServer):
             self._raft.put(command)
         return self._tick()
 
+    def quorum_check(self) -> list[Json]:
+        """The time of an answer is `NOW` if it has arrived since the last check."""
+        answered = self._get("lastResponseTime")
+        answered.update({node: 0 for node in answered if answered[node] < NOW})
+        messages = self._tick()
+        self._begin_period()
+        return messages
+
+    def _begin_period(self) -> None:
+        answered = self._get("lastResponseTime")
+        answered.update(dict.fromkeys(answered, NOW - 1))
+
+    def transfer(self, target: int) -> list[Json]:
+        self._raft.transferLeadership(Node(target))
+        return self._tick()
+
+    def compact(self, index: int) -> list[Json]:
+        """One tick takes a snapshot of all that is applied, and the next discards entries."""
+        if index > self._get("raftLastApplied"):
+            return []
+        log = self._get("raftLog")[:]
+        self._raft.forceLogCompaction()
+        messages = self._tick() + self._tick()
+        # The first entry that it keeps is only the one before the next.
+        first = self._get("raftLog")[0]
+        if first[1] > max(1, self._base["snapshot_index"]):
+            self._base_voters = self._latest_voters([it for it in log if it[1] <= first[1]])
+            self._base = {"snapshot_index": first[1], "snapshot_term": first[2]}
+        return messages
+
+    def change(self, members: Json) -> list[Json]:
+        """As `addNodeToCluster` and `removeNodeFromCluster`, but the entry also has all voters."""
+        changed = set(members["voters"]) ^ set(self._latest_voters())
+        is_simple = len(changed) == 1 and not members["outgoing"] and not members["learners"]
+        if self._role() == "leader" and is_simple:
+            (node,) = changed
+            request = ["add" if node in members["voters"] else "rem", node, Node(node)]
+            self._raft._applyCommand(pickle.dumps([*request, members["voters"]]), None, MEMBERSHIP)
+        return self._tick()
+
     def deliver(self, source: int, payload: str) -> list[Json]:
-        (node,) = (other for other in self._others if other.id == source)
-        self._outbox.receive(node, ast.literal_eval(payload))
+        """A server refuses the connections of strangers, but is told of its leader."""
+        message, role = ast.literal_eval(payload), self._role()
+        if Node(source) in self._get("otherNodes") or message["type"] == "append_entries":
+            self._outbox.receive(Node(source), message)
+        if "serialized" in message and message["term"] == self._get("raftCurrentTerm"):
+            (_, self._reported, term), _, self._base_voters = message["serialized"][0]
+            self._base = {"snapshot_index": self._reported, "snapshot_term": term}
+        if "check_quorum" in self._features and role != self._role() == "leader":
+            self._begin_period()
         return self._tick()
 
     def restart(self) -> list[Json]:
-        self._start()
+        self._start(self._get("serializer").content)
         return self._collect()
 
+    def _log(self) -> list[Any]:
+        return [it for it in self._get("raftLog")[:] if it[1] > self._base["snapshot_index"]]
+
+    def _latest_voters(self, log: list[Any] | None = None) -> list[int]:
+        changes = [it["members"] for it in _entries(log or self._log()) if "members" in it]
+        return changes[-1]["voters"] if changes else self._base_voters
+
+    def applied(self) -> list[Json]:
+        first, self._reported = self._reported, self._get("raftLastApplied")
+        done = [it for it in self._log() if (first if first > 1 else 0) < it[1] <= self._reported]
+        done = done if self._reported > first else []  # the first entry is applied from the start
+        return [entry | {"index": it[1]} for it, entry in zip(done, _entries(done), strict=True)]
+
     def state(self) -> Json:
-        return {
+        snapshot = self._get("serializer").content
+        state = {
             "current_term": self._get("raftCurrentTerm"),
             "voted_for": self._get("votedForNodeId"),
             "role": self._role(),
-            "log": _entries(self._get("raftLog")[:]),
-            "commit_index": self._get("raftCommitIndex"),
+            "log": _entries(self._log()),
+            # After a restart, the stored commit index may be behind the snapshot.
+            "commit_index": max(self._get("raftCommitIndex"), snapshot[0][1] if snapshot else 0),
+            **self._base,
         }
+        if "membership" in self._features:
+            state["snapshot_members"] = {"voters": self._base_voters}
+        return state
 
     def fingerprint(self) -> str:
         unread = UNREAD | {name for name, role in OF_ROLE.items() if role != self._role()}
+        if self._features:
+            unread -= {"otherNodes"} | (READ_BY_LEADERS if self._role() == "leader" else set())
         fields = {name.removeprefix(PRIVATE): value for name, value in vars(self._raft).items()}
         read = [(name, _plain(fields[name])) for name in sorted(fields.keys() - unread)]
         # The journal on disk equals that in memory. The metadata does not: the commit index is
         # stored only with the next new term or vote.
-        return repr([*read, _plain(MemoryMeta.contents.get(self._meta))])
+        stored = _plain(MemoryMeta.contents.get(self._meta)), self._get("serializer").content
+        return repr([*read, *stored, self._base, self._base_voters])
 
     def _tick(self) -> list[Json]:
         self._raft.doTick()
@@ -182,6 +233,9 @@ PRIVATE = "_SyncObj__"
 OF_ROLE = {"votesCount": "candidate", "raftNextIndex": "leader", "raftMatchIndex": "leader"}
 """Fields that are read only in one role, and set when a server enters it."""
 
+READ_BY_LEADERS = {"lastResponseTime", "noopIDx"}
+"""Of `UNREAD`, the fields that matter with features."""
+
 # fmt: off
 UNREAD = {
     # The setup, which does not change.
@@ -192,7 +246,7 @@ UNREAD = {
     "commandsQueue", "initialised", "mainThread", "onTickCallbacks", "onTickCallbacksLock",
     "serializer", "thread", "transport", "_poller",
     # Times. They only determine when a timer fires, which the events do here, and when a leader
-    # without answers steps down, which never happens here.
+    # without answers steps down, which needs a feature.
     "lastInitTryTime", "lastReadonlyCheck", "lastResponseTime", "lastSerializedTime",
     "newAppendEntriesTime", "raftElectionDeadline", "startTime",
     # Fields for applications, and for membership changes.
@@ -202,11 +256,13 @@ UNREAD = {
 """Fields without influence on the server's future behaviour."""
 
 
-def _sizes(options: dict[str, str]) -> dict[str, int]:
-    for name in options:
-        if name != BATCH:
-            raise Unsupported(f"no option {name}; there is {BATCH}")
-    return {name: int(size) for name, size in options.items()}
+def _chosen(options: dict[str, str]) -> tuple[dict[str, int], list[str]]:
+    """The settings of the library, and the features. Without options, all are on."""
+    switches = {name: value for name, value in options.items() if name != BATCH}
+    if switches.keys() - {"basic", *FEATURES} or {*switches.values()} - {"true", "false"}:
+        raise Unsupported(f"there are {BATCH}, and, true or false: basic, {', '.join(FEATURES)}")
+    features = [name for name in FEATURES if not options or options.get(name) == "true"]
+    return {BATCH: int(options[BATCH])} if BATCH in options else {}, features
 
 
 def _plain(value: Any) -> Any:
@@ -215,13 +271,23 @@ def _plain(value: Any) -> Any:
         return value.id
     if isinstance(value, Journal):
         return value[:]
+    if isinstance(value, set):
+        return sorted(map(_plain, value))
     if isinstance(value, dict):
         return sorted((_plain(key), item) for key, item in value.items())
     return value
 
 
 def _entries(entries: list[Any]) -> list[Json]:
-    return [{"term": entry[2], "command": _command(entry[0])} for entry in entries]
+    return [
+        {"term": entry[2], "command": _command(entry[0])} | _members(entry[0]) for entry in entries
+    ]
+
+
+def _members(data: bytes) -> Json:
+    if data[0] != MEMBERSHIP:
+        return {}
+    return {"members": {"voters": pickle.loads(data[1:])[3]}}  # noqa: S301 - our own
 
 
 def _command(data: bytes) -> str:
@@ -257,6 +323,16 @@ def _describe(message: Json, term: int) -> tuple[str, Json]:
                 "entries": _entries(message["entries"]),
                 "leader_commit": message["commit_index"],
             }
+        case "append_entries" if "serialized" in message:
+            (_, index, last_term), _, voters = message["serialized"][0]
+            return "raft.InstallSnapshot", {
+                "term": message["term"],
+                "last_included_index": index,
+                "last_included_term": last_term,
+                "members": {"voters": voters},
+            }
+        case "timeout_now":
+            return "raft.TimeoutNow", {"term": message["term"]}
         case "next_node_idx":
             is_success = message["success"]
             match_index = message["next_node_idx"] - 1 if is_success else 0

@@ -2,6 +2,15 @@
 -module(adapter).
 -export([main/0]).
 
+%% Each option, with the features and reports that it declares.
+-define(OPTIONS, #{snapshots => {[snapshots], [compact]},
+                   read_index => {[read_index], [read]},
+                   membership => {[single_server_changes], [change]},
+                   transfer => {[transfer], [transfer, transfer_timeout]},
+                   async_disk => {[], [disk]},
+                   repeats => {[], []},
+                   basic => {[], []}}).
+
 main() ->
     ok = io:setopts([binary, {encoding, latin1}]),
     logger:set_primary_config(level, none),
@@ -20,12 +29,19 @@ loop({ok, Line}, Cluster) ->
     ok = file:write(standard_io, [jiffy:encode(Reply), $\n]),
     loop(file:read_line(standard_io), Next).
 
-answer(init, #{<<"protocol_version">> := 1, <<"nodes">> := Nodes, <<"options">> := Options}, _) ->
-    Batch = batch(maps:to_list(Options)),
-    Start = fun(Node) -> server:new(Node, Nodes, Batch) end,
+answer(init, #{<<"protocol_version">> := 1, <<"nodes">> := Nodes} = Request, _) ->
+    Options = maps:get(<<"options">>, Request),
+    All = [Name || Options =:= #{}, Name <- maps:keys(?OPTIONS)],
+    Setup = maps:fold(fun option/3,
+                      #{voters => maps:get(<<"voters">>, Request, Nodes), batch => infinity,
+                        features => All},
+                      Options),
+    {Features, Reports} = lists:unzip(maps:values(maps:with(maps:get(features, Setup), ?OPTIONS))),
+    Start = fun(Node) -> server:new(Node, Setup) end,
     Servers = [{Node, Start(Node)} || Node <- Nodes],
-    {#{name => <<"ra 2.2.0">>, unobservable => [], unsupported => [], reports => [applied],
-       features => [noop, pre_vote],
+    {#{name => <<"ra 2.2.0">>, unobservable => [], unsupported => [],
+       reports => lists:append([[applied] | Reports]),
+       features => lists:append([[noop, pre_vote] | Features]),
        states => [with_view(S, #{node => Node}) || {Node, S} <- Servers]},
      maps:from_list([{start, Start} | Servers])};
 answer(init, _, _) -> throw({unsupported, "unknown version of the protocol"});
@@ -36,26 +52,49 @@ answer(reset, #{<<"node">> := Node}, #{start := Start} = Cluster) ->
 answer(Type, #{<<"node">> := Node} = Request, Cluster) ->
     Before = maps:get(Node, Cluster),
     Since = case Type of restart -> 0; _ -> maps:get(commit_index, server:state(Before)) end,
-    {Sent, S} = server:event(event(Type, Request), Before),
-    {with_view(S, #{messages => [message(Node, To, Each, S) || {To, Each} <- Sent],
-                    applied => server:applied(Since, S)}),
+    {Event, Asked} = asked(event(Type, Request)),
+    {Outputs, S} = server:event(Event, Before),
+    #{commit_index := Applied} = server:state(S),
+    Reply = #{messages => [message(Node, To, Each, Asked, S) || {To, Each} <- Outputs, To =/= read],
+              applied => server:applied(Since, S)},
+    Reads = [#{read => Read, index => Applied} || {read, Read} <- Outputs],
+    {with_view(S, if Reads =:= [] -> Reply; true -> Reply#{read_ready => Reads} end),
      Cluster#{Node := S}}.
 
 event(propose, #{<<"command">> := Command}) -> {propose, Command};
+event(compact, #{<<"index">> := Index}) -> {compact, Index};
+event(read, #{<<"read">> := Read}) -> {read, Read};
+event(transfer, #{<<"target">> := Target}) -> {transfer, Target};
+event(change, #{<<"members">> := Members}) -> {change, Members};
 event(deliver, #{<<"from">> := From, <<"payload">> := Payload}) ->
     {deliver, From, binary_to_term(base64:decode(Payload))};
 event(Type, _) -> Type.
 
-batch([]) -> infinity;
-batch([{<<"batch">>, Text}]) ->
+%% The event without the adapter's round; and term and round of the request that it brings.
+asked({deliver, From, {round, Round, {heartbeat_rpc, _, Term, _} = Message}}) ->
+    {{deliver, From, Message}, {Term, Round}};
+asked({deliver, From, {round, _, Message}}) -> {{deliver, From, Message}, {none, 0}};
+asked({deliver, _, {install_snapshot_rpc, Term, _, _, _, _}} = Event) -> {Event, {Term, 0}};
+asked(Event) -> {Event, {none, 0}}.
+
+option(<<"batch">>, Text, Setup) ->
     case string:to_integer(Text) of
-        {Batch, <<>>} when Batch >= 1, Batch =< 128 -> Batch;
+        {Batch, <<>>} when Batch >= 1, Batch =< 128 -> Setup#{batch := Batch};
         _ -> throw({unsupported, "batch must be a number from 1 to 128"})
     end;
-batch(_) -> throw({unsupported, "the only option is batch"}).
+option(Name, Value, #{features := Features} = Setup) ->
+    case {maps:is_key(binary_to_atom(Name), ?OPTIONS), Value} of
+        {true, <<"true">>} -> Setup#{features := [binary_to_atom(Name) | Features]};
+        {true, <<"false">>} -> Setup;
+        _ -> throw({unsupported, io_lib:format("there are batch, and, true or false, ~w",
+                                               [maps:keys(?OPTIONS)])})
+    end.
 
-message(From, To, Message, S) ->
-    {Kind, Fields} = messages:describe(Message, server:follows(To, S)),
+message(From, To, Made, {Asked, Round}, S) ->
+    Message = case Made of {_, {heartbeat_reply, _, Asked}} -> {round, Round, Made}; _ -> Made end,
+    #{current_term := Term} = server:state(S),
+    Context = #{term => Term, follows => server:follows(To, S), asked => Asked},
+    {Kind, Fields} = messages:describe(Message, Context),
     #{from => From, to => To, kind => Kind, fields => Fields,
       payload => base64:encode(term_to_binary(Message, [deterministic]))}.
 

@@ -41,7 +41,10 @@ def test_its_bug_needs_a_whole_batch(ra: str) -> None:
 
 def test_its_pre_votes_are_judged(ra: str, capsys: pytest.CaptureFixture[str]) -> None:
     options = "--network fifo --max-in-flight 9 --profile ra --schedules elections --walks 50"
-    assert run(["conform", "play", *options.split(), "--json", "-", "--", ra]) == 0
+    assert (
+        run(["conform", "play", *options.split(), "--option=basic=true", "--json", "-", "--", ra])
+        == 0
+    )
     report = json.loads(capsys.readouterr().out)
     assert (report["features"], report["unknown_kinds"]) == (["noop", "pre_vote"], {})
     assert not any("PREVOTE" in rule for rule in (*report["unjudged"], *report["vacuous"]))
@@ -60,7 +63,7 @@ DEPARTING = {
 
 @pytest.mark.parametrize("rule", DEPARTING)
 def test_each_departure_is_needed(rule: str, ra: str) -> None:
-    text = f"network fifo; {DEPARTING[rule]}".replace("; ", "\n")
+    text = f"network fifo; option basic=true; {DEPARTING[rule]}".replace("; ", "\n")
     others = tuple(each for each in PROFILES["ra"].departures if each.rule.id != rule)
     breach = played(text, (ra,), replace(PROFILES["ra"], departures=others)).replay.breach
     assert breach is not None

@@ -17,7 +17,15 @@ from tests.integration.peers.test_peers import (
     broken,
     found,
 )
-from tests.support.peers import ASYNC_DISK, PRE_VOTE, Build, assert_reduced_alike, explore, play
+from tests.support.peers import (
+    ASYNC_DISK,
+    BASIC,
+    PRE_VOTE,
+    Build,
+    assert_reduced_alike,
+    explore,
+    play,
+)
 from tests.support.write_findings import peer_of, recording_of
 
 
@@ -44,13 +52,13 @@ def test_etcd_without_a_rule_is_caught(
 
 def test_etcd_conforms_in_two_terms(build: Build) -> None:
     bounds = Bounds(max_term=2, max_log=2, values=1, heartbeats=False)
-    result = explore(build("etcd"), bounds, eager=True)
+    result = explore(build("etcd"), bounds, eager=True, options=BASIC)
     assert result.verdict == "conforms"
     assert {"leader_change", "truncation"} <= result.exploration.reached.keys()
 
 
 def test_etcd_conforms_in_played_runs(build: Build) -> None:
-    result = play(build("etcd"), "mutants", "cover", "random", walks=500)
+    result = play(build("etcd"), "mutants", "cover", "random", walks=500, options=BASIC)
     assert result.verdict == "conforms"
     assert result.progress.steps >= 25_000
 
@@ -86,7 +94,7 @@ def test_canonical_raft_counts_what_it_never_compared(build: Build) -> None:
         max_election_timeouts=4,
         max_client_requests=2,
     )
-    result = explore(build("canonical_raft"), bounds, eager=True)
+    result = explore(build("canonical_raft"), bounds, eager=True, options=BASIC)
     assert broken(result) == ("LeaderCompleteness", "ACK-CONFIRMED")
     assert len(result.findings[0].run.moments) == 13
 
@@ -95,7 +103,7 @@ def test_canonical_raft_commits_entries_of_older_terms_by_counting(build: Build)
     """In three terms, two rules are broken but no property is violated. The escalations have four
     and five terms."""
     bounds = Bounds(max_term=3, max_log=2, values=1, heartbeats=False)
-    result = explore(build("canonical_raft"), bounds, eager=True)
+    result = explore(build("canonical_raft"), bounds, eager=True, options=BASIC)
     assert result.exploration.verdict == "holds"
     assert found(result) == [
         ("LeaderCompleteness", "ACK-CONFIRMED"),
@@ -107,27 +115,27 @@ def test_canonical_raft_commits_entries_of_older_terms_by_counting(build: Build)
 
 
 def test_canonical_raft_is_caught_in_a_campaign(build: Build) -> None:
-    result = play(build("canonical_raft"), "mutants")
+    result = play(build("canonical_raft"), "mutants", options=BASIC)
     assert result.verdict == "violates"
     assert [each.breach.rule.id for each in result.findings if each.breach] == ["ACK-CONFIRMED"] * 2
     assert result.findings[0].violation.property == "LeaderCompleteness"
 
 
 def test_pysyncobj_of_today_remembers_its_vote(build: Build) -> None:
-    result = explore(build("pysyncobj"), RESTART, network="fifo", max_in_flight=1)
+    result = explore(build("pysyncobj"), RESTART, network="fifo", max_in_flight=1, options=BASIC)
     assert result.verdict == "conforms"
 
 
 def test_pysyncobj_has_the_same_verdicts_with_reductions(build: Build) -> None:
     assert_reduced_alike(build("pysyncobj"), Bounds())
     old = build("pysyncobj", "0.3.11")
-    result = explore(old, RESTART, network="fifo", properties=FIGURE_3, reduce=True)
+    result = explore(old, RESTART, network="fifo", properties=FIGURE_3, reduce=True, options=BASIC)
     assert broken(result) == ("ElectionSafety", "RESTART-TERM")
 
 
 def test_pyraftlog_commits_what_nobody_else_holds(build: Build) -> None:
     bounds = Bounds(max_term=2, values=1, heartbeats=False)
-    result = explore(build("pyraftlog"), bounds, properties=FIGURE_3, eager=True)
+    result = explore(build("pyraftlog"), bounds, properties=FIGURE_3, eager=True, options=BASIC)
     assert broken(result) == ("LeaderCompleteness", "COMMIT-QUORUM")
 
 

@@ -50,7 +50,10 @@ def test_other_commands_report_the_same(words: str) -> None:
     ],
 )
 def test_pysyncobj_gets_the_same_report(words: str, version: str, code: int, build: Build) -> None:
-    words, more = f"{words} --network fifo --workers 2", ("--", *build("pysyncobj", version))
+    words, more = (
+        f"{words} --network fifo --workers 2 --option basic=true",
+        ("--", *build("pysyncobj", version)),
+    )
     assert report_of(f"{words} --engine ray", *more) == (code, report_of(words, *more)[1])
 
 
