@@ -51,13 +51,12 @@ answer(reset, #{<<"node">> := Node}, #{start := Start} = Cluster) ->
     {with_view(S, #{messages => []}), Cluster#{Node := S}};
 answer(Type, #{<<"node">> := Node} = Request, Cluster) ->
     Before = maps:get(Node, Cluster),
-    Since = case Type of restart -> 0; _ -> maps:get(commit_index, server:state(Before)) end,
+    Since = case Type of restart -> 0; _ -> server:last_applied(Before) end,
     {Event, Asked} = asked(event(Type, Request)),
     {Outputs, S} = server:event(Event, Before),
-    #{commit_index := Applied} = server:state(S),
     Reply = #{messages => [message(Node, To, Each, Asked, S) || {To, Each} <- Outputs, To =/= read],
               applied => server:applied(Since, S)},
-    Reads = [#{read => Read, index => Applied} || {read, Read} <- Outputs],
+    Reads = [#{read => Read, index => server:last_applied(S)} || {read, Read} <- Outputs],
     {with_view(S, if Reads =:= [] -> Reply; true -> Reply#{read_ready => Reads} end),
      Cluster#{Node := S}}.
 

@@ -4,12 +4,13 @@
 %% disk is asynchronous, its log is written.
 %% Debian ships no header files of ra, so its records appear here as tuples.
 -module(server).
--export([new/2, event/2, state/1, fingerprint/1, applied/2, follows/2]).
+-export([new/2, event/2, state/1, fingerprint/1, applied/2, last_applied/1, follows/2]).
 
 -record(s, {node, setup,
             name = follower, % the state of ra_server_proc
             ra,
             leads = false, % also while it waits for the end of a transfer
+            led_commit = 0, % the highest commit index that it has had as a leader
             round = {0, 0}, % term, and the number of reads begun in it
             vote = {0, null}, % term and real vote; see with_vote/3
             tokens = {0, 0}}). % term, and the number of pre-votes begun in it
@@ -24,7 +25,7 @@ start(Log, #s{node = Node, setup = #{voters := Voters}} = S) ->
                           initial_members => lists:map(fun messages:id/1, Voters),
                           log_init_args => #{before => Log},
                           machine => {simple, fun erlang:min/2, 0}}),
-    S#s{name = follower, leads = false, ra = ra_server:recover(Ra)}.
+    S#s{name = follower, leads = false, led_commit = 0, ra = ra_server:recover(Ra)}.
 
 has(Feature, #s{setup = #{features := Features}}) -> lists:member(Feature, Features).
 
@@ -116,7 +117,7 @@ rounds(_) -> 0.
 
 %% A former leader redirects the clients of its reads.
 with_role(Name, #s{leads = Led} = S) when Name =:= leader; Name =:= await_condition, Led ->
-    S#s{name = Name, leads = true};
+    S#s{name = Name, leads = true, led_commit = max(S#s.led_commit, map_get(commit_index, S#s.ra))};
 with_role(Name, S) ->
     S#s{name = Name, leads = false, ra = element(1, ra_server:process_new_leader_queries(S#s.ra))}.
 
@@ -150,7 +151,7 @@ replaced(Old, New, Tuple) when is_tuple(Tuple) ->
 replaced(_, _, Other) -> Other.
 
 %% A follower stores leaderCommit unchecked, and limits it when it applies. So the entries that it
-%% takes for committed are those that it has applied.
+%% takes for committed are those that it has applied. A leader acts on the stored index.
 state(#s{name = Name, ra = #{current_term := Term, log := Log, last_applied := Applied}} = S) ->
     Role = if S#s.leads -> leader;
               Name =:= candidate -> candidate;
@@ -161,7 +162,7 @@ state(#s{name = Name, ra = #{current_term := Term, log := Log, last_applied := A
         ++ [{reads, #{pending => pending(S#s.ra), round => rounds(S)}} || has(read_index, S)]
         ++ [{disk, disk(S)} || has(async_disk, S)],
     maps:merge(stored(Term, ra_log:entries(Log), S),
-               maps:from_list([{role, Role}, {commit_index, Applied} | Optional])).
+               maps:from_list([{role, Role}, {commit_index, max(Applied, S#s.led_commit)} | Optional])).
 
 stored(Term, Entries, #s{ra = #{log := Log}, setup = #{voters := Voters}} = S) ->
     {Index, BaseTerm} = ra_log:base(Log),
@@ -186,11 +187,15 @@ pending(Ra) -> lists:sort([Read || {read, Read} <- element(2, ra_server:process_
 
 follows(Node, S) -> ra_server:leader_id(S#s.ra) =:= messages:id(Node).
 
+last_applied(S) -> map_get(last_applied, S#s.ra).
+
 %% The entries applied after index Since.
 applied(Since, #s{ra = #{log := Log, last_applied := Applied}}) ->
     [maps:put(index, Index, messages:entry(Entry))
      || {Index, _, _} = Entry <- ra_log:entries(Log), Index > Since, Index =< Applied].
 
 fingerprint(#s{ra = Ra} = S) ->
-    All = {S#s{ra = maps:without([cfg, commit_latency], Ra)}, ra_log_meta:all(S#s.node)},
+    All = {S#s{ra = maps:without([cfg, commit_latency], Ra),
+               led_commit = max(S#s.led_commit, last_applied(S))},
+           ra_log_meta:all(S#s.node)},
     binary:encode_hex(erlang:md5(term_to_binary(All, [deterministic]))).
