@@ -6,9 +6,7 @@ import pytest
 
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.self_test.checks import self_test
-from tests.support.paths import PEERS
 from tests.support.peers import Build
-from tests.support.schedules import played
 
 ELECTIONS = "pre_vote sticky check_quorum transfer"
 FEATURES = {
@@ -27,7 +25,9 @@ FEATURES = {
 
 @pytest.mark.parametrize("peer", FEATURES)
 def test_without_options_all_features_pass_the_self_test(peer: str, build: Build) -> None:
-    result = self_test(Adapter(command=build(*peer.split()), servers=3, options=(), step_timeout=30))
+    result = self_test(
+        Adapter(command=build(*peer.split()), servers=3, options=(), step_timeout=30)
+    )
     assert result.verdict == "passed"
     assert set(result.init.features) == set(FEATURES[peer].split())
     assert ("disk" in result.init.reports) == (peer in ("etcd", "canonical_raft", "ra"))
