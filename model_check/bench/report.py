@@ -10,6 +10,7 @@ from msgspec import Meta, field
 
 from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement, Size
+from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.traces import TraceSpeed
@@ -47,6 +48,15 @@ class TraceBenchReport(MeasuredReport, frozen=True, kw_only=True):
 
     command: Literal["bench trace"] = "bench trace"
     traces: Annotated[Sequence[TraceSpeed], Meta(min_length=1)]
+
+
+class HistoryBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """Installations of `raft-ref linearizable`, measured on one machine."""
+
+    command: Literal["bench linearizable"] = "bench linearizable"
+    installations: Annotated[Sequence[Sequence[str]], Meta(min_length=1)]
+    """The command of this one, and then that of `--against`."""
+    histories: Annotated[Sequence[HistorySpeed], Meta(min_length=1)]
 
 
 class BenchReport(MeasuredReport, frozen=True, kw_only=True):

@@ -8,6 +8,7 @@ from rich.table import Table
 
 from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement
+from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.traces import TraceSpeed
@@ -125,6 +126,19 @@ def traces_table(speeds: Sequence[TraceSpeed]) -> Table:
         rates = (f"{each.lines / seconds:,.0f}" for seconds in each.processor_seconds)
         ratios = (*(other / own for other in rest), own / each.processor_seconds_of_a_tenth)
         table.add_row(each.workload, *rates, *map(_times, ratios))
+    return table
+
+
+def histories_table(speeds: Sequence[HistorySpeed]) -> Table:
+    """Processor seconds of each installation, and their ratio if there are two."""
+    has_other = len(speeds[0].verdicts) > 1
+    table = Table("processor seconds", "operations", "this", *(["the other", "faster"] * has_other))
+    for each in speeds:
+        signs = ["> " * (verdict == "undecided") for verdict in each.verdicts]
+        own, *others = each.processor_seconds
+        cells = [f"{sign}{took:.2f}" for sign, took in zip(signs, [own, *others], strict=True)]
+        cells += ["" if signs[0] or not own else signs[1] + _times(other / own) for other in others]
+        table.add_row(each.history, f"{each.operations:,}", *cells)
     return table
 
 

@@ -11,18 +11,21 @@ import click
 
 from model_check.bench.conform import SLIPS, measure_oracles
 from model_check.bench.engines import SIZES, Size, compare_with_tlc, measure
+from model_check.bench.histories import measure_histories
 from model_check.bench.installations import THIS, BenchFailed
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
 from model_check.bench.report import (
     BenchReport,
     ConformBenchReport,
+    HistoryBenchReport,
     RayBenchReport,
     TraceBenchReport,
 )
 from model_check.bench.text import (
     conform_table,
     engines_table,
+    histories_table,
     profiles_table,
     ray_table,
     tlc_table,
@@ -191,6 +194,35 @@ def traces_command(*, against: str | None, lines: int, json_path: Path | None) -
         speeds = list(measure_traces(_installations(against), lines, on_progress))
     if write_json(TraceBenchReport(traces=speeds), json_path):
         show_table(traces_table(speeds))
+    return 0
+
+
+@bench_command.command("linearizable")
+@against_option
+@click.option(
+    "--operations",
+    type=click.IntRange(1, 10_000_000),
+    default=1_000_000,
+    help="The size of the largest history.",
+)
+@click.option("--seconds", type=POSITIVE, default=120.0, help="The budget of each check.")
+@json_option
+def linearizable_command(
+    *, against: str | None, operations: int, seconds: float, json_path: Path | None
+) -> int:
+    """Measure how long linearizable takes, with its start and the reading of the file.
+
+    The histories are a small one, a large one, one like Jepsen's, and one that is not
+    linearizable. ">" marks a time after which the check gave up.
+
+    Exit codes: 0 measured; 2 usage, or it could not be measured.
+    """
+    require_writable(json_path)
+    commands = _installations(against)
+    with _measuring() as on_progress:
+        speeds = measure_histories(commands, operations, seconds, on_progress)
+    if write_json(HistoryBenchReport(installations=commands, histories=speeds), json_path):
+        show_table(histories_table(speeds))
     return 0
 
 

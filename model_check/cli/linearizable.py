@@ -1,40 +1,70 @@
-"""``raft-ref linearizable``: judge a history of operations on a key-value store."""
+"""``raft-ref linearizable``: judge what the clients of a service observed."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
 
-from model_check.cli.exit_codes import EXIT_CODES, AnyVerdict
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import files_argument, json_option
-from model_check.cli.output import live_status, require_writable, write_json
-from model_check.kernel.deadline import enforced
-from model_check.linearizability.check import (
-    MOST_STATES,
-    Linearizable,
-    NotLinearizable,
-    SearchBudget,
-    UndecidedHistory,
-    check,
+from model_check.cli.options.common import json_option
+from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.linearizability.check import MOST_STATES, SearchBudget
+from model_check.linearizability.files import HistoryFile, find_runs, read_history
+from model_check.linearizability.format import StoredValue
+from model_check.linearizability.jepsen.edn import NotEdn, first_form
+from model_check.linearizability.judging import (
+    HistoryOutcome,
+    UnreadHistory,
+    judge_history,
+    require_one_run,
+    without_collection,
+    worst_verdict,
 )
-from model_check.linearizability.files import read_history
-from model_check.linearizability.format import HistoryError
-from model_check.linearizability.history import Pending
-from model_check.linearizability.models import KeyValueStore
-from model_check.present.json.linearizable import history_report, malformed_report
-from model_check.present.text.linearizable import history_lines
+from model_check.present.text.linearizable import outcome_lines
+from raft_ref.files.errors import InputError
 
-_VERDICTS: dict[type, AnyVerdict] = {
-    Linearizable: "linearizable",
-    NotLinearizable: "not-linearizable",
-    UndecidedHistory: "undecided",
-}
+
+def _initial(_context: object, _option: object, text: str | None) -> tuple[StoredValue, ...]:
+    if text is None:
+        return ()
+    try:
+        value = None if text == "null" else text and first_form(text)
+    except NotEdn:
+        value = ()
+    if not isinstance(value, StoredValue):
+        raise click.BadParameter("give a number, a text or nil")
+    return (value,)
 
 
 @click.command("linearizable")
-@files_argument
+@click.argument(
+    "paths",
+    metavar="FILE...",
+    nargs=-1,
+    required=True,
+    type=click.Path(exists=True, allow_dash=True, path_type=Path),
+)
+@click.option(
+    "--merge/--no-merge",
+    default=None,
+    help="Take all files as one run, or each as its own. By default, the files in the format of "
+    "raft-ref are one run, and each of Jepsen's is another.",
+)
+@click.option(
+    "--independent/--no-independent",
+    default=None,
+    help="Whether Jepsen's values are [key value]. By default, the operations show it.",
+)
+@click.option(
+    "--initial",
+    metavar="VALUE",
+    callback=_initial,
+    help="The value of every key at first, such as 0. By default, none.",
+)
 @max_seconds_option
 @click.option(
     "--max-states",
@@ -43,41 +73,89 @@ _VERDICTS: dict[type, AnyVerdict] = {
     help="Give up on a key after this many configurations, which are kept in memory.",
 )
 @json_option
+@click.option(
+    "--html",
+    "html_path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write an HTML page to this file: the verdict, and the timeline around an operation that "
+    "cannot be placed.",
+)
 def linearizable_command(
     *,
     paths: tuple[Path, ...],
+    merge: bool | None,
+    independent: bool | None,
+    initial: tuple[StoredValue, ...],
     max_seconds: float | None,
     max_states: int,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Judge a history: would a store that executes one operation at a time give the same answers?
 
-    FILE has one operation per line, as described in spec/formats/history_format.md. Several files
-    make one history; - is standard input.
+    FILE is a history as Jepsen, Maelstrom, Knossos or Porcupine write it, a directory of their
+    store, or a file with one operation per line; see spec/formats/history_format.md. - is standard
+    input. The operations determine the model: a register, compare-and-set, a key-value store with
+    append, a mutex, or transactions over registers.
 
     Exit codes: 0 linearizable, 1 not linearizable, 2 usage or malformed input, 4 undecided.
     """
-    require_writable(json_path)
+    require_writable(json_path, html_path)
     deadline = deadline_of(max_seconds)
+
+    def judged(files: Sequence[HistoryFile], sharing: int) -> HistoryOutcome:
+        try:
+            with deadline.phase("reading the history"):
+                history = read_history(files, independent)
+            budget = SearchBudget(max_states, deadline.left and deadline.left / sharing)
+            found = judge_history(history, budget, initial, update)
+            if merge is None:
+                require_one_run(found, budget)
+        except InputError as error:
+            return UnreadHistory([str(each.path) for each in files], str(error))
+        return found
+
+    outcomes: list[HistoryOutcome] = []
+    runs: list[list[HistoryFile]] = []
     try:
-        with enforced(deadline), deadline.phase("reading the history"):
-            history = read_history(paths)
-    except HistoryError as error:
-        write_json(malformed_report(paths, str(error)), json_path)
-        click.echo(f"malformed: {error}", err=True)
-        return EXIT_CODES["malformed"]
+        with live_status("reading") as update, enforced(deadline), without_collection():
+            runs = find_runs(paths, merge)
+            outcomes += (judged(each, len(runs) - number) for number, each in enumerate(runs))
+    except InputError as error:
+        outcomes = [UnreadHistory([str(each) for each in paths], str(error))]
     except OSError as error:
         raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
-    with live_status("judging") as update, enforced(deadline):
-        found = check(
-            history,
-            KeyValueStore(),
-            SearchBudget(max_states, deadline.left),
-            lambda done: update(f"{done:,} of {len(history):,} operations judged"),
-        )
+    except KeyboardInterrupt as interrupt:
+        if not outcomes:
+            raise
+        outcomes += _not_judged(runs[len(outcomes) :], deadline, interrupt)
+    _present(outcomes, json_path, html_path)
+    return EXIT_CODES[worst_verdict(outcomes)]
+
+
+def _not_judged(
+    runs: Sequence[Sequence[HistoryFile]], deadline: Deadline, interrupt: KeyboardInterrupt
+) -> list[UnreadHistory]:
+    reason = f"stopped by {deadline.interrupted(interrupt)}"
+    return [UnreadHistory([str(each.path) for each in run], reason, "inconclusive") for run in runs]
+
+
+def _present(
+    outcomes: Sequence[HistoryOutcome],
+    json_path: Path | None,
+    html_path: Path | None,
+) -> None:
+    # Reports and pages take longer to import than a small history takes to judge.
     if json_path is not None:
-        write_json(history_report(found, history, paths), json_path)
-    if str(json_path) != "-":
-        pending = sum(isinstance(each, Pending) for each in history)
-        click.echo("\n".join(history_lines(found, len(history), pending)))
-    return EXIT_CODES[_VERDICTS[type(found)]]
+        from model_check.present.json.linearizable import outcomes_report
+
+        with without_collection():
+            write_json(outcomes_report(outcomes), json_path)
+    if html_path is not None:
+        from model_check.pages.history import write_histories
+
+        with usable(html_path):
+            write_histories(outcomes, html_path)
+    is_error = len(outcomes) == 1 and isinstance(outcomes[0], UnreadHistory)
+    if is_error or str(json_path) != "-":
+        click.echo("\n".join(outcome_lines(outcomes)), err=is_error)

@@ -9,5 +9,8 @@ answers (M. Herlihy and J. Wing, "Linearizability: A Correctness Condition for C
 The modules, in the order in which to read them: `history` and `models` define histories and
 sequential specifications. `search` looks for an order of the operations on one key, with the help
 of `timeline`. `check` does so for each key, and has `witness` verify the orders that were found.
-`model_check.linearizability.explanation` explains a negative result. `format` and `files` read and
-write histories. Nothing here knows of Raft."""
+`model_check.linearizability.explanation` explains a negative result. These take any model.
+
+``raft-ref linearizable`` judges files (`judging`). `files` recognises their formats: that of
+`format`, which `native` reads, and those of `jepsen`. `values` infers the model, and `stores` has a
+faster search for just these models. Nothing here knows of Raft."""

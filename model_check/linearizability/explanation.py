@@ -10,22 +10,33 @@ from model_check.linearizability.check import NotLinearizable
 from model_check.linearizability.history import A, ClientOperation, Completed, R, Time
 from model_check.linearizability.models import S
 from model_check.linearizability.search import Impasse
+from raft_ref.files.text import abridged
 
 SHOWN = 8
 """The number of operations shown of each kind: placed last, rejected, and of unknown outcome."""
+LABEL_WIDTH = 60
+"""The most characters of an operation in the diagram."""
+
+
+def _text(value: object, most: int = 160) -> str:
+    """Keys and values are users' text. A long one keeps its end, where appends differ."""
+    text = abridged(str(value), most)
+    # At the start of a line, GitHub Actions would take these colons for a command.
+    return repr(text) if text.lstrip().startswith("::") else text
 
 
 def describe_key(key: Hashable) -> str:
     """A prefix that names the key; empty if the service has no keys."""
-    return "" if key is None else f"key {key!r}: "
+    return "" if key is None else f"key {_text(repr(key))}: "
 
 
 def headline(found: NotLinearizable[A, S, R]) -> str:
     """The error, in one sentence."""
     first = found.impasse.refusals[0].operation
     return (
-        f"{describe_key(found.key)}no order of its operations explains the answer {first.result!r} "
-        f"to {first.action}, which {first.client} got at {first.responded}"
+        f"{describe_key(found.key)}no order of its operations explains the answer "
+        f"{_text(repr(first.result))} to {_text(first.action)}, which {_text(first.client)} got at "
+        f"{_text(first.responded)}"
     )
 
 
@@ -36,14 +47,15 @@ def explain(found: NotLinearizable[A, S, R]) -> Iterator[str]:
     placed = sum(isinstance(each, Completed) for each in impasse.order)
     yield (
         f"Of {found.operations:,} operations, {placed:,} completed ones can be put in an order, "
-        f"which leads to the state {impasse.state!r}."
+        f"which leads to the state {_text(repr(impasse.state))}."
     )
     yield "Each completed operation that could come next would then have another result:"
     for refusal in impasse.refusals[:SHOWN]:
-        yield f"  {refusal.operation}, but the result would be {refusal.expected!r}"
+        expected = _text(repr(refusal.expected))
+        yield f"  {_text(refusal.operation)}, but the result would be {expected}"
     if impasse.unknown:
         yield "It does not help to assume that any of these took effect:"
-        yield from (f"  {each}" for each in impasse.unknown[:SHOWN])
+        yield from (f"  {_text(each)}" for each in impasse.unknown[:SHOWN])
     yield ""
     yield from diagram(impasse)
 
@@ -68,10 +80,11 @@ def diagram(impasse: Impasse[A, S, R]) -> Iterator[str]:
     rows = _rows(impasse)
     column = _columns(row.operation for row in rows)
     width = max(column.values()) + 3
-    label_width = max(len(str(row.operation)) for row in rows)
-    for row in rows:
-        bar = _bar(row.operation, column, width)
-        yield f"  {row.operation!s:<{label_width}}  {bar:<{width}}  {row.remark}"
+    labels = [_text(row.operation, LABEL_WIDTH) for row in rows]
+    bars = [_bar(row.operation, column, width) for row in rows]
+    label_width, bar_width = max(map(len, labels)), max(width, *map(len, bars))
+    for label, bar, row in zip(labels, bars, rows, strict=True):
+        yield f"  {label:<{label_width}}  {bar:<{bar_width}}  {row.remark}"
 
 
 def _rows(impasse: Impasse[A, S, R]) -> list[_Row[A, R]]:

@@ -1,36 +1,218 @@
-"""Reads histories from files."""
+"""Recognises the format of each file, and reads the histories in them."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from pathlib import Path
+from typing import Literal, NamedTuple, TypeAlias
 
-import click
+from model_check.linearizability.format import AnyOperationLine
+from model_check.linearizability.jepsen import events
+from model_check.linearizability.jepsen.calls import JepsenCall, merged, paired
+from model_check.linearizability.jepsen.operations import has_independent_keys, operations_of
+from model_check.linearizability.native import PAGE, read_lines
+from model_check.linearizability.values import unified
+from raft_ref.files.errors import InputError
+from raft_ref.files.finding import files_in, logs_of
+from raft_ref.files.limits import MAX_LINE
+from raft_ref.files.records import Skipped
+from raft_ref.files.sources import InputFile
 
-from model_check.linearizability import format as line_format
-from model_check.linearizability.format import HistoryError, KeyValueOperation
+HistoryFormat: TypeAlias = Literal["raft-ref", "edn", "edn-in-log", "json", "columns"]
+"""All but the first are Jepsen's. ``columns`` are those of ``history.txt`` and of its log."""
+
+_STORED = ("history.edn", "history.txt", "jepsen.log")
+"""The files of a run in Jepsen's store that have its history, the best first."""
+_EDN = re.compile(rb"(?:[\s,\[(]++|;.*+|#[\w.]++)*+\{[\s,]*+:")
+_SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
+    ("raft-ref", re.compile(rb'invoked\\*"\s*:')),
+    ("columns", re.compile(rb"(?:\t|\\t|(?:\d|:nemesis) +):(?:invoke|info)(?:\t|\\t| +:)")),
+    ("json", re.compile(rb'type\\*"\s*:\s*\\*":?(?i:invoke)\\*"')),
+)
+_MAP = re.compile(rb":type :invoke\b")
 
 
-def read_history(paths: Sequence[Path]) -> list[KeyValueOperation]:
-    """The history in one file, or in several, each written by another client.
+class HistoryFile(InputFile):
+    """A file whose format is known from its beginning."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(path)
+        self.skipped = Skipped()
+        self._head: list[bytes] = []
+        self._rest = super().chunks()
+        self.format = self._recognised()
+
+    def chunks(self) -> Iterator[bytes]:
+        """The text in pieces. It can be read only once."""
+        return chain(self._head, self._rest)
+
+    def release(self) -> None:
+        """Close the file until it is read, if it can be opened again."""
+        if self.path.is_file():
+            self._head, self._rest = [], super().chunks()
+
+    def _recognised(self) -> HistoryFormat:
+        length, has_map = 0, False
+        for chunk in self._rest:
+            self._head.append(chunk)
+            length += len(chunk)
+            if length == len(chunk) and _EDN.match(chunk):
+                return "edn"
+            first: HistoryFormat | None = None
+            end = len(chunk)
+            for name, sign in _SIGNS:
+                if found := sign.search(chunk, 0, end):
+                    first, end = name, found.start()
+            if first:
+                return first
+            has_map = has_map or _MAP.search(chunk) is not None
+            if length > MAX_LINE // 4:
+                break
+        return "edn-in-log" if has_map else "raft-ref"
+
+    def events(self) -> Iterator[events.JepsenEvent]:
+        """The events in a file of Jepsen's."""
+        if self.format == "columns":
+            return events.column_events(self, self.skipped)
+        if self.format == "json":
+            return events.json_events(self, self.skipped)
+        lines = self.lines() if self.format == "edn" else events.maps_in_log(self, self.skipped)
+        return events.edn_events(self, lines)
+
+
+class LoadedHistory(NamedTuple):
+    """A history, and how it was read."""
+
+    files: Sequence[HistoryFile]
+    parts: Sequence[Sequence[AnyOperationLine]]
+    """The operations of each file in the format of raft-ref. Jepsen's files make one part."""
+    failed: int = 0
+    """The number of operations that are known not to have happened."""
+    remarks: int = 0
+    """The number of events of the nemesis, and of others that belong to no operation."""
+    is_independent: bool = False
+    """Whether the values were pairs of a key and a value."""
+
+    calls: Sequence[JepsenCall] = ()
+
+    @property
+    def is_jepsens(self) -> bool:
+        """Whether it has Jepsen's events."""
+        return self.files[0].format != "raft-ref"
+
+    def place_of(self, time: float) -> str | None:
+        """The file and line of Jepsen's ``:ok`` at this time."""
+        answers = (ok for _, _, ok, responded in self.calls if ok and responded == time)
+        return next((f"{source.name}, line {number}" for *_, source, number in answers), None)
+
+    def lines(self) -> Sequence[AnyOperationLine]:
+        """All operations."""
+        return self.parts[0] if len(self.parts) == 1 else list(chain(*self.parts))
+
+
+def find_runs(paths: Sequence[Path], merge: bool | None = None) -> list[list[HistoryFile]]:
+    """The files of each run. With ``merge`` there is one run, and without it one for each log.
+
+    By default, each log of Jepsen's is a run, and all files in the format of raft-ref are one.
 
     Raises:
-        HistoryError: if a line is malformed, or there is no operation.
+        InputError: if a file is given twice or is no text, or such files cannot be merged.
         OSError: if a file cannot be read.
     """
-    history = [operation for path in paths for operation in _read(path, is_one=len(paths) == 1)]
-    if not history:
-        raise HistoryError("the history is empty; see spec/formats/history_format.md")
+    found = [file for path in paths for file in _in_store(path) or [path]]
+    logs = [[_recognised(each) for each in log] for log in logs_of(files_in(found))]
+    if merge:
+        return [list(chain(*logs))]
+    runs: list[list[HistoryFile]] = []
+    ours: list[HistoryFile] = []
+    for log in logs:
+        is_ours = all(each.format == "raft-ref" for each in log)
+        if is_ours and merge is None:
+            ours += log
+        elif merge is None and all(each.format == "columns" for each in log) and _is_log(log):
+            runs.append(log)
+        else:
+            runs += ([each] for each in log)
+    return [ours, *runs] if ours else runs
+
+
+def _is_log(files: Sequence[HistoryFile]) -> bool:
+    """Whether files are the rotated parts of a log, and not runs such as ``etcd.1.log``."""
+    return len({each.path.name.partition(".log")[0] for each in files}) == 1
+
+
+def _recognised(path: Path) -> HistoryFile:
+    file = HistoryFile(path)
+    file.release()  # there may be more files than a process may keep open
+    return file
+
+
+def _in_store(path: Path) -> list[Path]:
+    """The history of each run, if ``path`` is a directory of Jepsen's or Maelstrom's store."""
+    if str(path) == "-" or not path.is_dir():
+        return []
+    for name in _STORED:
+        for file in (path / name, path / f"{name}.gz"):
+            if file.is_file():
+                return [file]
+    inner = (each for each in sorted(path.iterdir()) if not each.is_symlink())
+    return [file for each in inner if not each.name.startswith(".") for file in _in_store(each)]
+
+
+def read_history(files: Sequence[HistoryFile], independent: bool | None = None) -> LoadedHistory:
+    """The history in the files of one run.
+
+    ``independent`` says whether Jepsen's values are pairs of a key and a value.
+
+    Raises:
+        InputError: if a line is malformed or cut off, or there is no operation.
+        OSError: if a file cannot be read.
+    """
+    ours = [each for each in files if each.format == "raft-ref"]
+    if len(ours) == len(files):
+        history = LoadedHistory(files, unified([_read(each) for each in files], is_typed=False))
+    elif ours:
+        cause = "it is in none of Jepsen's formats, so it cannot be merged with a file that is"
+        raise ours[0].error(cause, "give them one by one")
+    else:
+        history = _read_events(files, independent)
+    if not (any(history.parts) or history.failed or history.remarks):
+        name = files[0].name if len(files) == 1 else ""
+        raise InputError("the history is empty", PAGE, file=name)
     return history
 
 
-def _read(path: Path, *, is_one: bool) -> Iterator[KeyValueOperation]:
-    file = "" if is_one else f"{path}, "
-    with click.open_file(str(path), "rb") as lines:
-        for number, line in enumerate(lines, start=1):
-            if not line.strip():
-                continue
-            try:
-                yield line_format.read(line)
-            except HistoryError as error:
-                raise HistoryError(f"{file}line {number}: {error}") from None
+def _read(file: HistoryFile) -> list[AnyOperationLine]:
+    lines = read_lines(file, file.skipped)
+    _require_whole(file)
+    if not lines and file.skipped.first:
+        cause = "no line has an operation, in the format of raft-ref or in one of Jepsen's"
+        raise file.error(cause, PAGE, *file.skipped.first)
+    return lines
+
+
+def _read_events(files: Sequence[HistoryFile], independent: bool | None) -> LoadedHistory:
+    parts = [each.events() for each in files]
+    calls, failed, remarks = paired(parts[0] if len(parts) == 1 else merged(parts))
+    for file in files:
+        _require_whole(file)
+    if independent is None:
+        independent = has_independent_keys([call[0] for call in calls] + failed)
+    lines = operations_of(calls, is_independent=independent)
+    whole = unified([lines], is_typed=True)
+    return LoadedHistory(files, whole, len(failed), remarks, independent, calls)
+
+
+def _require_whole(file: HistoryFile) -> None:
+    """Without one of its writes a correct history would be accused, so no line may be lost."""
+    if file.skipped.strange:
+        raise file.error("the object is no operation", PAGE, *file.skipped.strange)
+    if file.skipped.cut or file.is_truncated:
+        remedy = (
+            "complete the operation, without `responded` and `result` if its outcome is unknown"
+            if file.format == "raft-ref"
+            else "remove the event that is cut off, to check the history until then"
+        )
+        raise file.error("the file is cut off", remedy, *file.skipped.cut or (file.count,))

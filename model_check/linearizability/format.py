@@ -1,14 +1,15 @@
-"""The file format of histories of a key-value store: see ``spec/formats/history_format.md``.
+"""The file format of histories: see ``spec/formats/history_format.md``.
 
 The types are the schema. Each line is validated against them, and
-``spec/formats/schemas/history.schema.json`` is generated from them.
+``spec/formats/schemas/history.schema.json`` is generated from them. The method ``apply`` of
+each defines what the operation does.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Any, Literal, TypeAlias, cast, get_args
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -33,6 +34,13 @@ class HistoryError(ValueError):
 # --- lines ---------------------------------------------------------------------------------------
 
 
+Name: TypeAlias = str | int
+StoredValue: TypeAlias = str | int | float | None
+"""None stands for no value."""
+HELD = "held"
+"""The value of a mutex that is not free."""
+
+
 class OperationLine(
     Struct,
     frozen=True,
@@ -40,28 +48,70 @@ class OperationLine(
     forbid_unknown_fields=True,
     omit_defaults=True,
     tag_field="operation",
+    gc=False,
 ):
     """An operation that a client invoked."""
 
-    client: Annotated[str, Meta(min_length=1)]
-    key: str
+    client: Annotated[str, Meta(min_length=1)] | int
+    key: Name | None
+    """Null if the service has no keys."""
     invoked: int | float
     responded: int | float | None = None
     """Omitted, or null, if the outcome is unknown."""
+    result: object = UNSET
+
+    def __post_init__(self) -> None:
+        if self.responded is None:
+            if self.result is not UNSET:
+                raise HistoryError("a result, but no time of response; give both or neither")
+        elif self.result is UNSET:
+            raise HistoryError("a time of response, but no result; give both or neither")
+        elif self.responded < self.invoked:
+            raise HistoryError(
+                f"an operation that was invoked at {self.invoked} cannot have been answered at "
+                f"{self.responded}; use one clock that never goes back"
+            )
+
+    def apply(self, state: Any) -> tuple[Any, object]:
+        """The state of the key after this operation, and the answer that it would get."""
+        raise NotImplementedError
+
+    def answer(self) -> object:
+        """The answer that the client got."""
+        return self.result
+
+    def action(self) -> str:
+        """The request, in a few words."""
+        names = [each for each in ("key", "expected", "value") if hasattr(self, each)]
+        values = [getattr(self, each) for each in names][self.key is None :]
+        return " ".join([str(self.__struct_config__.tag).upper(), *map(_word, values)])
+
+
+def _word(value: StoredValue) -> str:
+    text = "nil" if value is None else str(value)
+    return text if text.isprintable() and text and " " not in text else repr(text)
 
 
 class GetLine(OperationLine, frozen=True, kw_only=True, tag="get"):
     """Gets the value of a key."""
 
-    result: str | UnsetType | None = UNSET
+    result: StoredValue | UnsetType = UNSET
     """The value; null if the key had none."""
+
+    def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
+        """The same state, which is also the answer."""
+        return state, state
 
 
 class SetLine(OperationLine, frozen=True, kw_only=True, tag="set"):
     """Sets the value of a key."""
 
-    value: str
+    value: StoredValue
     result: Literal["OK"] | UnsetType = UNSET
+
+    def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
+        """The new value, and OK."""
+        return self.value, "OK"
 
 
 class DeleteLine(OperationLine, frozen=True, kw_only=True, tag="del"):
@@ -70,33 +120,115 @@ class DeleteLine(OperationLine, frozen=True, kw_only=True, tag="del"):
     result: Literal[0, 1] | UnsetType = UNSET
     """1 if the key had a value."""
 
+    def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
+        """No value, and whether there was one."""
+        return None, 0 if state is None else 1
+
 
 class CompareAndSetLine(OperationLine, frozen=True, kw_only=True, tag="cas"):
     """Sets the value of a key if it has the expected one."""
 
-    expected: str | None
+    expected: StoredValue
     """Null if the key is expected to have no value."""
-    value: str
+    value: StoredValue
     result: Literal[0, 1] | UnsetType = UNSET
     """1 if the key had the expected value."""
 
+    def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
+        """The value afterwards, and whether it was the expected one before."""
+        return (self.value, 1) if state == self.expected else (state, 0)
 
-AnyOperationLine: TypeAlias = GetLine | SetLine | DeleteLine | CompareAndSetLine
 
-_DECODER = msgspec.json.Decoder(AnyOperationLine)
+class AppendLine(OperationLine, frozen=True, kw_only=True, tag="append"):
+    """Appends text to the value of a key, or sets it if the key has none."""
+
+    value: str | int | float
+    result: Literal["OK"] | UnsetType = UNSET
+
+    def apply(self, state: str | None) -> tuple[StoredValue, object]:
+        """The longer value, and OK."""
+        return f"{state or ''}{self.value}", "OK"
+
+
+class AcquireLine(OperationLine, frozen=True, kw_only=True, tag="acquire"):
+    """Acquires a mutex that is free."""
+
+    key: Name | None = None
+    result: Literal["OK"] | UnsetType = UNSET
+
+    def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
+        """Held and OK, if it was free."""
+        return (HELD, "OK") if state is None else (state, "already held")
+
+
+class ReleaseLine(OperationLine, frozen=True, kw_only=True, tag="release"):
+    """Releases a mutex that is held, by any client."""
+
+    key: Name | None = None
+    result: Literal["OK"] | UnsetType = UNSET
+
+    def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
+        """Free and OK, if it was held."""
+        return (None, "OK") if state == HELD else (state, "not held")
+
+
+class TransactionLine(OperationLine, frozen=True, kw_only=True, tag="txn"):
+    """Reads and writes several registers at once."""
+
+    key: Name | None = None
+    """The name of the set of registers, if there are several sets."""
+    value: tuple[tuple[Literal["r", "w"], Name, StoredValue], ...]
+    """In order: a read or a write, the register, and the value that was read or written."""
+    result: Literal["OK"] | UnsetType = UNSET
+
+    def apply(self, state: Mapping[Name, StoredValue]) -> tuple[Any, object]:
+        """The registers afterwards, and the values that are read."""
+        written: dict[Name, StoredValue] = {}
+        values = []
+        for kind, register, value in self.value:
+            if kind == "w":
+                written[register] = value
+            else:
+                values.append(written.get(register, state[register]))
+        return {**state, **written} if written else state, values or "OK"
+
+    def answer(self) -> object:
+        """The values that were read."""
+        return [value for kind, _, value in self.value if kind == "r"] or "OK"
+
+    def action(self) -> str:
+        """The request, without the values that were read."""
+        steps = (f"{k} {_word(r)}" + f" {_word(v)}" * (k == "w") for k, r, v in self.value)
+        return f"TXN {', '.join(steps)}"
+
+
+AnyOperationLine: TypeAlias = (
+    GetLine
+    | SetLine
+    | DeleteLine
+    | CompareAndSetLine
+    | AppendLine
+    | AcquireLine
+    | ReleaseLine
+    | TransactionLine
+)
+OPERATIONS = tuple(str(each.__struct_config__.tag) for each in get_args(AnyOperationLine))
+"""Their names."""
+
+DECODER = msgspec.json.Decoder(AnyOperationLine)
 _ENCODER = msgspec.json.Encoder()
 
 # --- reading and writing -------------------------------------------------------------------------
 
 
 def read(line: bytes) -> KeyValueOperation:
-    """The operation in a line.
+    """The operation in a line, for the model `KeyValueStore`.
 
     Raises:
         HistoryError: if the line is malformed.
     """
     try:
-        return _operation(_DECODER.decode(line))
+        return _operation(DECODER.decode(line))
     except (msgspec.DecodeError, UnicodeError, RecursionError, ValueError) as error:
         raise HistoryError(f"{error}; see spec/formats/history_format.md") from None
 
@@ -107,14 +239,12 @@ def written(history: Iterable[KeyValueOperation]) -> Iterator[bytes]:
 
 
 def _operation(line: AnyOperationLine) -> KeyValueOperation:
-    action, result = _action(line), line.result
+    client, action = str(line.client), _action(line)
     if line.responded is None:
-        if not isinstance(result, UnsetType):
-            raise HistoryError("a result, but no time of response; give both or neither")
-        return Pending(line.client, action, line.invoked)
-    if isinstance(result, UnsetType):
-        raise HistoryError("a time of response, but no result; give both or neither")
-    return Completed(line.client, action, line.invoked, line.responded, result)
+        return Pending(client, action, line.invoked)
+    return Completed(
+        client, action, line.invoked, line.responded, cast(KeyValueResult, line.result)
+    )
 
 
 ACTIONS: Mapping[str, type[KeyValueAction]] = {
@@ -128,7 +258,9 @@ _NAMES = {action: name for name, action in ACTIONS.items()}
 
 
 def _action(line: AnyOperationLine) -> KeyValueAction:
-    action = ACTIONS[str(line.__struct_config__.tag)]
+    action = ACTIONS.get(str(line.__struct_config__.tag))
+    if action is None:
+        raise HistoryError(f"`KeyValueStore` has only the operations {', '.join(ACTIONS)}")
     return action(*(getattr(line, field.name) for field in fields(action)))
 
 

@@ -25,7 +25,7 @@ from model_check.linearizability.models import Model, S
 from model_check.linearizability.timeline import Timeline, TimelineEvent
 
 CLOCK_INTERVAL = 1024
-"""Steps of the search between two checks of the deadline."""
+"""KeySteps of the search between two checks of the deadline."""
 
 
 class SearchState(NamedTuple, Generic[S]):

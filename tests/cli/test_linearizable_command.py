@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from itertools import permutations
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -12,10 +13,11 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.linearizability.format import HistoryError, read, written
+from model_check.linearizability.format import DECODER, OPERATIONS, HistoryError, read, written
+from model_check.linearizability.models import CompareAndSet, Get, Set
 from spec import formats
-from tests.kernel.test_linearizability import ANOMALIES, SUBTLETIES, hopeless
-from tests.support.histories import KeyValueHistory, any_histories
+from tests.kernel.test_linearizability import ANOMALIES, SUBTLETIES
+from tests.support.histories import KeyValueHistory, any_histories, done
 
 Json: TypeAlias = dict[str, Any]
 
@@ -40,10 +42,10 @@ def test_what_is_written_is_read_as_it_was_and_is_what_the_schema_says(
 
 def test_every_line_of_the_page_is_one() -> None:
     page = formats.page("history_format")
-    lines = [line for line in page.splitlines() if line.startswith("{")]
-    assert {json.loads(line)["operation"] for line in lines} == {"get", "set", "del", "cas"}
+    lines = [line for line in page.splitlines() if line.startswith('{"operation"')]
+    assert {json.loads(line)["operation"] for line in lines} == set(OPERATIONS)
     for line in lines:
-        read(line.encode())
+        DECODER.decode(line)
         LINES.validate(json.loads(line))
 
 
@@ -53,11 +55,14 @@ READ: Json = {"operation": "get", "client": "a", "key": "x", "invoked": 1}
 @pytest.mark.parametrize(
     ("line", "complaint"),
     [
-        ([], "Expected `object`"),
-        ({}, "missing required field `operation`"),
-        ({**READ, "operation": "incr"}, "Invalid value 'incr'"),
+        ({}, "the object is no operation"),
+        ({"invoked": 1}, "missing required field `operation`"),
+        (
+            {**READ, "operation": "incr"},
+            "no operation 'incr': there are get, set, del, cas, append",
+        ),
         ({**READ, "kee": "x"}, "unknown field `kee`"),
-        ({**READ, "client": 1}, "Expected `str`, got `int` - at `$.client`"),
+        ({**READ, "client": []}, "got `array` - at `$.client`"),
         ({**READ, "result": "1"}, "a result, but no time of response"),
         ({**READ, "responded": 2}, "a time of response, but no result"),
         ({**READ, "responded": 0, "result": None}, "use one clock that never goes back"),
@@ -72,9 +77,9 @@ def test_what_is_no_operation_is_said_where(
     report = tmp_path / "r.json"
     assert run(["linearizable", str(path), "--json", str(report)]) == 2
     said = capsys.readouterr().err
-    assert said.startswith("malformed: line 3: ")
+    assert said.startswith(f"malformed: {path}, line 3: ")
     assert complaint in said
-    assert said.endswith("see spec/formats/history_format.md\n")
+    assert f"see spec/formats/history_format.md. The line: {json.dumps(line)[:50]}" in said
     found = json.loads(report.read_text())
     REPORTS.validate(found)
     assert found["verdict"] == "malformed"
@@ -87,6 +92,12 @@ def test_garbage_is_no_operation(garbage: bytes) -> None:
 
 
 # --- the command ---------------------------------------------------------------------------------
+
+
+def hopeless() -> KeyValueHistory:
+    """A compare-and-set from each value to each other. No path through all ends at another one."""
+    swaps = [done("a", 3, 4, CompareAndSet("x", *pair), 1) for pair in permutations("0123456", 2)]
+    return [done("a", 1, 2, Set("x", "0"), "OK"), *swaps, done("a", 5, 6, Get("x"), "1")]
 
 
 def judged(
@@ -177,4 +188,4 @@ def test_an_empty_history_proves_nothing(
     path = tmp_path / "history.ndjson"
     path.write_bytes(b"\n")
     assert run(["linearizable", str(path)]) == 2
-    assert "malformed: the history is empty" in capsys.readouterr().err
+    assert f"malformed: {path}: the history is empty" in capsys.readouterr().err

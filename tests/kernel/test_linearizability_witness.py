@@ -71,9 +71,11 @@ def test_a_diagram_draws_each_operation_between_its_times() -> None:
             {t for e, _ in rows for t in (e.invoked, getattr(e, "responded", e.invoked))}
         )
         margin = 4 + max(len(str(each)) for each, _ in rows)
+        is_open = any(not isinstance(e, Completed) and e.invoked == times[-1] for e, _ in rows)
+        width = 2 * len(times) + 1 + is_open
         for line, (operation, remark) in zip(lines, rows, strict=True):
             bar = line[margin:].removesuffix(remark).rstrip()
-            assert line == f"  {operation!s:<{margin - 2}}{bar:<{2 * len(times) + 1}}  {remark}"
+            assert line == f"  {operation!s:<{margin - 2}}{bar:<{width}}  {remark}"
             ends = {operation.invoked, getattr(operation, "responded", operation.invoked)}
             assert {times[at // 2] for at, sign in enumerate(bar) if sign == "|"} == ends
             assert " " not in bar.strip()

@@ -26,6 +26,7 @@ from model_check.bench.cluster_report import ClusterBenchReport
 from model_check.bench.report import (
     BenchReport,
     ConformBenchReport,
+    HistoryBenchReport,
     RayBenchReport,
     TraceBenchReport,
 )
@@ -63,6 +64,7 @@ from model_check.present.json.linearizable import (
     LinearizableReport,
     MalformedHistoryReport,
     NotLinearizableReport,
+    SeveralHistoriesReport,
     UndecidedReport,
 )
 from model_check.present.json.mutants import MutantListReport, MutantsReport
@@ -142,6 +144,9 @@ SCHEMAS: Mapping[str, Schema] = {
     "bench_cluster_report": Schema("Report of raft-ref bench cluster", (ClusterBenchReport,)),
     "bench_trace_report": Schema("Report of raft-ref bench trace", (TraceBenchReport,)),
     "bench_conform_report": Schema("Report of raft-ref bench conform", (ConformBenchReport,)),
+    "bench_linearizable_report": Schema(
+        "Report of raft-ref bench linearizable", (HistoryBenchReport,)
+    ),
     "bench_ray_report": Schema("Report of raft-ref bench ray", (RayBenchReport,)),
     "bench_report": Schema("Report of raft-ref bench", (BenchReport,)),
     "check_report": Schema("Report of raft-ref check", (CheckReport, CoreLadderReport)),
@@ -162,7 +167,13 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "linearizable_report": Schema(
         "Report of raft-ref linearizable",
-        (LinearizableReport, NotLinearizableReport, UndecidedReport, MalformedHistoryReport),
+        (
+            LinearizableReport,
+            NotLinearizableReport,
+            UndecidedReport,
+            MalformedHistoryReport,
+            SeveralHistoriesReport,
+        ),
     ),
     "liveness_report": Schema(
         "Report of raft-ref liveness and its subcommands, conform liveness, or mutants liveness",

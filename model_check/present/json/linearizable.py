@@ -3,50 +3,59 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
-from typing import Annotated, Any, Literal, TypeAlias
+from typing import Annotated, Any, Literal
 
-import msgspec
-from msgspec import Meta
+from msgspec import Meta, to_builtins
 
-from model_check.linearizability.check import (
-    LinearizabilityVerdict,
-    Linearizable,
-    NotLinearizable,
-    UndecidedHistory,
-    Work,
+from model_check.linearizability.check import UndecidedHistory, Work
+from model_check.linearizability.explanation import headline
+from model_check.linearizability.files import HistoryFormat
+from model_check.linearizability.format import AnyOperationLine, StoredValue
+from model_check.linearizability.judging import (
+    HistoryOutcome,
+    UnreadHistory,
+    VerdictOnHistory,
+    details,
+    names_of,
+    worst_verdict,
 )
-from model_check.linearizability.explanation import explain, headline
-from model_check.linearizability.format import AnyOperationLine, KeyValueOperation, as_line
-from model_check.linearizability.history import Pending
-from model_check.linearizability.models import KeyValueAction, KeyValueResult
+from model_check.linearizability.stores.check import OrderedLines, RefutedLines
 from model_check.present.json.report import Count, Report, ReportPart
-
-HistoryVerdict: TypeAlias = LinearizabilityVerdict[KeyValueAction, str | None, KeyValueResult]
 
 
 class RefusalPart(ReportPart, frozen=True, kw_only=True):
     """An operation that might come next, but was answered differently."""
 
     operation: AnyOperationLine
-    expected: str | int | None
-    """The answer that it would have got."""
+    expected: StoredValue | Sequence[StoredValue]
+    """The answer that it would have got; for a transaction, the values of its reads."""
 
 
 class ImpassePart(ReportPart, frozen=True, kw_only=True):
     """A longest order of operations on a key after which none can come next."""
 
     key: str
+    """Empty if the service has no keys. For transactions, the registers that they connect."""
     explanation: str
     details: Sequence[str]
     """The lines that users are shown."""
     order: Sequence[AnyOperationLine]
     """In the order in which they took effect."""
-    state: str | None
-    """The value of the key after these operations; null for none."""
+    state: StoredValue | Mapping[str, StoredValue]
+    """The value of the key after these operations, or of each register; null for none."""
     refused: Annotated[Sequence[RefusalPart], Meta(min_length=1)]
     unknown: Sequence[AnyOperationLine]
     """Operations of unknown outcome that have not taken effect."""
+
+
+class HistoryFilePart(ReportPart, frozen=True, kw_only=True):
+    """A file that was read."""
+
+    file: str
+    format: HistoryFormat
+    lines: Count
+    other_lines: Count
+    """The number of lines that have no operation, such as those of a logger."""
 
 
 class HistoryReport(Report, frozen=True, kw_only=True):
@@ -58,9 +67,9 @@ class HistoryReport(Report, frozen=True, kw_only=True):
 
 
 class MalformedHistoryReport(HistoryReport, frozen=True, kw_only=True):
-    """The history cannot be read."""
+    """The history cannot be read; if `inconclusive`, other histories have used up the time."""
 
-    verdict: Literal["malformed"] = "malformed"
+    verdict: Literal["malformed", "inconclusive"] = "malformed"
     reason: str
 
 
@@ -71,6 +80,14 @@ class JudgedHistoryReport(HistoryReport, frozen=True, kw_only=True):
     unknown: Count
     """The number of operations whose outcome is unknown."""
     searched: Work
+    read: Sequence[HistoryFilePart] = ()
+    failed: Count = 0
+    """The number of operations that were left out, since they are known not to have happened."""
+    remarks: Count = 0
+    """The number of events of the nemesis, and of others that belong to no operation."""
+    model: str = ""
+    initial: StoredValue = None
+    """The value of each key at first."""
 
 
 class LinearizableReport(JudgedHistoryReport, frozen=True, kw_only=True):
@@ -96,57 +113,72 @@ class UndecidedReport(JudgedHistoryReport, frozen=True, kw_only=True):
     """By key: the budget that ran out."""
 
 
-def history_report(
-    found: HistoryVerdict, history: Sequence[KeyValueOperation], paths: Sequence[Path]
-) -> JudgedHistoryReport:
-    """The report of a history that was searched."""
-    common: dict[str, Any] = {
-        "files": _names(paths),
-        "operations": len(history),
-        "unknown": sum(isinstance(each, Pending) for each in history),
-        "searched": found.work,
-    }
-    match found:
-        case Linearizable(orders):
-            by_key = {str(key): _lines(order) for key, order in orders.items()}
-            return LinearizableReport(**common, orders=by_key)
-        case NotLinearizable():
-            return NotLinearizableReport(**common, impasse=_impasse(found))
-        case UndecidedHistory(keys):
-            return UndecidedReport(
-                **common, exhausted={str(key): each for key, each in keys.items()}
-            )
+class SeveralHistoriesReport(HistoryReport, frozen=True, kw_only=True):
+    """The files are of several runs, and each was judged on its own."""
+
+    verdict: VerdictOnHistory
+    """The first of these that some history has."""
+    histories: Annotated[Sequence[Mapping[str, Any]], Meta(min_length=2)]
+    """The report of each, as if it had been given alone."""
 
 
-def malformed_report(paths: Sequence[Path], reason: str) -> MalformedHistoryReport:
-    """The report of a history that cannot be read."""
-    return MalformedHistoryReport(files=_names(paths), reason=reason)
-
-
-def _names(paths: Sequence[Path]) -> list[str]:
-    return [str(path) for path in paths]
-
-
-def _impasse(found: NotLinearizable[KeyValueAction, str | None, KeyValueResult]) -> ImpassePart:
-    impasse = found.impasse
-    return ImpassePart(
-        key=str(found.key),
-        explanation=headline(found),
-        details=list(explain(found)),
-        order=_lines(impasse.order),
-        state=impasse.state,
-        refused=[
-            RefusalPart(operation=_line(each.operation), expected=each.expected)
-            for each in impasse.refusals
-        ],
-        unknown=_lines(impasse.unknown),
+def outcomes_report(outcomes: Sequence[HistoryOutcome]) -> HistoryReport:
+    """The report of one history, or of several."""
+    if len(outcomes) == 1:
+        return _report(outcomes[0])
+    return SeveralHistoriesReport(
+        files=[name for each in outcomes for name in names_of(each)],
+        verdict=worst_verdict(outcomes),
+        histories=[to_builtins(_report(each)) for each in outcomes],
     )
 
 
-def _lines(operations: Sequence[KeyValueOperation]) -> list[AnyOperationLine]:
-    return [_line(each) for each in operations]
+def _report(outcome: HistoryOutcome) -> HistoryReport:
+    files = names_of(outcome)
+    if isinstance(outcome, UnreadHistory):
+        return MalformedHistoryReport(files=files, verdict=outcome.verdict, reason=outcome.reason)
+    history, found = outcome.history, outcome.found
+    common: dict[str, Any] = {
+        "files": files,
+        "operations": outcome.operations,
+        "unknown": outcome.pending,
+        "searched": found.work,
+        "read": [
+            HistoryFilePart(
+                file=name, format=each.format, lines=each.count, other_lines=each.skipped.count
+            )
+            for name, each in zip(files, history.files, strict=True)
+        ],
+        "failed": history.failed,
+        "remarks": history.remarks,
+        "model": outcome.model.name,
+        "initial": outcome.model.initial,
+    }
+    match found:
+        case OrderedLines(orders):
+            return LinearizableReport(**common, orders={_name(key): orders[key] for key in orders})
+        case RefutedLines():
+            return NotLinearizableReport(**common, impasse=_impasse(found))
+        case UndecidedHistory(keys):
+            return UndecidedReport(**common, exhausted={_name(key): keys[key] for key in keys})
 
 
-def _line(operation: KeyValueOperation) -> AnyOperationLine:
-    line: AnyOperationLine = msgspec.convert(as_line(operation), AnyOperationLine)
-    return line
+def _name(key: object) -> str:
+    return "" if key is None else str(key)
+
+
+def _impasse(refuted: RefutedLines) -> ImpassePart:
+    found = refuted.found
+    impasse, state = found.impasse, found.impasse.state
+    return ImpassePart(
+        key=_name(found.key),
+        explanation=headline(found),
+        details=details(refuted),
+        order=[each.action.line for each in impasse.order],
+        state={str(name): state[name] for name in state} if isinstance(state, dict) else state,
+        refused=[
+            RefusalPart(operation=each.operation.action.line, expected=each.expected)
+            for each in impasse.refusals
+        ],
+        unknown=[each.action.line for each in impasse.unknown],
+    )

@@ -2,48 +2,124 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from model_check.linearizability.check import Linearizable, NotLinearizable, UndecidedHistory
-from model_check.linearizability.explanation import explain, headline
-from model_check.present.json.linearizable import HistoryVerdict
+from model_check.linearizability.check import UndecidedHistory
+from model_check.linearizability.explanation import headline
+from model_check.linearizability.files import HistoryFormat, LoadedHistory
+from model_check.linearizability.judging import (
+    WORST_FIRST,
+    HistoryOutcome,
+    JudgedHistory,
+    UnreadHistory,
+    details,
+    verdict_of,
+    worst_verdict,
+)
+from model_check.linearizability.stores.check import OrderedLines, RefutedLines
 from model_check.present.text.rows import as_rows
+from raft_ref.files.errors import excerpt
+from raft_ref.files.text import listed, printable, shortened
 
 KEYS_SHOWN = 8
 
-
-def history_lines(found: HistoryVerdict, operations: int, pending: int) -> Iterator[str]:
-    """The verdict, the work that it took, and why no order explains the history."""
-    yield _headline(found)
-    work = found.work
-    rows = [
-        ("history", f"{operations:,} operations, {pending:,} of them of unknown outcome"),
-        (
-            "searched",
-            f"{work.keys:,} keys, {work.operations:,} operations, {work.configurations:,} "
-            f"configurations, in {work.seconds:.1f} s",
-        ),
-    ]
-    yield from as_rows(rows)
-    if isinstance(found, NotLinearizable):
-        yield ""
-        yield from explain(found)
+_FORMATS: dict[HistoryFormat, str] = {
+    "raft-ref": "the format of raft-ref",
+    "edn": "Jepsen's events in EDN",
+    "edn-in-log": "Jepsen's events in EDN, in a log",
+    "json": "Jepsen's events in JSON",
+    "columns": "Jepsen's events in columns",
+}
 
 
-def _headline(found: HistoryVerdict) -> str:
-    match found:
-        case Linearizable():
+def outcome_lines(outcomes: Sequence[HistoryOutcome]) -> Iterator[str]:
+    """The verdict on one history with its grounds, or those on several, each on its own."""
+    if len(outcomes) > 1:
+        yield f"{worst_verdict(outcomes).replace('-', ' ')}: {tally(outcomes)}"
+    for outcome in outcomes:
+        if len(outcomes) > 1:
+            yield ""
+        yield history_headline(outcome)
+        if isinstance(outcome, UnreadHistory):
+            yield from as_rows(
+                [("not read", listed(outcome.names, width=200))] * bool(outcomes[1:])
+            )
+            continue
+        yield from as_rows(history_rows(outcome))
+        if isinstance(outcome.found, RefutedLines):
+            yield ""
+            yield from details(outcome.found)
+
+
+def tally(outcomes: Sequence[HistoryOutcome]) -> str:
+    """How many histories have each verdict."""
+    counts = Counter(map(verdict_of, outcomes))
+    each = (f"{counts[name]:,} {name.replace('-', ' ')}" for name in WORST_FIRST if counts[name])
+    return f"of {len(outcomes):,} histories, each judged on its own, {', '.join(each)}"
+
+
+def history_headline(outcome: HistoryOutcome) -> str:
+    """The verdict and its reason, in one line."""
+    if isinstance(outcome, UnreadHistory):
+        return f"{outcome.verdict}: {outcome.reason}"
+    match outcome.found:
+        case OrderedLines() if outcome.operations == outcome.pending:
+            return "linearizable: no operation has succeeded, so there is no answer to explain"
+        case OrderedLines():
             return (
                 "linearizable: each key has an order of its operations that explains every answer"
             )
-        case NotLinearizable():
+        case RefutedLines(found):
             return f"not linearizable: {headline(found)}"
         case UndecidedHistory(keys):
-            names = _listed([repr(key) for key in keys])
-            return f"undecided: {names}: give it more --budget or --max-states"
+            names = f"keys {listed([repr(key) for key in keys], KEYS_SHOWN)}: "
+            return (
+                f"undecided: {names * (list(keys) != [None])}give it more --budget or --max-states"
+            )
 
 
-def _listed(names: Sequence[str]) -> str:
-    more = len(names) - KEYS_SHOWN
-    shown = ", ".join(names[:KEYS_SHOWN])
-    return f"keys {shown} and {more:,} more" if more > 0 else f"keys {shown}"
+def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
+    """What was read, how it was understood, and the work that it took."""
+    history, work, initial = judged.history, judged.found.work, judged.model.initial
+    yield from _read_rows(history)
+    yield (
+        "history",
+        f"{judged.operations:,} operations, {judged.pending:,} of them of unknown outcome",
+    )
+    left_out = [
+        f"{history.failed:,} operations that failed" * bool(history.failed),
+        f"{history.remarks:,} events of the nemesis, or remarks" * bool(history.remarks),
+    ]
+    yield "left out", "; ".join(filter(None, left_out))
+    keys = ", one for each independent key" * history.is_independent
+    start = "no value" if initial is None else shortened(repr(initial))
+    yield "model", judged.model.name + keys + f"; at first {start}" * (judged.model.name != "mutex")
+    yield (
+        "searched",
+        f"{work.keys:,} keys, {work.operations:,} operations, {work.configurations:,} "
+        f"configurations, in {work.seconds:.1f} s",
+    )
+    if isinstance(judged.found, RefutedLines):
+        answer = judged.found.found.impasse.refusals[0].operation
+        if place := history.place_of(answer.responded):
+            yield "answer", f"{printable(place)}; times are the numbers of the events, from 0"
+
+
+def _read_rows(history: LoadedHistory) -> Iterator[tuple[str, str]]:
+    files = history.files
+    formats = ", ".join(dict.fromkeys(_FORMATS[each.format] for each in files))
+    yield "read", f"{listed([each.name for each in files], width=200)}: {formats}"
+    if not history.is_jepsens:
+        empty = [file.name for file, part in zip(files, history.parts, strict=True) if not part]
+        yield "empty", listed(empty, width=200)
+    count = sum(each.skipped.count for each in files)
+    for file in files:
+        if file.skipped.first:
+            number, line = file.skipped.first
+            place = f"{printable(file.name)}, " * (len(files) > 1) + f"line {number}"
+            yield (
+                "other lines",
+                f"{count:,} without an operation; the first is {place}: {excerpt(line)}",
+            )
+            break

@@ -1,0 +1,235 @@
+"""Finds Jepsen's events in EDN, in JSON, and in the lines of ``history.txt`` or of a log."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from functools import cache
+from typing import Any, TypeAlias
+
+import msgspec
+
+from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, atom, first_form
+from raft_ref.files.loggers import cleaned, piece_of_object
+from raft_ref.files.records import Loose, RecordFormat, Skipped, records
+from raft_ref.files.sources import InputFile, decoded
+
+JepsenEvent: TypeAlias = tuple[Any, str, Any, Any, Any, Any, InputFile, int]
+"""The process, the type (such as ``ok``), the function, the key, the value, the time, and the file
+and line. The key and the time may be None; the time may be text."""
+
+NEMESIS = ":nemesis"
+_TYPES = {
+    spelling: name
+    for name in ("invoke", "ok", "fail", "info")
+    for spelling in (name, f":{name}", f":{name}".encode())
+}
+_FIELDS = (":process", ":type", ":f", ":key", ":value", ":time")
+_SECOND_RUN = "a second run begins here", "put each run in a file of its own"
+_FLAT = re.compile(rb'\[[^"\[\](){};#\\]*\]')
+
+
+class _Values(dict[bytes, Any]):
+    """The value that each text begins with. Most texts occur many times."""
+
+    def __missing__(self, text: bytes) -> Any:
+        value: Any
+        if text.isdigit():
+            value = atom(text.decode())
+        elif text[:1] == b'"' and text.find(b'"', 1) == len(text) - 1 and b"\\" not in text:
+            value = decoded(text[1:-1])
+        elif _FLAT.fullmatch(text):
+            value = tuple(map(atom, decoded(text[1:-1]).replace(",", " ").split()))
+        else:
+            value = first_form(decoded(text))
+        if len(text) < 200:
+            self[text] = value
+        return value
+
+
+# --- EDN -----------------------------------------------------------------------------------------
+
+_ATOM = r'[^\s,"();\[\]{}#\\]++'
+_STRING = r'"(?:[^"\\]++|\\.)*+"'
+_VECTOR = rf'\[(?:[^"();\[\]{{}}#\\]++|{_STRING}|%s)*+\]'
+_VALUE = f"{_ATOM}|{_STRING}|" + _VECTOR % (_VECTOR % (_VECTOR % "(?!)"))
+_MOST_LAYOUTS = 6
+_LEARNT_AFTER = 4
+"""So many maps with the same keys are parsed before a pattern is made for them."""
+
+_Layout: TypeAlias = tuple[Callable[[bytes], re.Match[bytes] | None], tuple[int, ...]]
+
+
+@cache
+def _layout(keys: tuple[str, ...]) -> _Layout:
+    """The pattern of a line with one map that has these keys and simple values, and the numbers of
+    its groups for `_FIELDS`. It is ten times as fast as the parser."""
+    patterns = dict.fromkeys((":process", ":f", ":time"), _ATOM)
+    patterns |= {":type": ":invoke|:ok|:fail|:info", ":index": "[1-9][0-9]*+"}
+    patterns |= {":key": f"{_ATOM}|{_STRING}"}
+    fields = r"[ ,]++".join(f"{re.escape(each)} ({patterns.get(each, _VALUE)})" for each in keys)
+    pattern = rf"\s*+(?:#[a-z][\w.]*+ ?)?\{{{fields}\}}[\s,]*+(x(?!))?"
+    numbers = (keys.index(each) + 1 if each in keys else len(keys) + 1 for each in _FIELDS)
+    return re.compile(pattern.encode(errors="replace")).fullmatch, tuple(numbers)
+
+
+def edn_events(source: InputFile, lines: Iterable[tuple[int, bytes]]) -> Iterator[JepsenEvent]:
+    """The events in lines of EDN: maps, with or without a vector or list around them.
+
+    Raises:
+        InputError: if they have anything else, or end in the middle of a form.
+    """
+    parser, values = EdnParser(is_wrapped=True), _Values({None: None})  # type: ignore[dict-item]
+    layouts: list[_Layout] = []
+    seen: Counter[tuple[str, ...]] = Counter()
+    number, line, is_between = 0, b"", True
+    try:
+        for number, line in lines:
+            for match, groups in layouts if is_between else ():
+                if found := match(line):
+                    process, kind, f, key, value, time = found.group(*groups)
+                    kind, value = _TYPES[kind], values[value]
+                    yield values[process], kind, values[f], values[key], value, time, source, number
+                    break
+            else:
+                for form in parser.feed(decoded(line)):
+                    yield _event_of_map(form, source, number, is_first=not seen)
+                    seen[keys := tuple(form)] += 1
+                    is_common = seen[keys] == _LEARNT_AFTER and len(keys) < 16
+                    if is_common and len(layouts) < _MOST_LAYOUTS:
+                        layouts.append(_layout(keys))
+                is_between = parser.is_between_forms
+    except NotEdn as error:
+        raise source.error(error.args[0], error.args[1], number, line) from None
+    if parser.unfinished or parser.wrapper:
+        remedy = "remove the event that is cut off" if parser.unfinished else "close it"
+        what = "a map" if parser.unfinished else "the list of events"
+        raise source.error(f"the file ends in the middle of {what}", remedy, number, line)
+
+
+def _event_of_map(form: object, source: InputFile, number: int, *, is_first: bool) -> JepsenEvent:
+    remedy = "an event is a map with :process, :type, :f and :value"
+    if not isinstance(form, dict):
+        raise NotEdn("it has something other than an event", remedy)
+    if missing := [each for each in _FIELDS[:3] if each not in form]:
+        raise NotEdn(f"a map has no {missing[0]}", remedy)
+    process, kind, f, key, value, time = map(form.get, _FIELDS)
+    if not isinstance(kind, str) or kind.lower() not in _TYPES:
+        raise NotEdn(f"the type {kind} is unknown", "write invoke, ok, fail or info")
+    if form.get(":index") == 0 and not is_first:
+        raise NotEdn(*_SECOND_RUN)
+    return process, _TYPES[kind.lower()], f, key, value, time, source, number
+
+
+_MAP = re.compile(rb"\{:(?=.*\btype :(?:invoke|ok|fail|info)\b)")
+
+
+def maps_in_log(source: InputFile, skipped: Skipped) -> Iterator[tuple[int, bytes]]:
+    """The lines of a log that have an event as a map, without what the logger has added."""
+    for number, line in source.lines():
+        message = _message(line)
+        if (start := message.find(b"{:")) >= 0 and _MAP.match(message, start):
+            yield number, message[start:]
+        else:
+            _skip(skipped, number, line)
+
+
+def _message(line: bytes) -> bytes:
+    """A line without colours, and without the object that Docker or a logger has put it in."""
+    if line.startswith(b'{"'):
+        with suppress(ValueError, RecursionError):
+            value = json.loads(line)
+            text = value.get("message", value.get("msg"))
+            if piece := piece_of_object(value):
+                line = piece.text
+            elif isinstance(text, str):
+                line = text.encode(errors="replace")
+    return cleaned(line).encode() if b"\x1b" in line or b"\0" in line else line
+
+
+def _skip(skipped: Skipped, number: int, line: bytes) -> None:
+    skipped.count += 1
+    skipped.first = skipped.first or (number, line)
+
+
+# --- JSON ----------------------------------------------------------------------------------------
+
+
+def _is_event(value: object) -> bool:
+    return isinstance(value, dict) and "f" in value and ("type" in value or "process" in value)
+
+
+def _decode_event(line: bytes) -> Any:
+    value = msgspec.json.decode(line)
+    if not _is_event(value):
+        raise ValueError
+    return value
+
+
+def _as_edn(value: Any) -> Any:
+    if isinstance(value, list):
+        return tuple(map(_as_edn, value))
+    if isinstance(value, dict):
+        return {f":{key.removeprefix(':')}": _as_edn(each) for key, each in value.items()}
+    return str(value).lower() if isinstance(value, bool) or value != value else value
+
+
+def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
+    """The events in JSON objects that have the fields of Jepsen's maps.
+
+    Raises:
+        InputError: if one is malformed.
+    """
+    form = RecordFormat(_decode_event, _is_event, re.compile(r'"f\\*"\s*:'))
+    for count, (number, record) in enumerate(records(source, form, skipped)):
+        fields = _as_edn(record.value if isinstance(record, Loose) else record)
+        if fields.get(":process") == "nemesis":
+            fields[":process"] = NEMESIS
+        try:
+            yield _event_of_map(fields, source, number, is_first=not count)
+        except NotEdn as error:
+            line = source.recent_line(number)
+            raise source.error(error.args[0], error.args[1], number, line) from None
+
+
+# --- history.txt, and logs -----------------------------------------------------------------------
+
+_COLUMNS = re.compile(rb"(:(?:invoke|ok|fail|info))[ \t]+(\S+)[ \t]*([^\t]*)")
+_DAMAGED = re.compile(rb"(?:^|\s)\d+(?:\s+:(?:invoke|ok|fail|info)\b|\t:\w*(?:\t|$))")
+
+
+def column_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
+    """The events in lines that end with a process, a type, a function, a value and maybe an error.
+
+    Raises:
+        InputError: if a line seems to have one, but is damaged.
+    """
+    values, search, has_any = _Values(), _COLUMNS.search, False
+    for number, raw in source.lines():
+        line = _message(raw) if raw[0] == 123 or 27 in raw or 0 in raw else raw
+        found = search(line)
+        before = line[: found.start()] if found else b""
+        process = before.rsplit(None, 1)[-1] if before.strip() else b""
+        if found is None or not (process.isdigit() or _is_name(process, before)):
+            if _DAMAGED.search(line):
+                remedy = "an event has a process, :invoke, :ok, :fail or :info, and a function"
+                raise source.error("the event cannot be read", remedy, number, raw)
+            if has_any and b"jepsen.core" in line and b"Running test" in line:
+                raise source.error(*_SECOND_RUN, number, raw)
+            _skip(skipped, number, raw)
+            continue
+        has_any = True
+        kind, f, value = found.groups()
+        try:
+            value = None if process == b":nemesis" else values[value]
+            yield values[process], _TYPES[kind], values[f], None, value, None, source, number
+        except NotEdn as error:
+            raise source.error(error.args[0], error.args[1], number, raw) from None
+
+
+def _is_name(process: bytes, before: bytes) -> bool:
+    """Whether a word is the name of a process, and not the key of a map in the log."""
+    return process == b":nemesis" or (bool(process) and before.endswith(process + b"\t"))

@@ -1,0 +1,130 @@
+"""Judges the files of one run: reads them, infers the model, and checks their operations."""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Literal, NamedTuple, TypeAlias, get_args
+
+from model_check.linearizability.check import SearchBudget, UndecidedHistory
+from model_check.linearizability.explanation import explain
+from model_check.linearizability.files import LoadedHistory
+from model_check.linearizability.format import StoredValue
+from model_check.linearizability.stores.check import (
+    OrderedLines,
+    RefutedLines,
+    StoreVerdict,
+    check_lines,
+)
+from model_check.linearizability.values import InferredModel, inferred_model
+from raft_ref.files.errors import InputError
+from raft_ref.files.text import listed
+
+
+class JudgedHistory(NamedTuple):
+    """A history with its verdict."""
+
+    history: LoadedHistory
+    model: InferredModel
+    found: StoreVerdict
+    operations: int
+    pending: int
+    """The number of operations whose outcome is unknown."""
+
+
+class UnreadHistory(NamedTuple):
+    """A history that cannot be read, or that the time did not suffice for."""
+
+    names: Sequence[str]
+    reason: str
+    verdict: Literal["malformed", "inconclusive"] = "malformed"
+
+
+HistoryOutcome: TypeAlias = JudgedHistory | UnreadHistory
+VerdictOnHistory: TypeAlias = Literal[
+    "not-linearizable", "malformed", "inconclusive", "undecided", "linearizable"
+]
+WORST_FIRST: Sequence[VerdictOnHistory] = get_args(VerdictOnHistory)
+NOT_FURTHEST = (
+    "The budget ended before the first wrong answer was found, so it may be a later one than this."
+)
+
+
+def verdict_of(outcome: HistoryOutcome) -> VerdictOnHistory:
+    """The verdict, in one word."""
+    if isinstance(outcome, UnreadHistory):
+        return outcome.verdict
+    if isinstance(outcome.found, UndecidedHistory):
+        return "undecided"
+    return "linearizable" if isinstance(outcome.found, OrderedLines) else "not-linearizable"
+
+
+def worst_verdict(outcomes: Sequence[HistoryOutcome]) -> VerdictOnHistory:
+    """The verdict on several histories together."""
+    return min(map(verdict_of, outcomes), key=WORST_FIRST.index)
+
+
+def names_of(outcome: HistoryOutcome) -> Sequence[str]:
+    """The names of the files of a history."""
+    if isinstance(outcome, UnreadHistory):
+        return outcome.names
+    return [str(each.path) for each in outcome.history.files]
+
+
+def details(found: RefutedLines) -> list[str]:
+    """Why no order explains the history."""
+    return [NOT_FURTHEST] * (not found.is_furthest) + list(explain(found.found))
+
+
+@contextmanager
+def without_collection() -> Iterator[None]:
+    """Suspend the garbage collector, which would go through millions of operations many times."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
+
+
+def judge_history(
+    history: LoadedHistory,
+    budget: SearchBudget | None = None,
+    initial: Sequence[StoredValue] = (),
+    on_progress: Callable[[str], None] = lambda _: None,
+) -> JudgedHistory:
+    """The verdict on a history; ``initial`` may have the value of each key at first."""
+    lines = history.lines()
+    model = inferred_model(lines, initial, is_jepsens=history.is_jepsens)
+    found = check_lines(
+        lines,
+        model.initial,
+        budget,
+        lambda done: on_progress(f"{done:,} of {len(lines):,} operations judged"),
+    )
+    pending = [line.responded for line in lines].count(None)
+    return JudgedHistory(history, model, found, len(lines), pending)
+
+
+def require_one_run(judged: JudgedHistory, budget: SearchBudget) -> None:
+    """Refuse to accuse files that were merged by default, but look like several runs.
+
+    Raises:
+        InputError: if they share a client, and are linearizable one by one but not together.
+    """
+    files = judged.history.files
+    parts = judged.history.parts
+    if not isinstance(judged.found, RefutedLines) or len(parts) < 2:
+        return
+    clients = [{line.client for line in part} for part in parts]
+    if len(set().union(*clients)) == sum(map(len, clients)):
+        return
+    verdicts = (check_lines(part, judged.model.initial, budget) for part in parts)
+    if all(isinstance(each, OrderedLines) for each in verdicts):
+        raise InputError(
+            f"the files {listed([each.name for each in files], 4)} share a client, and are "
+            "linearizable one by one but not together",
+            "give --merge if they are of one run, and --no-merge if not",
+        )

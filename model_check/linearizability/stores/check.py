@@ -1,0 +1,190 @@
+"""Checks the operations of a file, key by key."""
+
+from __future__ import annotations
+
+import time
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from operator import attrgetter
+from typing import Any, NamedTuple, TypeAlias
+
+from model_check.linearizability.check import (
+    NotLinearizable,
+    SearchBudget,
+    UndecidedHistory,
+    WitnessError,
+    Work,
+)
+from model_check.linearizability.format import AnyOperationLine, StoredValue, TransactionLine
+from model_check.linearizability.search import Exhausted, Resource
+from model_check.linearizability.stores.problem import KeyProblem
+from model_check.linearizability.stores.replay import (
+    LineAction,
+    LineImpasse,
+    impasse_after,
+    order_error,
+)
+from model_check.linearizability.stores.search import DeadEnd, StoreSearch
+from model_check.linearizability.stores.steps import is_read, steps_of
+from raft_ref.files.text import listed
+
+
+class OrderedLines(NamedTuple):
+    """The history is linearizable. The order for each key was verified on its own."""
+
+    orders: Mapping[Hashable, Sequence[AnyOperationLine]]
+    work: Work
+
+
+class RefutedLines(NamedTuple):
+    """The history is not linearizable."""
+
+    found: NotLinearizable[LineAction, Any, Any]
+    lines: Sequence[AnyOperationLine]
+    """The operations on the key that has no order."""
+    is_furthest: bool
+    """Whether no order gets further than that of the impasse. It is False if the budget sufficed
+    for the verdict, but not to find the first answer that cannot be explained."""
+
+    @property
+    def work(self) -> Work:
+        """The work that the verdict took."""
+        return self.found.work
+
+
+StoreVerdict: TypeAlias = OrderedLines | RefutedLines | UndecidedHistory
+
+
+def check_lines(
+    lines: Sequence[AnyOperationLine],
+    initial: StoredValue = None,
+    budget: SearchBudget | None = None,
+    on_progress: Callable[[int], None] = lambda _: None,
+) -> StoreVerdict:
+    """Check whether ``lines`` are linearizable if each key has the value ``initial`` at first.
+
+    Either all lines are transactions, or none is. A key with appends has only strings as values.
+    ``on_progress`` is called after each key with the number of operations checked so far.
+
+    Raises:
+        WitnessError: if the search has a bug.
+    """
+    budget, started = budget or SearchBudget(), time.monotonic()
+    parts = _partitioned(lines)
+    orders: dict[Hashable, Sequence[AnyOperationLine]] = dict.fromkeys(parts, ())
+    undecided: dict[Hashable, Resource] = {}
+    keys = operations = configurations = 0
+
+    def work() -> Work:
+        return Work(keys, operations, configurations, time.monotonic() - started)
+
+    end = None if budget.max_seconds is None else started + budget.max_seconds
+    # The smallest keys first: the time that they leave goes to the larger ones.
+    for key, part in sorted(parts.items(), key=lambda item: len(item[1])):
+        checker, now = _LinesOfKey(part, initial, budget.max_states), time.monotonic()
+        found = checker.search(None if end is None else now + (end - now) / (len(parts) - keys))
+        keys, operations = keys + 1, operations + len(part)
+        configurations += checker.configurations
+        if isinstance(found, DeadEnd):
+            impasse, is_furthest = checker.impasse(found, end)
+            return RefutedLines(NotLinearizable(key, impasse, len(part), work()), part, is_furthest)
+        if isinstance(found, Exhausted):
+            undecided[key] = found.resource
+        else:
+            orders[key] = checker.verified(found)
+        on_progress(operations)
+    return UndecidedHistory(undecided, work()) if undecided else OrderedLines(orders, work())
+
+
+def _partitioned(lines: Sequence[Any]) -> dict[Hashable, list[AnyOperationLine]]:
+    """The operations on each key (see `model_check.linearizability.history.partitioned`)."""
+    parts: dict[Hashable, list[Any]] = defaultdict(list)
+    for line in lines:
+        parts[line.key].append(line)
+    if None in parts and isinstance(lines[0], TransactionLine):
+        for names, connected in _connected(parts.pop(None)):
+            parts[listed(names)] += connected
+    return parts
+
+
+def _connected(
+    lines: Sequence[TransactionLine],
+) -> list[tuple[list[object], list[TransactionLine]]]:
+    """The smallest sets of registers that no transaction leaves, each with its transactions."""
+    groups: dict[object, list[object]] = {}
+    for line in lines:
+        joined: list[object] = []
+        for _, register, _ in line.value:
+            other = groups.setdefault(register, [register])
+            if other is not joined:
+                joined, other = (joined, other) if len(joined) >= len(other) else (other, joined)
+                joined += other
+                groups.update(dict.fromkeys(other, joined))
+    parts: dict[int, tuple[list[object], list[TransactionLine]]] = {}
+    none: list[object] = []
+    for line in lines:
+        names = groups[line.value[0][1]] if line.value else none
+        parts.setdefault(id(names), (names, []))[1].append(line)
+    return list(parts.values())
+
+
+class _LinesOfKey:
+    """The operations on one key: first those that were answered, by the time of their response."""
+
+    def __init__(self, part: Sequence[Any], initial: StoredValue, max_states: int | None) -> None:
+        lines = [each for each in part if each.responded is not None]
+        lines.sort(key=attrgetter("responded"))
+        responded = [each.responded for each in lines]
+        if len(lines) < len(part):
+            lines += (each for each in part if each.responded is None and not is_read(each))
+        self._lines, self._initial, self._max_states = lines, initial, max_states
+        self._responded = responded
+        self.configurations = 0
+        if responded:
+            invoked = [each.invoked for each in lines]
+            steps = steps_of(lines, initial)
+            self._problem = KeyProblem(steps, invoked, responded, range(len(lines)))
+
+    def search(
+        self, deadline: float | None, count: int | None = None
+    ) -> list[int] | DeadEnd | Exhausted:
+        """Search for an order that explains the first ``count`` responses; by default, all."""
+        if not self._responded:
+            return []
+        search = StoreSearch(self._problem.prefix(count or len(self._responded)))
+        found = search.run(self._max_states, deadline)
+        self.configurations += search.configurations
+        return found
+
+    def verified(self, order: Sequence[int]) -> list[AnyOperationLine]:
+        """The lines of an order that explains all responses."""
+        lines, completed = self._lines, len(self._responded)
+        if completed and (reason := order_error(lines, completed, order, self._initial)):
+            raise WitnessError(f"a bug in the search: {reason}")
+        return [lines[each] for each in order]
+
+    def impasse(self, found: DeadEnd, deadline: float | None) -> tuple[LineImpasse, bool]:
+        """An order that gets as far as any, and whether the budget sufficed to be sure of that.
+
+        A search that looks ahead fails before the answer that is wrong. That answer ends the
+        shortest prefix that has no order, which is mostly the one that the search has refuted.
+        """
+        responded, order = self._responded, found.order
+        explained = bisect_left(responded, found.reached)
+        refuted = bisect_right(responded, found.refuted)
+        is_halving = False
+        while refuted - explained > 1:
+            count = (explained + refuted) // 2 if is_halving else refuted - 1
+            is_halving = not is_halving
+            result = self.search(deadline, count)
+            if isinstance(result, Exhausted):
+                break
+            if isinstance(result, DeadEnd):
+                refuted = min(count, bisect_right(responded, result.refuted))
+            else:
+                explained, order = count, result
+        impasse = impasse_after(self._lines, len(responded), order, self._initial)
+        if impasse is None:
+            raise WitnessError("a bug in the search: it has missed an order")
+        return impasse, refuted - explained <= 1

@@ -1,0 +1,217 @@
+"""The search for a linearization of the operations on one key of a store.
+
+It goes through the responses in order, depth first. Where operations do not overlap, there is no
+choice. A read is placed as soon as the state is right, since that changes nothing. `moves` has the
+other choices.
+
+A point from which the search has failed is remembered, with those optional operations whose absence
+mattered. It fails again wherever at least these are used up. So operations of unknown outcome do
+not multiply the search while there are enough of them.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from model_check.linearizability.history import Time
+from model_check.linearizability.search import Exhausted
+from model_check.linearizability.stores.lookahead import RegisterLookahead
+from model_check.linearizability.stores.moves import (
+    ChoicePoint,
+    MoveChooser,
+    Placed,
+    Placement,
+    can_hide,
+)
+from model_check.linearizability.stores.problem import KeyProblem
+from model_check.linearizability.stores.steps import ANY, KEEP, REFUSED, Code, Unequal, state_after
+
+PATIENCE = 1 / 32
+"""Dead ends for each operation, after which it pays to build the tables of the lookahead."""
+
+
+class DeadEnd(NamedTuple):
+    """There is no linearization."""
+
+    order: list[int]
+    """The order with which the search got furthest."""
+    reached: Time
+    """That order explains all responses before this time."""
+    refuted: Time
+    """No order explains all responses until this time."""
+
+
+class StoreSearch:
+    """The search for one problem. Orders are lists of its ``origins``."""
+
+    def __init__(self, problem: KeyProblem) -> None:
+        self._problem = problem
+        self._needs, self._puts = problem.steps.needs, problem.steps.puts
+        self._chooser = MoveChooser(problem)
+        self._stack: list[tuple[ChoicePoint, Iterator[Placement], int]] = []
+        self._failed: dict[int, dict[object, list[int]]] = {}
+        self._furthest: tuple[int, Placed] = 0, None
+        self._patience = int(PATIENCE * problem.required)
+        self._order: Placed = None
+        self.configurations = 1
+        """The points with a choice that were visited. One with many operations in progress counts
+        several times, since it takes more memory."""
+
+    def run(
+        self, max_states: int | None = None, deadline: float | None = None
+    ) -> list[int] | DeadEnd | Exhausted:
+        """Search until there is a result, or for ``max_states``, or until ``deadline``."""
+        stack, chooser = self._stack, self._chooser
+        at = self._advance(0, 0, self._problem.steps.start, 0, float("-inf"), (), None)
+        while at is not None:
+            self.configurations += 1 + (len(at.reads) + len(at.changers) >> 4)
+            if max_states is not None and self.configurations > max_states:
+                return Exhausted("states")
+            if deadline is not None and time.monotonic() > deadline:
+                return Exhausted("seconds")
+            if at.first not in self._failed or not self._has_failed(at):
+                stack.append((at, chooser.moves(at), chooser.lacked))
+                chooser.lacked = 0
+            while (move := next(stack[-1][1], None)) is None:
+                if not self._retreat():
+                    return self._dead_end()
+            at = self._place(stack[-1][0], *move)
+        return self._unrolled(self._order)
+
+    def _advance(  # noqa: C901 - the innermost loop, where a call costs as much as a step
+        self,
+        first: int,
+        early: int,
+        state: Code,
+        used: int,
+        overwritten: Time,
+        trail: tuple[Code, ...],
+        order: Placed,
+    ) -> ChoicePoint | None:
+        """Place operations until there is a choice; None if all required ones are placed."""
+        problem, needs, puts, begun = self._problem, self._needs, self._puts, first
+        begins, invoked, responded = problem.begins, problem.invoked, problem.responded
+        for first in range(begun, problem.required):
+            if not early & 1:
+                need, put = needs[first], puts[first]
+                if put is not KEEP and (
+                    begins[first + 1] <= responded[first] or invoked[first] <= overwritten
+                ):
+                    break
+                if need == state or need is ANY:
+                    if put is not KEEP:
+                        state = put
+                elif (after := state_after(need, put, state)) is REFUSED:
+                    break
+                elif put is KEEP or type(need) is Unequal or problem.required == len(needs):
+                    state = after
+                else:  # its effect depends on the optional operations before it
+                    break
+                order = first, order
+            early >>= 1
+        else:
+            self._order = order
+            return None
+        if first != begun:
+            trail = ()
+        reads, changers = ([first], []) if puts[first] is KEEP else ([], [first])
+        for each in problem.open_at(first):
+            if early and early >> (each - first) & 1:
+                continue
+            if puts[each] is not KEEP:
+                changers.append(each)
+            elif state_after(needs[each], KEEP, state) is REFUSED:
+                reads.append(each)
+            else:
+                early, order, trail = early | 1 << (each - first), (each, order), ()
+        return ChoicePoint(first, early, state, used, overwritten, trail, order, reads, changers)
+
+    def _place(self, at: ChoicePoint, number: int, state: Code) -> ChoicePoint | None:
+        """Make a move, and go on to the next choice."""
+        first, early, used, order = at.first, at.early, at.used, at.order
+        overwritten, required = at.overwritten, self._problem.required
+        trail: tuple[Code, ...] = ()
+        if number < 0:
+            return self._advance(first, early | 1, state, used, overwritten, (), (number, order))
+        need = self._needs[number]
+        if need is ANY:
+            overwritten = self._problem.responded[first]
+            if self._chooser.lookahead and len(at.changers) > 1:
+                early, order = self._with_settled(at, number, self._chooser.lookahead)
+        if number >= required:
+            used |= 1 << (number - required)
+            trail = (state,) if need is ANY else (*(at.trail or (at.state,)), state)
+        else:
+            early |= 1 << (number - first)
+            if number != first and can_hide(need):
+                trail = (state,)
+        return self._advance(first, early, state, used, overwritten, trail, (number, order))
+
+    def _with_settled(
+        self, at: ChoicePoint, write: int, ahead: RegisterLookahead
+    ) -> tuple[int, Placed]:
+        """Place the settled writes and their reads, before ``write``."""
+        early, order = at.early, at.order
+        others = [each for each in at.changers if each not in (write, at.first)]
+        if settled := ahead.settled(others, self._problem.responded[at.first]):
+            reads: dict[Code, list[int]] = {}
+            for each in at.reads:
+                reads.setdefault(self._needs[each], []).append(each)
+            for other in settled:
+                for each in (other, *reads.pop(self._puts[other], ())):
+                    early, order = early | 1 << (each - at.first), (each, order)
+        return early, order
+
+    def _key(self, at: ChoicePoint) -> object:
+        """All that the future of a point depends on, besides its first operation and ``used``."""
+        invoked, overwritten = self._problem.invoked, at.overwritten
+        excused = len([each for each in at.changers if invoked[each] <= overwritten])
+        return at.early, at.state, excused, at.trail
+
+    def _has_failed(self, at: ChoicePoint) -> bool:
+        for lacked in self._failed[at.first].get(self._key(at), ()):
+            if lacked & at.used == lacked:
+                self._chooser.lacked |= lacked
+                return True
+        return False
+
+    def _retreat(self) -> bool:
+        """Give up the last point. Returns False if the search has failed."""
+        chooser = self._chooser
+        at, _, lacked_before = self._stack.pop()
+        failed = self._failed.setdefault(at.first, {})
+        failed.setdefault(self._key(at), []).append(chooser.lacked & at.used)
+        chooser.lacked |= lacked_before
+        if at.first >= self._furthest[0]:
+            self._furthest = at.first, at.order
+        self._patience -= 1
+        if self._patience == -1 and self._problem.steps.kind == "register":
+            chooser.lookahead = RegisterLookahead(self._problem)
+            if chooser.lookahead.has_unwritten_value():
+                return False
+        return bool(self._stack)
+
+    def _dead_end(self) -> DeadEnd:
+        first, order = self._furthest
+        reached, ahead = self._problem.responded[first], self._chooser.lookahead
+        refuted = max(reached, ahead.relied_on) if ahead else reached
+        return DeadEnd(self._unrolled(order), reached, refuted)
+
+    def _unrolled(self, placed: Placed) -> list[int]:
+        """An order as a list, in which each skipped operation is before the write that hides it."""
+        order, skipped = [], []
+        needs = self._needs
+        while placed is not None:
+            number, placed = placed
+            if number < 0:
+                skipped.append(~number)
+                continue
+            order.append(number)
+            if skipped and needs[number] is ANY:
+                order += skipped
+                skipped.clear()
+        order.reverse()
+        origins = self._problem.origins
+        return order if isinstance(origins, range) else [origins[each] for each in order]

@@ -1,0 +1,152 @@
+"""Settles what a history leaves open: which values are the same, and what keys hold at first."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from operator import attrgetter
+from typing import Any, NamedTuple
+
+from msgspec.structs import replace
+
+from model_check.linearizability.format import (
+    AcquireLine,
+    AnyOperationLine,
+    AppendLine,
+    CompareAndSetLine,
+    GetLine,
+    ReleaseLine,
+    SetLine,
+    StoredValue,
+    TransactionLine,
+)
+from raft_ref.files.errors import InputError
+
+_VALUES: dict[type, tuple[str, ...]] = {
+    GetLine: ("result",),
+    SetLine: ("value",),
+    AppendLine: ("value",),
+    CompareAndSetLine: ("expected", "value"),
+}
+"""The fields of each operation that hold a value."""
+
+
+def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperationLine]]:
+    """The parts of a history, in which equal keys and values are written alike.
+
+    A number is the same as its text, unless the format ``is_typed`` and nothing is appended. If
+    there are transactions, every operation becomes one.
+
+    Raises:
+        InputError: if some cannot.
+    """
+    kinds = {kind for part in parts for kind in set(map(type, part))}
+    if AppendLine in kinds or not is_typed:
+        values = {kind for part in parts for kind in _value_types(part, kinds)}
+        keys = {type(key) for part in parts for key in set(map(attrgetter("key"), part))}
+        is_mixed = not values.isdisjoint((int, float)) and (str in values or AppendLine in kinds)
+        if is_mixed or (TransactionLine in kinds and not is_typed) or keys >= {int, str}:
+            parts = [[_with_texts(line) for line in part] for part in parts]
+    if TransactionLine in kinds and len(kinds) > 1:
+        parts = [[_as_transaction(line, is_typed) for line in part] for part in parts]
+    return parts
+
+
+def _value_types(lines: Sequence[Any], kinds: set[type]) -> set[type]:
+    types = {
+        type(line.result if kind is GetLine else line.value)
+        for line in lines
+        if (kind := type(line)) in _VALUES
+    }
+    if CompareAndSetLine in kinds:
+        types |= {type(line.expected) for line in lines if type(line) is CompareAndSetLine}
+    return types
+
+
+def as_text(value: Any) -> Any:
+    """A number as text; anything else as it is."""
+    if type(value) is float and value.is_integer():
+        value = int(value)
+    return str(value) if type(value) is int or type(value) is float else value
+
+
+def _with_texts(line: Any) -> Any:
+    texts = {name: as_text(getattr(line, name)) for name in ("key", *_VALUES.get(type(line), ()))}
+    if type(line) is TransactionLine:
+        texts["value"] = tuple(tuple(map(as_text, step)) for step in line.value)
+    return replace(line, **texts)
+
+
+def _as_transaction(line: AnyOperationLine, is_typed: bool) -> AnyOperationLine:
+    step: Any
+    if isinstance(line, TransactionLine):
+        return line
+    if isinstance(line, GetLine) and line.responded is None:
+        return TransactionLine(client=line.client, invoked=line.invoked, value=())
+    if isinstance(line, GetLine | SetLine) and line.key is not None and not is_typed:
+        step = (
+            ("r", line.key, line.result)
+            if isinstance(line, GetLine)
+            else ("w", line.key, line.value)
+        )
+        done: Any = {} if line.responded is None else {"responded": line.responded, "result": "OK"}
+        return TransactionLine(client=line.client, invoked=line.invoked, value=(step,), **done)
+    cause = f"the history has transactions, and also {line.action()}, invoked at {line.invoked}"
+    raise InputError(cause, "write that as a transaction, too")
+
+
+class InferredModel(NamedTuple):
+    """The sequential specification of a history."""
+
+    name: str
+    initial: StoredValue
+    """The value of each key at first."""
+
+
+def inferred_model(
+    lines: Sequence[Any], given: Sequence[StoredValue] = (), *, is_jepsens: bool
+) -> InferredModel:
+    """The model that has the operations of ``lines``; ``given`` may have the initial value.
+
+    No key has a value at first, with two exceptions, for stores in which no read finds nil.
+    Porcupine's store gives the empty string for an absent key, and the registers of Knossos'
+    transactions hold 0.
+    """
+    kinds = set(map(type, lines))
+    initial: StoredValue = None
+    read: set[object]
+    if TransactionLine in kinds:
+        name, read = "transactions over registers", set(_read_in_transactions(lines))
+        initial = 0 if is_jepsens and 0 in read and None not in read else None
+    else:
+        read = {line.result for line in lines if type(line) is GetLine}
+        if "" in read and None not in read:
+            is_like_porcupines = is_jepsens and not _writes_empty(lines)
+            initial = "" if is_like_porcupines or AppendLine in kinds else None
+        if kinds and kinds <= {AcquireLine, ReleaseLine}:
+            name = "mutex"
+        elif kinds <= {GetLine, SetLine}:
+            name = "register"
+        elif kinds <= {GetLine, SetLine, CompareAndSetLine}:
+            name = "compare-and-set register"
+        else:
+            name = "key-value store" + " with append" * (AppendLine in kinds)
+    for value in given:
+        is_text = AppendLine in kinds or _is_written_as_text(value, lines)
+        initial = as_text(value) if is_text else value
+    return InferredModel(name, initial)
+
+
+def _read_in_transactions(lines: Sequence[TransactionLine]) -> Iterator[StoredValue]:
+    answered = (line for line in lines if line.responded is not None)
+    return (value for line in answered for kind, _, value in line.value if kind == "r")
+
+
+def _is_written_as_text(value: StoredValue, lines: Sequence[Any]) -> bool:
+    values = {getattr(line, name) for line in lines for name in _VALUES.get(type(line), ())}
+    if lines and type(lines[0]) is TransactionLine:
+        values = set(_read_in_transactions(lines))
+    return value not in values and as_text(value) in values
+
+
+def _writes_empty(lines: Sequence[Any]) -> bool:
+    return any(getattr(line, "value", None) == "" for line in lines)
