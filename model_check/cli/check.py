@@ -34,7 +34,14 @@ from model_check.cli.options.settings import (
     settings_field,
 )
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import STARTING, live_progress, require_writable, usable, write_json
+from model_check.cli.output import (
+    STARTING,
+    live_progress,
+    readable,
+    require_writable,
+    usable,
+    write_json,
+)
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
@@ -68,6 +75,9 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.own_core import CALLED, never_called
 from model_check.raft.system import AnyDiskAction
 from raft_ref.features import NEEDS
+from raft_ref.files.documents import read_json, require_json
+from raft_ref.files.sources import InputFile
+from raft_ref.files.text import printable
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
 
@@ -364,15 +374,18 @@ def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | Non
     Raises:
         click.ClickException: if ``path`` is no such report, or cannot be read.
     """
+    with readable(path):
+        return report_in(read_json(path), path)
+
+
+def report_in(data: bytes, path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
+    """As `read_report`, for the JSON of the file."""
     try:
-        return parse_report(path.read_text("utf-8"))
-    except OSError as error:
-        raise click.ClickException(f"cannot read {path}: {error.strerror}") from None
-    except UnicodeDecodeError:
-        raise click.ClickException(f"{path} is not a report of a check: not UTF-8 text") from None
+        return parse_report(data.decode())
     except ReportError as error:
+        require_json(data, path)
         raise click.ClickException(
-            f"{path} is not a report of a check to replay: {error}"
+            f"{InputFile(path).name} is not a report of a check to replay: {error}"
         ) from None
 
 
@@ -380,7 +393,7 @@ def _show_replay(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
     is_beside = rendering != "table"
     if run.violation is not None:
         words = f"violated: {run.violation.property}: {run.violation.explanation}"
-        click.echo(words, err=is_beside)
+        click.echo(printable(words), err=is_beside)
         _show_run(setup, run, rendering)
     else:
         click.echo(describe_unreproduced(run), err=is_beside)

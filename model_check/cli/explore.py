@@ -11,7 +11,7 @@ from typing import get_args
 
 import click
 
-from model_check.cli.check import read_report
+from model_check.cli.check import report_in
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import option_pairs
 from model_check.cli.options.groups import (
@@ -21,7 +21,8 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.profile import profile_option
 from model_check.cli.options.usage import given
-from model_check.cli.schedule import read_schedule
+from model_check.cli.output import readable
+from model_check.cli.schedule import read_schedule, schedule_in
 from model_check.cli.trace import PROFILE_OF
 from model_check.explorer.address import (
     MOST_SERVERS,
@@ -45,6 +46,7 @@ from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
+from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.finding import files_in
 from spec.monitor.profiles import PAPER, PROFILES, Profile
 
@@ -206,11 +208,13 @@ def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, 
 
 
 def _of_file(pages: ExplorerPages, path: Path, mutant: str | None) -> RunAddress:
-    if not path.read_bytes().lstrip().startswith(b"{"):
-        schedule = read_schedule(path)
+    with readable(path):
+        content = read_json_or_text(path)
+    if isinstance(content, str):
+        schedule = schedule_in(content, path)
         assert isinstance(schedule, TextSchedule)
         return pages.address_of(*on_core(schedule, mutant))
-    setup, actions, _ = read_report(path)
+    setup, actions, _ = report_in(content, path)
     if setup.core is not None:
         raise click.UsageError(f"{path} is about another core, {setup.core}")
     return pages.address_of(cluster_of(replace(setup, mutant=mutant or setup.mutant)), actions)

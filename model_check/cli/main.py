@@ -16,6 +16,7 @@ from model_check.cli.command import Commands, ImportedCommands, PipeClosed
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.kernel.deadline import OutOfTime
 from raft_ref.entry.github import annotate_failure
+from raft_ref.files.text import abridged
 
 _PLACES = {
     "check": "model_check.cli.check:check_command",
@@ -104,6 +105,9 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         words = f"inconclusive: stopped by {reason}" if is_late else "interrupted"
         complain(f"raft-ref: {words}", "inconclusive")
         return EXIT_INCONCLUSIVE
+    except MemoryError:
+        complain("raft-ref: inconclusive: out of memory; allow more (ulimit -v)", "inconclusive")
+        return EXIT_INCONCLUSIVE
     except (BrokenPipeError, PipeClosed):
         _silence_stdout()
         return EXIT_INCONCLUSIVE
@@ -147,7 +151,7 @@ def _silence_stdout() -> None:
 
 
 def _complain(arguments: Sequence[str], problem: str, verdict: str = "error") -> None:
-    line = " ".join(problem.split())
+    line = abridged(" ".join(problem.split()), 2000)
     click.echo(line, err=True)
     annotate_failure(arguments, verdict, line)
 

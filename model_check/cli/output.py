@@ -81,6 +81,15 @@ def usable(path: Path) -> Iterator[None]:
         raise click.ClickException(_cannot_write(path, error)) from None
 
 
+@contextmanager
+def readable(path: Path) -> Iterator[None]:
+    """Report a failure to read ``path`` as a `click.ClickException`."""
+    try:
+        yield
+    except OSError as error:
+        raise click.ClickException(f"cannot read {path}: {error.strerror}") from None
+
+
 def _cannot_write(path: Path, error: OSError) -> str:
     return f"cannot write {path}: {error.strerror}; choose another path"
 

@@ -15,6 +15,7 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.usage import given, refuse
+from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
@@ -32,6 +33,8 @@ from model_check.present.text.schedule import text_of_schedule
 from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import show_replay, text_of_replay
 from model_check.raft.bounds import Bounds
+from raft_ref.files.documents import read_json_or_text, require_json
+from raft_ref.files.sources import InputFile
 
 _file_argument = click.argument(
     "path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path)
@@ -120,15 +123,18 @@ def _replay_exactly(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> in
 
 def read_schedule(path: Path) -> Schedule | TextSchedule:
     """The schedule in a file, as JSON or as text."""
+    with readable(path):
+        return schedule_in(read_json_or_text(path), path)
+
+
+def schedule_in(content: bytes | str, path: Path) -> Schedule | TextSchedule:
+    """The schedule in the JSON or the text of a file."""
     try:
-        data = path.read_bytes()
-        if data.lstrip().startswith(b"{"):
-            return parse_schedule(data)
-        return parse_text_schedule(data.decode("utf-8-sig"))
-    except OSError as error:
-        raise click.ClickException(f"cannot read {path}: {error.strerror}") from None
-    except (AdapterProtocolError, ScheduleError, UnicodeError) as error:
-        raise click.ClickException(f"{path} is not a schedule: {error}") from None
+        return parse_text_schedule(content) if isinstance(content, str) else parse_schedule(content)
+    except (AdapterProtocolError, ScheduleError) as error:
+        if isinstance(content, bytes):
+            require_json(content, path)
+        raise click.ClickException(f"{InputFile(path).name} is not a schedule: {error}") from None
 
 
 def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> ForeignSetup:

@@ -69,6 +69,7 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
 from raft_ref.events import ExtensionEvent
+from raft_ref.files.text import abridged
 from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text, servers_text
@@ -112,6 +113,13 @@ def server_name(server: NodeId | None) -> str:
 
 MOST_ENTRIES = 20
 """The number of entries that are listed; the others are only counted."""
+MOST_CHARACTERS = 200
+"""Those of a command, a kind or a field that are shown."""
+
+
+def _text(written: object) -> str:
+    """What a user or an adapter has written."""
+    return abridged(str(written), MOST_CHARACTERS)
 
 
 def describe_entries(entries: tuple[Entry, ...]) -> str:
@@ -142,7 +150,7 @@ def describe_members(members: Members) -> str:
 def _describe_entry(entry: Entry) -> str:
     if entry.members is not None:
         return f"{entry.term}:{describe_members(entry.members)}"
-    return f"{entry.term}:{'(no-op)' if entry.payload is NOOP else entry.payload}"
+    return f"{entry.term}:{'(no-op)' if entry.payload is NOOP else _text(entry.payload)}"
 
 
 def describe_message(message: AnyMessage) -> str:
@@ -165,7 +173,7 @@ def describe_message(message: AnyMessage) -> str:
             understood_message = understood(message)
             if understood_message is not None:
                 return describe_message(understood_message)
-            return f"{kind}({_describe_fields(json.loads(message.fields))})"
+            return f"{_text(kind)}({_describe_fields(message.fields)})"
         case _:
             assert_never(message)
 
@@ -198,9 +206,13 @@ def _describe_value(value: object) -> str:
             return f"({_describe_declared(value)})"
 
 
-def _describe_fields(fields: dict[str, object]) -> str:
+def _describe_fields(text: str) -> str:
+    try:
+        fields = json.loads(text)
+    except ValueError:  # such as a number with thousands of digits
+        return _text(text)
     shown = ((name, json.dumps(value, ensure_ascii=False)) for name, value in fields.items())
-    return ", ".join(f"{name}={text}" for name, text in shown)
+    return abridged(", ".join(f"{name}={text}" for name, text in shown), 5 * MOST_CHARACTERS)
 
 
 def describe_way(message: AnyMessage) -> str:
@@ -218,7 +230,7 @@ def describe_event(node: NodeId, event: AnyEvent) -> str:
         case HeartbeatTimeout():
             return f"{name} is due to send heartbeats"
         case ClientRequest(command):
-            return f"a client asks {name} for {command}"
+            return f"a client asks {name} for {_text(command)}"
         case Restart():
             return f"{name} crashes and restarts"
         case WriteCompleted():

@@ -17,10 +17,12 @@ from model_check.pages.logs import log_table
 from model_check.pages.states import state_view, term_class
 from model_check.pages.timeline import timeline
 from raft_ref import role_name
+from raft_ref.files.text import printable
 from spec.rule_forms import CoreFunction
 from spec.rules import RULES_BY_ID
 
 PAPER_URL = "https://raft.github.io/raft.pdf"
+_CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 _ISSUE = re.compile(r"\b([\w.-]+/[\w.-]+)#(\d+)")
 
 
@@ -33,6 +35,7 @@ def environment(*packages: str, site: str | None = None) -> Environment:
     environment = Environment(
         loader=ChoiceLoader([PackageLoader(each) for each in (*packages, __package__)]),
         autoescape=True,
+        finalize=_without_controls,
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
@@ -56,6 +59,13 @@ def environment(*packages: str, site: str | None = None) -> Environment:
         "rule_href": lambda name: f"#{name}" if site is None else f"{site}{rule_page(name)}",
     }
     return environment
+
+
+def _without_controls(value: object) -> object:
+    """HTML has no way to write most control characters, which users' text may have."""
+    if type(value) is not str or value.isprintable():
+        return value
+    return _CONTROLS.sub(lambda found: printable(found[0]), value)
 
 
 def rule_page(name: str) -> str:

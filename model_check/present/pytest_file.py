@@ -14,6 +14,7 @@ from model_check.kernel.monitor import Violation
 from model_check.oracle.stall import Stall
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref.disk import WriteCompleted
+from raft_ref.files.text import printable
 
 
 def as_pytest(setup: Setup, run: RaftReplay) -> str:
@@ -133,8 +134,7 @@ def _about(violation: Violation | None) -> str:
 def _in_docstring(text: str) -> str:
     """``text`` escaped for a docstring. It may be anything that a server printed when it failed."""
     plain = " ".join(text.replace("\\", "\\\\").replace('"""', r"\"\"\"").split())
-    shown = (each if each.isprintable() else ascii(each)[1:-1] for each in plain)
-    return _wrapped("".join(shown), 4)
+    return _wrapped(printable(plain), 4)
 
 
 def _name_of(violation: Violation | None) -> str:

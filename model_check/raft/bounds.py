@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
 from itertools import combinations
 from typing import Any, Literal, TypeAlias, get_args
@@ -14,6 +14,7 @@ from model_check.raft.scripts import check_line, script_limit
 from raft_ref import Command, Config, Log, Members, NodeId, Window
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import WAYS_TO_SEND, features_of
+from raft_ref.files.limits import MAX_BOUND, MAX_RUN_SERVERS
 from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
@@ -360,3 +361,17 @@ def following(script: str, **others: object) -> Bounds:
 
 OF_THE_CORE = tuple(name for name, each in options_of(Bounds).items() if each.is_of_core)
 """The bounds that configure the reference core."""
+
+
+def bounds_in_file(values: Mapping[str, Any]) -> Bounds:
+    """The bounds that a file gives.
+
+    Raises:
+        ValueError: if they are past a limit, or as `Bounds`.
+    """
+    for name in ("servers", "values", "max_term", "max_log", "max_rounds"):
+        most = MAX_RUN_SERVERS if name == "servers" else MAX_BOUND
+        if values.get(name, 0) > most:
+            what = f"{name} is too high" if name.startswith("max") else f"too many {name}"
+            raise ValueError(f"{what}: {values[name]:,}, and the limit is {most:,}; correct it")
+    return Bounds(**values)

@@ -47,9 +47,10 @@ def decode_action(data: Any, path: str, servers: int) -> AnyDiskAction:
                 if data["event"] == _WRITE_COMPLETED:
                     return Occur(data["node"], WriteCompleted())
                 return Occur(data["node"], decode_event(data["event"]))
-            case "deliver":
-                return Deliver(decode_message(data["message"]))
-            case _:
-                return Lose(decode_message(data["message"]))
+            case action:
+                message = decode_message(data["message"])
+                if (most := max(message.source, message.destination)) > servers:
+                    raise ReportError(f"at {path}: there is no server {most}")
+                return Deliver(message) if action == "deliver" else Lose(message)
     except CodecError as error:
         raise ReportError(f"in {path}: {error}") from None

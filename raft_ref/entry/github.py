@@ -6,12 +6,14 @@ import sys
 from collections.abc import Sequence
 from itertools import takewhile
 
+from raft_ref.files.text import printable_lines
+
 _ESCAPES = str.maketrans({"%": "%25", "\r": "%0D", "\n": "%0A"})
 
 
 def annotation(verdict: str, text: str) -> str:
     """The line that shows ``text`` as an error."""
-    return f"::error title=raft-ref {verdict}::{text.translate(_ESCAPES)}"
+    return f"::error title=raft-ref {verdict}::{printable_lines(text).translate(_ESCAPES)}"
 
 
 def annotate_failure(arguments: Sequence[str], verdict: str, text: str) -> None:

@@ -1,4 +1,4 @@
-"""The one way in for the files that users bring.
+"""The one way in for the files that users bring; see ``docs/reference/input-files.md``.
 
 It knows nothing of Raft, and is not part of the core.
 

@@ -30,29 +30,42 @@ def read_text(path: Path, most: int = MAX_TEXT) -> str:
         chunks.append(chunk)
         length += len(chunk)
         if length > most:
-            cause = f"it is larger than {size(most)}, which is the limit for such a file"
-            raise source.error(cause, "check its name, or shorten it")
+            raise _too_large(source, most)
     if source.is_truncated:
         raise source.error("the compressed file is cut off", "copy or compress it again")
     return decoded(b"".join(chunks)).removesuffix("\x1a")
 
 
-def read_json(path: Path) -> bytes:
+def read_json(path: Path, most: int = MAX_DOCUMENT) -> bytes:
     """The text of a JSON file, for a decoder. If that fails, `require_json` may say why."""
-    return within_limits(read_text(path, MAX_DOCUMENT), InputFile(path).name)
+    return _as_json(read_text(path, most), path)
 
 
-def within_limits(text: str, file: str) -> bytes:
-    """A JSON text, for a decoder, unless it is nested too deep."""
+def _as_json(text: str, path: Path) -> bytes:
     data = text.encode()
     if is_too_deep(data):
-        raise InputError(*TOO_DEEP, file=file)
+        raise InputFile(path).error(*TOO_DEEP)
     return data
 
 
-def require_json(data: bytes, file: str) -> None:
+def read_json_or_text(path: Path) -> bytes | str:
+    """As `read_json` if the file has an object, and otherwise as `read_text`."""
+    text = read_text(path, MAX_DOCUMENT)
+    if text.lstrip().startswith("{"):
+        return _as_json(text, path)
+    if len(text) > MAX_TEXT:
+        raise _too_large(InputFile(path), MAX_TEXT)
+    return text
+
+
+def _too_large(source: InputFile, most: int) -> InputError:
+    cause = f"it is longer than {size(most)}, which is the limit for such a file"
+    return source.error(cause, "check its name, or shorten it")
+
+
+def require_json(data: bytes, path: Path) -> None:
     """Say where and why the result of `read_json` is no JSON, if it is none."""
-    text = data.decode()
+    text, file = data.decode(), InputFile(path).name
     if not text.strip():
         raise InputError("it is empty", "check its name", file=file)
     try:
@@ -68,11 +81,7 @@ def require_json(data: bytes, file: str) -> None:
 
 def read_toml(path: Path) -> dict[str, Any]:
     """The tables of a TOML file."""
-    return parse_toml(read_text(path), InputFile(path).name)
-
-
-def parse_toml(text: str, file: str) -> dict[str, Any]:
-    """The tables in the text of a file."""
+    text, file = read_text(path), InputFile(path).name
     try:
         # The parser takes quadratic time for a key with many dots.
         tables = None if _LONG_KEY.search(text) else tomllib.loads(text)

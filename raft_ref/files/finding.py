@@ -73,8 +73,8 @@ def logs_of(
 ) -> list[list[Path]]:
     """The files, grouped into logs. A log that was rotated has several, with the oldest first.
 
-    Most loggers give the oldest file the highest number. The order is the opposite if
-    ``begins_log`` holds of the file with the lowest, and not of that with the highest.
+    Most loggers give the oldest file the highest number. Log4j gives it the lowest, which is known
+    by the time of the file, and since ``begins_log`` holds of it and not of the highest.
 
     >>> names = "a.log a.log.1 a.log.10.gz b.log b-2024-01-31.log".split()
     >>> [[each.name for each in log] for log in logs_of([*map(Path, names)])]
@@ -98,8 +98,11 @@ def logs_of(
 
 def _in_order(parts: list[tuple[_Order, Path]], begins_log: Callable[[Path], bool]) -> list[Path]:
     dated, numbered, present = ([file for order, file in parts if order[0] == n] for n in range(3))
-    if len(numbered) > 1 and begins_log(numbered[-1]) and not begins_log(numbered[0]):
-        numbered.reverse()
+    if len(numbered) > 1 and _WITHIN.fullmatch(numbered[0].name.removesuffix(".gz")):
+        highest, lowest = numbered[0], numbered[-1]
+        is_older = lowest.exists() and lowest.stat().st_mtime <= highest.stat().st_mtime
+        if is_older and begins_log(lowest) and not begins_log(highest):
+            numbered.reverse()
     return dated + numbered + present
 
 

@@ -8,14 +8,21 @@ MAX_LINE = 64 << 20
 """The most bytes of a line or a record, unpacked; also of blank lines in a row."""
 MAX_DOCUMENT = 64 << 20
 """The most bytes of a JSON file that is read whole, unpacked."""
+MAX_SUITE = 256 << 20
+"""The same for a file of test vectors."""
 MAX_TEXT = 4 << 20
 """The most bytes of a file that people type: a schedule in text, a profile, settings."""
 MAX_NESTING = 100
 """The most arrays, objects or tables inside one another."""
 MAX_SERVERS = 1000
 """The most servers in a trace."""
-MAX_RUN_SERVERS = 100
-"""The most servers in a file that is run: a schedule, a report or a test vector."""
+MAX_RUN_SERVERS = 256
+"""The most servers in a schedule or a report. After each step, all pairs of them are compared."""
+MAX_TIMES = 10_000
+"""The most repetitions of a line of a schedule."""
+MAX_BOUND = 1000
+"""The most that a file may give as the highest term, the longest log or the number of commands
+of a search."""
 
 _OTHERS = bytes(set(range(256)) - set(b'"[]{}'))
 _DEPTH = {**dict.fromkeys(b"[{", 1), **dict.fromkeys(b"]}", -1)}

@@ -2,19 +2,41 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Collection
 from itertools import islice
 
+_COMMAND = re.compile(r"(?<!\S):(?=:[A-Za-z][\w-]*(?:::| ))|#(?=#(?:vso)?\[)")
+"""The first character of what a CI runner takes for a command: ::error::, ##[error]. The first form
+counts at the beginning of a line, which any word may reach when the text is wrapped."""
+
 
 def printable(text: str) -> str:
-    r"""``text`` in one line, with escapes for all that a terminal would act on or hide.
+    r"""``text`` in one line, with escapes for all that a terminal or CI runner would act on.
 
     >>> print(printable("né\n\x1b[2J"))
     né\n\x1b[2J
     """
+    if "::" in text or "##" in text:
+        text = _COMMAND.sub(lambda found: f"\\x{ord(found[0]):x}", text)
     if text.isprintable():
         return text
     return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+
+
+def printable_lines(text: str) -> str:
+    """``text`` with its line feeds, and each line `printable`."""
+    return "\n".join(map(printable, text.split("\n")))
+
+
+def printable_json(value: object, indent: int | None = None) -> str:
+    """``value`` as JSON in ASCII, which is safe to print, even with lone surrogates."""
+    return re.sub(r"#(?=#(?:vso)?\[)|\x7f", _as_escape, json.dumps(value, indent=indent))
+
+
+def _as_escape(found: re.Match[str]) -> str:
+    return f"\\u{ord(found[0]):04x}"
 
 
 def shortened(text: str, most: int = 120, around: int = 0) -> str:

@@ -18,8 +18,11 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import Any
 
 from raft_ref.features import MEMBERSHIP
+from raft_ref.files.documents import read_text, read_toml
+from raft_ref.files.errors import InputError
 from spec.monitor.conditions import StepConditions, parse_condition
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, NotDecidable, Rule
@@ -178,9 +181,11 @@ def read_profile(path: Path) -> Profile:
         ProfileError: if it cannot be read, or is not valid.
     """
     try:
-        return parse_profile(str(path), path.read_text("utf-8"))
+        return _profile_in(str(path), read_toml(path))
     except OSError as error:
         raise ProfileError(f"cannot read {error.filename}: {error.strerror}") from None
+    except InputError as error:
+        raise ProfileError(str(error)) from None
     except ValueError as error:
         raise ProfileError(f"{path}: {error}") from None
 
@@ -195,8 +200,8 @@ def profile_named(name: str) -> Profile:
     if name not in PROFILES and not path.exists():
         raise ProfileError(f"{name!r} is not one of {', '.join(PROFILES)}, nor a file")
     profile = PROFILES.get(name) or read_profile(path)
-    with suppress(OSError):
-        if not profile.safety_departures or profile.digest.encode() in lock_of(path).read_bytes():
+    with suppress(OSError, InputError):
+        if not profile.safety_departures or profile.digest in read_text(lock_of(path)):
             return profile
     command = f"raft-ref rules sufficient --departure {shlex.quote(str(path))}"
     raise ProfileError(f"the departures of {name} were not shown to be safe: run {command}")
@@ -208,7 +213,10 @@ def parse_profile(name: str, text: str) -> Profile:
     Raises:
         ValueError: if it is not valid.
     """
-    data = tomllib.loads(text)
+    return _profile_in(name, tomllib.loads(text))
+
+
+def _profile_in(name: str, data: dict[str, Any]) -> Profile:
     tables, named = data.pop("departure", {}), data.pop("membership", None)
     if data or not isinstance(tables, dict):
         raise ValueError(

@@ -480,10 +480,13 @@ def test_a_usage_error_is_one_line(
 @pytest.mark.parametrize(
     ("content", "complaint"),
     [
-        (b"", "not JSON"),
-        (b"{", "not JSON"),
-        (DEEP, "not JSON: "),  # how deep the parser gets depends on the version of Python
-        (b"\xff", "not UTF-8"),
+        (b"", "it is empty"),
+        (b"{", "line 1: the JSON ends too early"),
+        (
+            DEEP,
+            "nested more than 100 levels",
+        ),  # how deep the parser gets depends on the version of Python
+        (b"\xff", "it is not valid JSON"),
         (b"[]", "Expected `object`, got `array`"),
         (b"{}", "missing required field"),
         (b'{"schema_version": 2}', "Invalid enum value 2 - at `$.schema_version`"),

@@ -7,6 +7,7 @@ import selectors
 import signal
 import subprocess
 import time
+from codecs import BOM_UTF8
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -17,10 +18,12 @@ from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_lik
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref.entry.systems import require
+from raft_ref.files.errors import TOO_DEEP
+from raft_ref.files.limits import MAX_LINE, is_too_deep
 
 STEP_TIMEOUT = 10.0
 """Seconds within which an adapter must answer each request, by default."""
-LONGEST_LINE = 64 * 2**20
+LONGEST_LINE = MAX_LINE
 """Bytes. A longer line is an error."""
 LONGEST_SHOWN = 2000
 """Characters of a line that an error message quotes."""
@@ -125,6 +128,8 @@ class AdapterProcess:
             line = self._read_line(len(replies), text)
             self._exchanged.append((text, line))
             try:
+                if is_too_deep(line):
+                    raise AdapterProtocolError("; ".join(TOO_DEEP))
                 replies.append(decode_reply(line, request))
             except AdapterProtocolError as error:
                 hint = "" if looks_like_reply(line) else f"; {STDOUT_IS_FOR_REPLIES}"
@@ -185,7 +190,7 @@ class AdapterProcess:
                     raise self._unanswered(position, request, self._how_it_ended())
         line = bytes(self._unread[:end])
         del self._unread[: end + 1]
-        return line
+        return line.removeprefix(BOM_UTF8)
 
     def _serve_pipe(self, pipe: int) -> bool:
         """Read from or write to ``pipe``. Returns False at the end of standard output."""

@@ -31,6 +31,7 @@ from raft_ref import (
 from raft_ref.event_kinds import (
     kind_of,
 )
+from raft_ref.files.limits import MAX_RUN_SERVERS
 from raft_ref.schema import Kind
 
 ForeignAction: TypeAlias = Action[ForeignEvent, ForeignMessage]
@@ -98,7 +99,7 @@ class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
     """A run, and the setup that it needs."""
 
     schema_version: Literal[1] = 1
-    servers: Annotated[int, Meta(ge=1, le=1000)]
+    servers: Annotated[int, Meta(ge=1, le=MAX_RUN_SERVERS)]
     voters: NodeNumber | UnsetType = UNSET
     options: dict[str, str]
     network: NetworkPart

@@ -26,18 +26,21 @@ from model_check.oracle.schedules.steps import (
 )
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.wire.parts import MOST
+from model_check.oracle.wire.spelling import word_among
 from raft_ref import ChangeRequest, Members
 from raft_ref.event_kinds import (
     EventKind,
 )
+from raft_ref.files.errors import TOO_DEEP, InputError
+from raft_ref.files.limits import MAX_RUN_SERVERS, MAX_TIMES, is_too_deep
 from raft_ref.schema import Kind
 from spec.observation.observed_step import BARE_ROLES
 
-MOST_SERVERS = 1000
-MOST_TIMES = 100_000
-"""The most repetitions of a step, and the capacity of a link unless the schedule gives one."""
+CAPACITY = 100_000
+"""That of a link, unless the schedule gives one."""
 
-_WORD = re.compile(r'#.*|"(?:\\.|[^"\\])*"|->|[=<>"]|(?:(?!->)[^\s"#=<>])+')
+_WORD = re.compile(r'#.*|"(?:[^"\\]++|\\.)*+"?|->|→|[=<>]|(?:(?!->)[^\s"#=<>→])++')
+_SERVER = re.compile("[Ss][0-9]+")
 _CHANGE = re.compile(r"(towards )?voters ([\d ]+)(?:outgoing ([\d ]+))?(?:learners ([\d ]+))?")
 _SETTINGS = {
     "servers": "3",
@@ -89,14 +92,28 @@ def parse_text_schedule(text: str) -> TextSchedule:
         found = [each for each in _WORD.finditer(line) if not each[0].startswith("#")]
         if found:
             try:
-                _add(schedule, number, line[: found[-1].end()].strip(), [each[0] for each in found])
+                _add(schedule, number, line[: found[-1].end()].strip(), _words(found))
             except ValueError as error:
-                raise ScheduleError(f"line {number}: {error}") from None
+                shown = line.strip().encode(errors="replace")
+                raise ScheduleError(
+                    str(InputError(str(error), number=number, line=shown))
+                ) from None
     if not schedule.lines:
         raise ScheduleError("it has no steps, so there is nothing to play")
     if (schedule.voters or 0) > schedule.servers:
         raise ScheduleError(f"it has {schedule.voters} voters, but only {schedule.servers} servers")
     return schedule
+
+
+def _words(found: list[re.Match[str]]) -> list[str]:
+    """The words of a line, with the first as the format spells it."""
+    first, *rest = ("->" if each[0] == "→" else each[0] for each in found)
+    if any(word[0] in "“„" for word in rest):
+        raise ValueError('it has typographic quotes; write " in their place')
+    first = word_among(first, _FORMS) or first
+    if first == "expect" and rest:
+        rest[0] = word_among(rest[0], (*BARE_ROLES, *OBSERVATIONS)) or rest[0]
+    return [first, *rest]
 
 
 def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> None:
@@ -113,20 +130,20 @@ def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> No
     if words[0] == "lose" and not schedule.network.loss:
         raise ValueError("a lossless network loses nothing")
     is_repeated = re.fullmatch(r"x\d+", words[-1]) and words[-2] != "="
-    times = _number(words.pop()[1:], "a repetition", MOST_TIMES) if is_repeated else 1
+    times = _number(words.pop()[1:], "a repetition", MAX_TIMES) if is_repeated else 1
     schedule.lines.append(ScheduleLine(number, text, _step(words, schedule.servers), times))
 
 
 def _set(schedule: TextSchedule, words: list[str]) -> None:
     match words:
         case ["servers", count]:
-            schedule.servers = _number(count, "servers", MOST_SERVERS)
+            schedule.servers = _number(count, "servers", MAX_RUN_SERVERS)
         case ["voters", count]:
-            schedule.voters = _number(count, "voters", MOST_SERVERS)
+            schedule.voters = _number(count, "voters", MAX_RUN_SERVERS)
         case ["network", "replayable" | "once" as name]:
             schedule.network = NetworkPart(name=name)
         case ["network", "fifo", *rest] if rest[1:] in ([], ["lossless"]):
-            given = next((each for each in rest if each != "lossless"), str(MOST_TIMES))
+            given = next((each for each in rest if each != "lossless"), str(CAPACITY))
             most = _number(given, "a capacity", 2**53)
             schedule.network = NetworkPart(
                 name="fifo", max_in_flight=most, loss="lossless" not in rest
@@ -237,9 +254,11 @@ def _tests(words: list[str], kind: str | None) -> tuple[FieldTest, ...]:
 
 
 def _value(word: str) -> object:
+    if is_too_deep(word.encode(errors="replace")):
+        raise ValueError("; ".join(TOO_DEEP))
     try:
         return json.loads(word)
-    except (ValueError, RecursionError):
+    except ValueError:
         raise ValueError(f"{word} is no number, true, false, null, or text in quotes") from None
 
 
@@ -248,7 +267,7 @@ def _text(word: str) -> str:
 
 
 def _server(servers: int, word: str) -> int:
-    return _number(word, "a server", servers)
+    return _number(word[1:] if _SERVER.fullmatch(word) else word, "a server", servers)
 
 
 def _number(word: str, what: str, most: int) -> int:

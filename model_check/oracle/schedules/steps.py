@@ -12,6 +12,7 @@ from model_check.oracle.adapter.configurations import change_towards
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.wire.messages import ForeignMessage
+from model_check.oracle.wire.spelling import kind_spelt
 from raft_ref import (
     ChangeRequest,
     Compact,
@@ -132,7 +133,8 @@ class MessageStep:
         if (message.source, message.destination) != (self.source, self.destination):
             return False
         fields = fields_of(message) if self.tests else {}
-        return self.kind in (None, message.kind) and all(
+        is_of_kind = self.kind is None or message.kind in (self.kind, kind_spelt(self.kind))
+        return is_of_kind and all(
             each.name in fields and each.accepts(fields[each.name]) for each in self.tests
         )
 

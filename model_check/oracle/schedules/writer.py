@@ -42,6 +42,7 @@ from raft_ref.event_kinds import (
     EnvironmentEvent,
     kind_of,
 )
+from raft_ref.files.text import printable_json
 from raft_ref.schema import Kind
 from raft_ref.tracing import message_part
 from spec.extensions.disk.evidence import disk_of
@@ -95,7 +96,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     )
     lines = [*cluster_settings(space), *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
-        finding = json.dumps(f"{run.violation.property}: {run.violation.explanation}")
+        finding = printable_json(f"{run.violation.property}: {run.violation.explanation}")
         lines.insert(0, f"# {finding[1:-1]}")
     if manual:
         lines.append(f"manual {' '.join(map(_word, sorted(manual)))}")
@@ -186,4 +187,4 @@ def _position(position: int) -> str:
 
 def _word(text: str) -> str:
     is_plain = re.fullmatch(r"(?!x\d+$)[\w.,/-]+", text, re.ASCII)
-    return text if is_plain else json.dumps(text)
+    return text if is_plain else printable_json(text)

@@ -6,7 +6,7 @@ everything it shows. So a missing field or line can hide a fault, but never caus
 accusation.
 
 **Files.** `files` finds the lines of a trace among others, and keeps an account of what was read
-(`reading`). Lines that are spelt otherwise than the format says are rewritten (`spelling`).
+(`reading`). Lines that are spelt otherwise than the format says are rewritten (`wire.spelling`).
 
 **Steps.** A reader turns lines into a `Trace` of steps (`steps`). Each step has a cause, and what
 was observed of the server's state, messages and applied entries. `order` puts the steps of all

@@ -22,6 +22,7 @@ from model_check.oracle.vectors.reading import Problem, Written
 from model_check.oracle.vectors.suite import make_suite
 from raft_ref import Transition, step
 from raft_ref.codec import CodecError, decode_config, decode_event, decode_state, dumps
+from spec.property_forms import AtMost
 
 
 def wrong_cases(written: Written) -> Iterator[Problem]:
@@ -41,6 +42,30 @@ def wrong_cases(written: Written) -> Iterator[Problem]:
                 what = f"the core fails on it: {type(error).__name__}: {error}"
             if what is not None:
                 yield Problem(name, case.id, what)
+    yield from _unreached_bounds(written)
+
+
+def _unreached_bounds(written: Written) -> Iterator[Problem]:
+    """The bounds that no case comes near. To explore them might never end."""
+    bounds = written.bounds
+    cases = [case for case in written.files[STEP_FILE].cases if isinstance(case, StepCase)]
+    # With limits on the events of a run, a bound may be out of reach.
+    if not cases or any(isinstance(limit, AtMost) for limit in bounds.limits) or bounds.script:
+        return
+    try:
+        states = [decode_state(data_of(case.post)) for case in cases]
+        servers = max(len(decode_config(data_of(case.config)).servers) for case in cases)
+    except CodecError:  # it has been reported
+        return
+    reached = {
+        "servers": servers,
+        "max_term": max(state.current_term for state in states),
+        "max_log": max(state.log.last_index for state in states) or bounds.max_log,
+    }
+    for name, most in reached.items():
+        if getattr(bounds, name) > most:
+            what = f"bounds: {name} is {getattr(bounds, name)}, but no case goes beyond {most}"
+            yield Problem(STEP_FILE, None, what)
 
 
 def _wrong_step(case: StepCase) -> str | None:

@@ -26,7 +26,7 @@ from model_check.oracle.vectors.values import (
     VectorPart,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import Bounds, bounds_in_file
 from model_check.raft.feature_bounds import DECLARED_BOUNDS
 from raft_ref import Transition
 from raft_ref.codec import JSON, decode_transition
@@ -64,7 +64,7 @@ class _BasicBoundsPart(VectorPart, frozen=True, kw_only=True, omit_defaults=True
 
     def as_bounds(self) -> Bounds:
         """The bounds for an engine."""
-        return Bounds(**{name: getattr(self, name) for name in self.__struct_fields__})
+        return bounds_in_file(msgspec.structs.asdict(self))
 
 
 def _with_features(basic: type[Struct]) -> type[Struct]:

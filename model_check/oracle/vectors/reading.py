@@ -25,6 +25,10 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction
 from raft_ref import Event, NodeId, Receive
 from raft_ref.codec import CodecError, decode_event
+from raft_ref.files.documents import read_json, read_text, require_json
+from raft_ref.files.errors import InputError
+from raft_ref.files.limits import MAX_SUITE
+from raft_ref.files.text import abridged
 
 _F = TypeVar("_F", StepCaseFile, TraceCaseFile)
 
@@ -58,7 +62,7 @@ class Problem:
 
     def __str__(self) -> str:
         place = self.file if self.case is None else f"{self.file}: {self.case}"
-        return f"{place}: {self.what}"
+        return abridged(f"{place}: {self.what}", 2000)
 
 
 def read_suite(directory: Path) -> Written:
@@ -99,16 +103,24 @@ def run_of(case: TraceCase) -> tuple[RaftAction, ...]:
 
 
 def _read(path: Path) -> bytes:
+    packed = path.with_name(f"{path.name}.gz")
+    found = packed if packed.exists() and not path.exists() else path
     try:
-        return path.read_bytes()
+        return read_json(found, MAX_SUITE) if path.suffix == ".json" else read_text(found).encode()
     except OSError as error:
         raise NoSuite(f"cannot read {path}: {error.strerror}") from None
+    except InputError as error:
+        raise NoSuite(str(error)) from None
 
 
 def _parse(name: str, text: bytes, kind: type[_F]) -> _F:
     try:
         file = parse_file(text)
     except AdapterProtocolError as error:
+        try:
+            require_json(text, Path(name))
+        except InputError as cause:
+            raise NoSuite(str(cause)) from None
         raise NoSuite(f"{name}: {error}") from None
     if not isinstance(file, kind):
         raise NoSuite(f"{name}: $.kind: this is the kind of another file")

@@ -22,7 +22,7 @@ from model_check.present.json.report import (
     exploration_report,
     part_from,
 )
-from model_check.raft.bounds import Bounds
+from model_check.raft.bounds import bounds_in_file
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.json_actions import ReportError, decode_action, encode_action
 from model_check.raft.setup import NetworkName
@@ -211,7 +211,7 @@ def _setup_of(found: CheckReport) -> Setup:
     of_fifo = {name: bounds.pop(name) for name in ("max_in_flight", "loss")}
     try:
         return Setup(
-            bounds=Bounds(**bounds),
+            bounds=bounds_in_file(bounds),
             network=found.network,
             properties=tuple(found.properties),
             core=found.core,

@@ -6,7 +6,6 @@ struct, docstrings included: see ``tests/support/write_schemas.py``.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias, TypeVar, get_type_hints
 
@@ -19,6 +18,7 @@ from model_check.kernel.means import EngineName
 from model_check.kernel.node import M
 from model_check.kernel.option import options_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
+from raft_ref.files.text import printable_json
 from spec.milestones import MILESTONES, RaftMilestone
 from spec.monitor.run import RuleViolation
 from spec.property_forms import E
@@ -60,7 +60,7 @@ def as_json(report: Report, change: Callable[[dict[str, Any]], dict[str, Any]] =
     data = msgspec.to_builtins(report, enc_hook=msgspec.json.decode)  # for `msgspec.Raw`
     add_deprecated_fields(data)
     data = change(data)
-    return json.dumps(data, indent=2) + "\n"  # escapes lone surrogates, such as those of file names
+    return printable_json(data, indent=2) + "\n"
 
 
 # --- bounds --------------------------------------------------------------------------------------

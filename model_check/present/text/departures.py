@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from raft_ref.files.text import abridged
 from spec.monitor.profiles import Profile
 
 
@@ -16,6 +17,7 @@ def describe_departures(profile: Profile) -> str:
 def notes_on_departures(profile: Profile) -> Iterator[str]:
     """Each departure with its reason, whether or not a step has used it."""
     for each in profile.departures:
-        yield f"note: tolerates {each.id}, a departure from {each.rule.id}: {each.statement}"
+        note = f"note: tolerates {each.id}, a departure from {each.rule.id}: {each.statement}"
+        yield abridged(note, 2000)
     for name in profile.replaced_properties:
         yield f"note: {name} is checked as RESTART-VOTE and the weakened VOTE-ONCE"

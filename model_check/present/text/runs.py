@@ -22,9 +22,13 @@ from model_check.oracle.describe import (
     describe_outputs,
 )
 from model_check.oracle.stall import Stall
+from raft_ref.files.text import abridged
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
 """The ways to show a run."""
+
+MOST_LINES = 20
+"""Those of a failure that are shown at each of its ends."""
 
 # --- a table ---------------------------------------------------------------------------------
 
@@ -59,8 +63,16 @@ def rows_of(run: AnyReplay) -> Iterator[RunRow]:
         if moment.before is not None and moment.outcome is not None:
             changed = changes(moment.before, moment.outcome.state)
             outputs = list(describe_outputs(moment.outcome))
-            outputs += [f"fails: {moment.outcome.failure}"] if moment.outcome.failure else []
+            outputs += _describe_failure(moment.outcome.failure)
         yield RunRow(notes.get(place, "") + describe_action(moment.action), changed, outputs)
+
+
+def _describe_failure(failure: str | None) -> list[str]:
+    """What a server died of, which may be a whole stack: its first and its last lines."""
+    lines = f"fails: {failure}".expandtabs(4).splitlines() if failure else []
+    if len(lines) > 2 * MOST_LINES:
+        lines[MOST_LINES:-MOST_LINES] = ["..."]
+    return ["\n".join(map(abridged, lines))] if lines else []
 
 
 # --- a sequence diagram ----------------------------------------------------------------------
@@ -100,5 +112,5 @@ def _way(message: AnyMessage, arrow: str) -> str:
 
 
 def _in_diagram(text: str) -> str:
-    """``text`` with the characters escaped that would end a Mermaid statement."""
-    return re.sub("[#;]", lambda match: f"#{ord(match[0])};", text)
+    """``text`` without what would end a Mermaid statement, or begin a directive, HTML or math."""
+    return re.sub("[#;%<>&$`]", lambda match: f"#{ord(match[0])};", abridged(text, 2000))

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from model_check.oracle.self_test.checks import CHECKS, SelfTest
 from model_check.oracle.self_test.visibility import Visibility
+from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows
 
 
@@ -18,8 +19,8 @@ def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
         or (f"no fault of the adapter in {len(result.steps):,} steps; its Raft was not checked")
     )
     rows = [*_rows(result), *(_costs(visible) if visible else ())]
-    warnings = (f"warning: {each}" for each in result.warnings)
-    return "\n".join([f"{result.verdict}: {reason}", *as_rows(rows), *warnings])
+    warnings = (as_line(f"warning: {each}") for each in result.warnings)
+    return "\n".join([as_line(f"{result.verdict}: {reason}"), *as_rows(rows), *warnings])
 
 
 def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:

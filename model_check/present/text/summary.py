@@ -11,6 +11,7 @@ from model_check.oracle import stall
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.rows import as_line
 from model_check.present.text.rows import as_rows as as_rows
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup
@@ -49,7 +50,7 @@ def summary(result: CheckResult) -> str:
     holds_with_changes = found.verdict == "holds" and result.setup.bounds.membership != "none"
     if holds_with_changes and "configuration_committed" not in found.reached:
         notes += ("warning: these bounds never committed a change of the members; see --max-log",)
-    return "\n".join([_headline(result) + tolerated, *as_rows(rows), *notes])
+    return "\n".join([_headline(result) + tolerated, *as_rows(rows), *map(as_line, notes)])
 
 
 def _describe_mutant(setup: Setup) -> str:
@@ -203,7 +204,7 @@ def describe_violation(violation: Violation, depth: int) -> str:
     label = "rule" if violation.property in RULES_BY_ID else "property"
     statement = statement_of(violation.property).split("\n\n")[0]
     return (
-        f"{violation.property} after {depth} actions: {violation.explanation}\n"
+        f"{violation.property} after {depth} actions: {as_line(violation.explanation)}\n"
         f"  {label:<12} {' '.join(statement.split())}"
     )
 

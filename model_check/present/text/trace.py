@@ -15,19 +15,18 @@ from model_check.oracle.traces.describe import (
 from model_check.oracle.traces.steps import Place, Trace
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.present.text.departures import describe_departures
+from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows
 from raft_ref import NodeId
-from raft_ref.files.text import abridged, listed, shortened
+from raft_ref.files.text import listed, shortened
 from spec.rules import RULES_BY_ID
 
-_LONGEST = 2000
-"""The most characters of a line."""
 _MOST_NOTES = 10
 
 
 def trace_lines(verdict: TraceVerdict) -> Iterator[str]:
     """The verdict, what it rests on, and the step that Raft forbids, if there is one."""
-    return (abridged(line, _LONGEST) for line in _lines(verdict))
+    return map(as_line, _lines(verdict))
 
 
 def _lines(verdict: TraceVerdict) -> Iterator[str]:

@@ -16,6 +16,7 @@ from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.rows import as_line
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import (
     as_rows,
@@ -55,7 +56,7 @@ class VerdictText:
             return describe_finding(self.findings[0])
         is_clean = self.setup.space.rules and self.verdict in ("conforms", "played")
         departures = describe_departures(self.setup.profile) if is_clean else ""
-        return f"{self.verdict}: {self.otherwise}{departures}"
+        return as_line(f"{self.verdict}: {self.otherwise}{departures}")
 
 
 def verdict_text(
@@ -87,7 +88,7 @@ def show_verdict(text: VerdictText, rendering: Rendering) -> None:
         f"not judged: {name}, since {describe_undecidable(lacking, text.hidden)}"
         for name, lacking in text.unjudged.items()
     ]
-    lines = [text.headline, *as_rows(text.rows), *unjudged, *text.notes]
+    lines = [text.headline, *as_rows(text.rows), *map(as_line, (*unjudged, *text.notes))]
     click.echo("\n".join(lines), err=rendering != "table")
     show_findings(text, rendering)
 
@@ -122,7 +123,7 @@ def describe_finding(finding: Finding) -> str:
     if finding.is_failure:
         # What a server died of may be a whole stack; the run shows it.
         first, *_ = violation.explanation.splitlines() or [""]
-        words = f"failed-step: after {actions} actions: {first}"
+        words = f"failed-step: after {actions} actions: {as_line(first)}"
     else:
         words = f"violates: {describe_violation(violation, actions)}"
     breach = finding.breach
@@ -130,7 +131,7 @@ def describe_finding(finding: Finding) -> str:
         return words
     return (
         f"{words}\n  {'broken first':<12} {breach.rule.id} by action {breach.action}: "
-        f"{server_name(breach.node)}: {breach.mismatch}\n"
+        f"{server_name(breach.node)}: {as_line(str(breach.mismatch))}\n"
         f"  {'':<12} {breach.rule.statement} ({breach.rule.citation})"
     )
 

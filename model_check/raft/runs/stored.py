@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache
@@ -62,7 +63,7 @@ def encode_kept(action: KeptAction) -> dict[str, Any]:
 
 def _decode(data: dict[str, Any], path: str) -> KeptAction:
     # Unlike a report, the file is no input: any number of a server is accepted.
-    action, choice = decode_action(data, path, data.get("node", 0)), data.get("choice", 0)
+    action, choice = decode_action(data, path, sys.maxsize), data.get("choice", 0)
     if isinstance(action, Lose):
         return Lose(action.message)
     if isinstance(action, Deliver):

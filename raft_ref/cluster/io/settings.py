@@ -43,7 +43,6 @@ name.
 from __future__ import annotations
 
 import shlex
-import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from ipaddress import ip_address
@@ -60,6 +59,9 @@ from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Timing
 from raft_ref.compat.settings import upgrade_settings
 from raft_ref.config import Config
+from raft_ref.files.documents import read_toml
+from raft_ref.files.errors import InputError
+from raft_ref.files.text import abridged
 from raft_ref.types import NodeId
 
 MAX_CLUSTER = 200
@@ -168,13 +170,15 @@ def read_settings(path: Path, options: Options = MappingProxyType({})) -> Settin
         SettingsError: if they cannot be used.
     """
     try:
-        content, warnings = upgrade_settings(tomllib.loads(path.read_text("utf-8")), MAX_CLUSTER)
+        content, warnings = upgrade_settings(read_toml(path), MAX_CLUSTER)
         found = _with_options(msgspec.convert(content, _File), options)
         return _settings(found, path.parent, warnings)
     except OSError as error:
         raise SettingsError(f"cannot read {path}: {error.strerror}") from None
+    except InputError as error:
+        raise SettingsError(str(error)) from None
     except (ValueError, TypeError, msgspec.ValidationError) as error:
-        raise SettingsError(f"{path}: {error}") from None
+        raise SettingsError(abridged(f"{path}: {error}")) from None
 
 
 def _with_options(found: _File, options: Options) -> _File:

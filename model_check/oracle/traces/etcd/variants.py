@@ -11,8 +11,8 @@ import msgspec
 from msgspec import UNSET, Struct, UnsetType, structs
 
 from model_check.oracle.traces.etcd.lines import EVENT_WORDS, ROLES, TYPE_OF, TYPES, EtcdEvent
-from model_check.oracle.traces.spelling import kind_spelt, respelt, shape_of, word_among
 from model_check.oracle.traces.steps import Place, TraceError
+from model_check.oracle.wire.spelling import kind_spelt, respelt, shape_of, word_among
 from raft_ref.files.limits import MAX_SERVERS
 from raft_ref.files.loggers import plain
 from raft_ref.files.records import Loose, RecordFormat, as_json

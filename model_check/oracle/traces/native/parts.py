@@ -29,13 +29,13 @@ from model_check.oracle.traces.native.lines import (
     StartLine,
     UnmodelledLine,
 )
-from model_check.oracle.traces.spelling import UnknownWord, kind_spelt, respelt, shape_of
 from model_check.oracle.traces.steps import (
     Cause,
     ElidedEntries,
     LogBase,
     LogChange,
     MessageArrival,
+    MessageSent,
     ObservedFields,
     ObservedMessage,
     OpaqueMessage,
@@ -44,15 +44,18 @@ from model_check.oracle.traces.steps import (
     TraceError,
     UnmodelledEvent,
     elided,
+    endpoints_of,
     source_of,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.messages import MESSAGE_FIELDS, MESSAGE_TYPES, decoded_message
 from model_check.oracle.wire.parts import value_of
+from model_check.oracle.wire.spelling import UnknownWord, kind_spelt, respelt, shape_of
 from raft_ref import (
     AppendEntries,
     Compact,
     Entry,
+    HeartbeatTimeout,
     InstallSnapshot,
     NodeId,
     RequestVote,
@@ -182,12 +185,14 @@ class Parts:
             raise TraceError(
                 f"{place}: a message to server {part.destination!r} arrives at another server"
             )
+        if source_of(message) == server:
+            return HeartbeatTimeout()  # a message to itself is no message: it acts spontaneously
         if isinstance(message, OpaqueMessage) and _kind(part.kind) in UNMODELLED_KINDS:
             return UnmodelledEvent(UNMODELLED_KINDS[_kind(part.kind)])
         return MessageArrival(message)
 
-    def sent(self, place: Place, server: NodeId, line: SendLine, cause: Cause) -> ObservedMessage:
-        """The message that a server sends in a step with this cause."""
+    def sent(self, place: Place, server: NodeId, line: SendLine, cause: Cause) -> list[MessageSent]:
+        """The message that leaves a server in a step with this cause; none if it is to itself."""
         message, part = self.message(place, line.message), line.message
         if source_of(message) != server:
             raise TraceError(
@@ -198,7 +203,7 @@ class Parts:
             due = _REPLIES.get(type(cause.message))
             if due and message.destination == source_of(cause.message):
                 self.kinds.add_answer(place, part.kind, due)
-        return message
+        return [] if endpoints_of(message)[1] == server else [MessageSent(place, message)]
 
     def message(self, place: Place, part: ObservedMessagePart) -> ObservedMessage:
         """A message, as far as it was logged."""

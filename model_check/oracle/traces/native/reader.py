@@ -32,7 +32,6 @@ from model_check.oracle.traces.native.plain import PlainLines, shows_everything
 from model_check.oracle.traces.native.variants import LINE, Variants, is_header
 from model_check.oracle.traces.reading import Reading
 from model_check.oracle.traces.routine.steps import PlainSteps
-from model_check.oracle.traces.spelling import UnknownWord
 from model_check.oracle.traces.steps import (
     ClientRedirected,
     EmptyTrace,
@@ -52,6 +51,7 @@ from model_check.oracle.traces.steps import (
     UnmodelledEvent,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
+from model_check.oracle.wire.spelling import UnknownWord
 from raft_ref import HeartbeatTimeout, Index, NodeId, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import FEATURES, MEMBERSHIP
@@ -405,8 +405,7 @@ class _Reader:
             draft = self._last[server]
         match line:
             case SendLine():
-                message = self._parts.sent(place, server, line, draft.beginning.cause)
-                draft.sent.append(MessageSent(place, message))
+                draft.sent += self._parts.sent(place, server, line, draft.beginning.cause)
             case ApplyLine():
                 entry = (
                     UNSET

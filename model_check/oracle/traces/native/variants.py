@@ -18,7 +18,7 @@ from model_check.oracle.traces.native.lines import (
     ObservedFieldsPart,
     ObservedMessagePart,
 )
-from model_check.oracle.traces.spelling import required_word, respelt, shape_of, word_among
+from model_check.oracle.wire.spelling import required_word, respelt, shape_of, word_among
 from raft_ref.files.loggers import is_logger_field, plain
 from raft_ref.files.records import RecordFormat, as_json
 
@@ -120,7 +120,9 @@ class Variants:
         # A logger's context has any names, but comes with a time or a level.
         is_wary = is_wary or not any(is_logger_field(k) for k in value if plain(k) not in own)
         for name, each in value.items():
-            if plain(name) in own or not _is_added(name, each, own, is_wary=is_wary):
+            if (plain(name) in own and name[:1] != "@") or not _is_added(
+                name, each, own, is_wary=is_wary
+            ):
                 kept[name] = each
                 continue
             self.ignored[name] = None

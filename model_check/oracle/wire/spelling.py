@@ -1,4 +1,4 @@
-"""Rewrites what a trace has spelt otherwise than its format, guided by the format's types.
+"""Rewrites what a file has spelt otherwise than its format, guided by the format's types.
 
 This is the slow path, for values that a strict decoder has refused. What cannot be rewritten stays
 as it is, and that decoder then says what is wrong with it.

@@ -1,0 +1,1 @@
+"""Damaged files in great numbers, and the limits on input at their real size."""

@@ -1,0 +1,112 @@
+"""The ways in which editors, loggers and container runtimes write the same lines."""
+
+from __future__ import annotations
+
+import gzip
+import json
+
+TIME = "2026-01-05T10:00:00.000Z"
+
+ENCODINGS = {
+    "clean": str.encode,
+    "bom": lambda text: text.encode("utf-8-sig"),
+    "utf-16": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
+    "utf-16-be-bom": lambda text: f"\ufeff{text}".encode("utf-16-be"),
+    "utf-16-le": lambda text: text.encode("utf-16-le"),
+    "utf-16-be": lambda text: text.encode("utf-16-be"),
+    "utf-32": lambda text: text.encode("utf-32"),
+    "crlf": lambda text: text.replace("\n", "\r\n").encode(),
+    "cr": lambda text: text.replace("\n", "\r").encode(),
+    "blank-lines": lambda text: ("\n \n" + text.replace("\n", "\n\t\n\n")).encode(),
+    "no-last-end": lambda text: text.rstrip("\n").encode(),
+    "gzip": lambda text: gzip.compress(text.encode()),
+    "gzip-members": lambda text: b"".join(gzip.compress(b.encode()) for b in (text[:9], text[9:])),
+    "gzip-utf-16": lambda text: gzip.compress(text.encode("utf-16")),
+}
+"""From a text to the bytes of a file."""
+
+
+def _each(form, other=None):
+    """Every line in a form, with a line for people before it."""
+    other = other or form("listening on {addr} [ok]")
+    return lambda lines: [each for line in lines for each in (other, form(line))]
+
+
+def _merged(fields):
+    """A logger that adds its fields to the object."""
+    other = json.dumps(fields | {"event": "listening"})
+    return _each(lambda line: json.dumps(fields | json.loads(line)), other)
+
+
+def _split(lines, form, size):
+    """A runtime that splits long lines, while the program also writes to another stream."""
+    for line in lines:
+        pieces = [line[start : start + size] for start in range(0, len(line), size)]
+        for number, piece in enumerate(pieces, start=1):
+            yield form("stdout", piece, number == len(pieces))
+            yield form("stderr", "retrying", True)
+
+
+def _docker(stream, text, is_last):
+    return json.dumps({"log": text + "\n" * is_last, "stream": stream, "time": TIME})
+
+
+def _cri(stream, text, is_last):
+    return f"{TIME} {stream} {'F' if is_last else 'P'} {text}"
+
+
+def _journal(stream, text, is_last):
+    split = {} if is_last else {"_LINE_BREAK": "line-max"}
+    return json.dumps(
+        {"__CURSOR": "s=1", "_PID": "1" if stream == "stdout" else "2", "MESSAGE": text} | split
+    )
+
+
+def _slog_text(line):
+    return f"time={TIME} level=INFO msg={json.dumps(line)} node=a"
+
+
+def _coloured(line):
+    return f"\x1b[2m{TIME}\x1b[0m \x1b[32m INFO\x1b[0m \x1b[1m{line}\x1b[0m"
+
+
+LOGGERS = {
+    "go-log": _each(lambda line: f"2026/01/05 10:00:00 {line}"),
+    "zap-console": _each(lambda line: f'{TIME}\tINFO\traft/node.go:12\t{line}\t{{"node": "a"}}'),
+    "zap-json": _merged({"level": "info", "ts": 1.5, "caller": "n.go:1", "msg": "t", "zone": "b"}),
+    "zap-json-field": _each(
+        lambda line: f'{{"level":"debug","ts":1.5,"msg":"trace","line":{line}}}',
+        '{"level":"info","ts":1.5,"msg":"became leader","server":1,"term":2}',
+    ),
+    "zap-json-text": _each(lambda line: json.dumps({"level": "info", "ts": 1.5, "msg": line})),
+    "slog-json": _merged({"time": TIME, "level": "INFO", "source": {"file": "n.go"}, "msg": "t"}),
+    "slog-text": _each(_slog_text),
+    "log4j": _each(
+        lambda line: f"2026-01-05 10:00:00,000 [main] INFO  o.e.Raft {{id=1}} - {line}",
+        "\tat org.example.Raft.run(Raft.java:12)",
+    ),
+    "logstash": _merged({"@timestamp": TIME, "@version": "1", "logger_name": "o.e.Raft"}),
+    "python": _each(lambda line: f"INFO:raft.trace:{line}", "INFO:raft:peers {'a': 1}"),
+    "docker": _each(lambda line: _docker("stdout", line, True)),
+    "docker-slog": _each(lambda line: _docker("stdout", _slog_text(line), True)),
+    "docker-split": lambda lines: _split((" " * 4000 + each for each in lines), _docker, 4020),
+    "cri": lambda lines: _split(lines, _cri, 50),
+    "kubectl": _each(lambda line: f"[pod/raft-0/raft] {TIME} {line}"),
+    "compose": _each(lambda line: f"\x1b[36mraft-1  |\x1b[0m {line}"),
+    "journal-short": _each(lambda line: f"Jan 05 10:00:00 host raft[12]: {line}", "-- Boot 1 --"),
+    "journal-json": lambda lines: _split(lines, _journal, 70),
+    "journal-bytes": _each(lambda line: json.dumps({"MESSAGE": [*_coloured(line).encode()]})),
+    "colours": _each(_coloured),
+    "array": lambda lines: [f"[{','.join(lines)}]"],
+    "array-by-line": lambda lines: ["[", ",\n".join(lines), "]"],
+    "array-indented": lambda lines: [json.dumps([*map(json.loads, lines)], indent=2)],
+    "array-in-object": lambda lines: [json.dumps({"lines": [*map(json.loads, lines)]}, indent=1)],
+    "indented": lambda lines: [json.dumps(json.loads(line), indent=2) for line in lines],
+    "without-line-ends": lambda lines: ["".join(lines)],
+    "after-a-hole": lambda lines: ["\0" * 5000 + lines[0], *lines[1:]],
+}
+"""From JSON objects to the lines of a file."""
+
+
+def text_of(lines):
+    return "".join(f"{line}\n" for line in lines)
