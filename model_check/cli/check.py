@@ -13,6 +13,7 @@ from model_check.cli.ladder import (
     LADDER_OPTIONS,
     LadderOptions,
     is_ladder,
+    ladder_exit_code,
     run_ladder,
 )
 from model_check.cli.options.budget import BudgetOptions, deadline_of
@@ -52,7 +53,7 @@ from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.junit import as_junit
 from model_check.ladder.report import core_ladder_report
-from model_check.ladder.text import CORE_VERDICTS, describe_core_finding, summary_of_core_ladder
+from model_check.ladder.text import describe_core_finding, summary_of_core_ladder
 from model_check.oracle.guided.replay import replay_healed
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import WRITERS, write_graph
@@ -306,14 +307,15 @@ def _check_ladder(options: CheckOptions, setup: Setup) -> int:
     options.ladder.write_junit(as_junit(result, describe_core_finding))
     if write_json(core_ladder_report(result), options.json_path):
         click.echo(summary_of_core_ladder(result), err=show != "table")
-        for number, finding in enumerate(each.finding for each in result.faults):
+        for number, fault in enumerate(result.findings):
+            finding, words = fault.finding, describe_core_finding(fault.finding, fault.cost)
             rows = as_rows([("bounds", describe_bounds(finding.setup))])
-            click.echo("\n".join(["", describe_core_finding(finding), *rows]), err=show != "table")
+            click.echo("\n".join(["", words, *rows]), err=show != "table")
             if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
                 _show_run(finding.setup, finding.counterexample, show)
     if result.faults:
-        _save(result.faults[0].finding, options.schedule_path)
-    return EXIT_CODES[CORE_VERDICTS[result.outcome]]
+        _save(result.findings[0].finding, options.schedule_path)
+    return ladder_exit_code(result)
 
 
 @click.command("check replay")

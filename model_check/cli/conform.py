@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar, cast
+from typing import TypeVar
 
 import click
 
@@ -17,6 +17,7 @@ from model_check.cli.ladder import (
     LADDER_OPTIONS,
     LadderOptions,
     is_ladder,
+    ladder_exit_code,
     run_ladder,
 )
 from model_check.cli.options.adapter import AdapterOptions
@@ -56,7 +57,7 @@ from model_check.oracle.learn.table_file import TableError
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
 from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, schedule_of
+from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.present.json.conform import campaign_report, conform_report, failure_report
 from model_check.present.json.report import Report
 from model_check.present.text.campaign import describe_progress, text_of_campaign
@@ -201,8 +202,9 @@ def conform_command(options: _ConformOptions, /) -> int:
     COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
     adapter new writes one. The adapter is tested first. Then a ladder runs: a fixed plan of known
     runs, guided random runs and small explorations (see raft-ref check rungs --of adapter). Every
-    violated property and rule is shown with a run to it. The verdict is conforms only if the whole
-    plan was done, and every declared feature and event had an effect.
+    violated property and rule is shown with a run to it, and with its consequence, such as a lost
+    commit; the worst comes first. The verdict is conforms only if the whole plan was done, and
+    every declared feature and event had an effect.
 
     With --schedules, --walks, --servers, --voters, --property or --no-rules, and with --seed but no
     --depth, this is raft-ref conform play instead.
@@ -239,7 +241,8 @@ def conform_command(options: _ConformOptions, /) -> int:
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
     _save(setup, text.findings, options.schedule_path)
-    return EXIT_CODES[cast(ConformanceVerdict, text.verdict)]
+    is_broken = failure is not None and result.is_tolerated
+    return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
 
 
 @click.command("conform explore", cls=LongCommand)

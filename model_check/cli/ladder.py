@@ -13,6 +13,7 @@ from typing import get_args
 import click
 import msgspec
 
+from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.options.groups import (
     names_in,
     option_field,
@@ -27,14 +28,16 @@ from model_check.kernel.machine import cores
 from model_check.kernel.means import Means
 from model_check.kernel.worker_processes import workers
 from model_check.ladder.climb import Workers, climb
+from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, Subject
-from model_check.ladder.text import describe_last_rung, rungs_table
+from model_check.ladder.text import CORE_VERDICTS, describe_last_rung, rungs_table
 from model_check.ladder.verdict import Climb
+from model_check.oracle.cost import FailOn
 from model_check.oracle.play.plan import Plan
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
@@ -57,6 +60,14 @@ class LadderOptions:
     )
     stop_at_first: bool = option_field(
         "--stop-at-first", is_flag=True, help="End the ladder at its first finding."
+    )
+    fail_on: FailOn = option_field(
+        "--fail-on",
+        type=click.Choice(get_args(FailOn)),
+        default="any",
+        help="The least finding that gives exit code 1. safety: a run violates a property. "
+        "failure: also a server that crashes or hangs. progress: also a cluster that does not "
+        "recover. any: also a broken rule for which no consequence was found.",
     )
     junit_path: Path | None = option_field(
         "--junit",
@@ -94,7 +105,7 @@ def run_ladder(
     where: Means | Plan,
     profile: Profile | None,
 ) -> Climb[F]:
-    """Run the ladder, with a line on standard error after each rung.
+    """Run the ladder and find the costs of its findings, with lines of progress on standard error.
 
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
     """
@@ -115,7 +126,20 @@ def run_ladder(
         except KeyboardInterrupt as interrupt:  # the ladder then ends at once, with a report
             deadline.interrupted(interrupt)
             pool = None
-        return run(workers=pool)
+        result = run(workers=pool)
+    return with_costs(
+        result,
+        deadline,
+        fail_on=options.fail_on,
+        on_search=lambda names: click.echo(f"looking for consequences of {names}", err=True),
+    )
+
+
+def ladder_exit_code(result: Climb[F]) -> int:
+    """The exit code. Findings that ``--fail-on`` tolerates count as none."""
+    if result.is_tolerated:
+        return exit_code(is_wrong=False, is_unfinished=result.doubt_of_tolerance is not None)
+    return EXIT_CODES[CORE_VERDICTS[result.outcome]]
 
 
 def _workers(where: Means | Plan, stack: ExitStack, deadline: Deadline) -> Workers | None:

@@ -26,6 +26,8 @@ from model_check.ladder.verdict import Climb
 
 POLL = 0.2
 """Seconds between two looks at the compiler."""
+FOR_COSTS = 0.3
+"""Once there is a finding, no rung begins in this last share of a budget that is too small."""
 
 
 @dataclass(frozen=True)
@@ -70,6 +72,9 @@ def climb(
                 on_rung(so_far)
                 if stop_at_first and so_far.faults:
                     break
+                if _must_leave_time(so_far, deadline):
+                    budget = f"the budget of {deadline.seconds:g} seconds"
+                    return replace(so_far, stopped_by=f"{budget}, less the time for consequences")
         if not so_far.faults and not so_far.left:
             with enforced(deadline), suppress(OutOfTime):  # the verdict does not depend on it
                 so_far = replace(so_far, missed_situations=missed_situations(so_far, deadline))
@@ -77,6 +82,14 @@ def climb(
         for result in queue.results_at_hand(f"stopped by {deadline.interrupted(interrupt)}"):
             so_far = _with_result(so_far, result)
     return replace(so_far, stopped_by=deadline.ended if so_far.left else None)
+
+
+def _must_leave_time(so_far: Climb[F], deadline: Deadline) -> bool:
+    """Whether the other rungs would use up the budget before the findings get their costs."""
+    if deadline.left is None or deadline.seconds is None or deadline.ended or not so_far.faults:
+        return False
+    is_unfinished = len(so_far.results) < len(so_far.planned)
+    return is_unfinished and deadline.left < min(FOR_COSTS * deadline.seconds, so_far.seconds_left)
 
 
 def _known(so_far: Climb[F]) -> frozenset[str]:

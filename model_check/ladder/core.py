@@ -14,18 +14,19 @@ from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import RungFault, RungResult, Subject
-from model_check.oracle.guided.core import CoreServers, Swarm, events_with
+from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
+from model_check.oracle.consequences.guides import Shape
+from model_check.oracle.guided.core import CoreServers, Swarm, bounds_with, events_with
 from model_check.oracle.guided.run import Run
 from model_check.oracle.setup import foreign_milestones
-from model_check.raft.bounds import ASYNC_DISK
+from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import CALLED, mutant_named, never_called
 from model_check.raft.system import AnyDiskAction
 from raft_ref import Message, disk
-from raft_ref.features import WAYS_TO_SEND, supported
+from raft_ref.features import MEMBERSHIP, WAYS_TO_SEND, supported
 from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone
 from spec.monitor.profiles import ON_APPLY, PAPER, VARIANT_FEATURES, Profile
@@ -135,15 +136,7 @@ class CoreSubject(Subject[CheckResult]):
     ) -> RungResult[CheckResult]:
         """Take the guided runs of ``rung``, or explore within its bounds."""
         self.features = self._features()  # the profile may have changed
-        setup = Setup(
-            bounds=rung.bounds,
-            properties=PROPERTY_NAMES,
-            rules=True,
-            ignored=ignored,
-            profile=self.profile.name,
-            core=self.core,
-            mutant=self.mutant,
-        )
+        setup = self._setup_for(rung.bounds, ignored)
         CALLED.discard(self.mutant or "")
         try:
             if rung.steps:
@@ -151,6 +144,17 @@ class CoreSubject(Subject[CheckResult]):
             return self._explore(rung, setup, deadline)
         finally:
             self._was_called |= self.mutant in CALLED
+
+    def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> Setup:
+        return Setup(
+            bounds=bounds,
+            properties=PROPERTY_NAMES,
+            rules=True,
+            ignored=ignored,
+            profile=self.profile.name,
+            core=self.core,
+            mutant=self.mutant,
+        )
 
     def _explore(self, rung: Rung, setup: Setup, deadline: Deadline) -> RungResult[CheckResult]:
         if not self.profile.covers(rung.bounds.features):
@@ -181,6 +185,30 @@ class CoreSubject(Subject[CheckResult]):
             return False
         steps = core_steps(run.moments)
         return not any(rule_violations(run.initial, steps, replace(checker, profile=profile)))
+
+    def observed(self, finding: CheckResult) -> ObservedRun:
+        """With the features of the finding."""
+        run, checker = finding.counterexample, finding.setup.bounds.checker
+        assert run is not None
+        return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
+
+    def configuration_of(self, finding: CheckResult) -> Bounds:
+        """Its features, and the sizes of its messages and windows."""
+        own = finding.setup.bounds
+        sizes = Bounds(max_entries=own.max_entries, window=own.window, max_size=own.max_size)
+        return bounds_with(sizes, features_in(own))
+
+    def servers_like(self, finding: CheckResult, shape: Shape) -> CoreServers:
+        """With the features of the finding."""
+        bounds, features = self.configuration_of(finding), features_in(finding.setup.bounds)
+        has_spares = shape.voters < shape.servers and not features.isdisjoint(MEMBERSHIP)
+        bounds = replace(bounds, servers=shape.servers, voters=shape.voters if has_spares else None)
+        swarm = Swarm(features=features, required=features)
+        return CoreServers(self._setup_for(bounds, frozenset()), swarm)
+
+    def confirmed(self, run: Run[Message]) -> RungFault[CheckResult]:
+        """By the kernel."""
+        return _confirmed(run)
 
     def shortest(self, fault: RungFault[CheckResult], deadline: Deadline) -> RungFault[CheckResult]:
         """Search the same bounds breadth-first, without reductions, for this fault alone."""

@@ -15,11 +15,12 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import RungFault, RungResult, Subject
+from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.consequences.guides import Shape, shape_of
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
-from model_check.oracle.foreign.finding import Finding, first_rule_violation
+from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
 from model_check.oracle.guided.run import Run
@@ -38,6 +39,7 @@ from raft_ref.features import MEMBERSHIP
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
+from spec.properties import PROPERTY_NAMES
 
 
 @dataclass
@@ -128,6 +130,30 @@ class ForeignSubject(Subject[Finding]):
         except AdapterFailed as failed:
             self.failure = self.failure or failed
             return RungResult(rung=rung, incomplete="the adapter has failed")
+
+    def observed(self, finding: Finding) -> ObservedRun:
+        """As far as the adapter shows it."""
+        steps = [*monitored_steps(finding.run)]
+        return ObservedRun(finding.run, steps, self.setup.checker(self.tested.hidden))
+
+    def servers_like(self, finding: Finding, shape: Shape) -> AdapterServers | None:
+        """Those of a new process."""
+        try:
+            return AdapterServers(self._setup_of(shape))
+        except AdapterFailed:
+            if shape.servers == len(finding.run.initial):
+                raise
+            return None
+
+    def confirmed(self, run: Run[ForeignMessage]) -> RungFault[Finding]:
+        """On new processes."""
+        return _fault(confirmed(self._setup_of(shape_of(run.servers.initial)), run))
+
+    def _setup_of(self, shape: Shape) -> ForeignSetup:
+        """With the property of redirections, for which the rungs have only a rule."""
+        voters = shape.voters if shape.voters < shape.servers else None
+        setup = self._setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
+        return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
     def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:
         adapter = replace(self.setup.adapter, servers=bounds.servers, voters=bounds.voters)

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from model_check.ladder.subject import F
+from model_check.ladder.subject import F, RungFault
 from model_check.ladder.text import notes_on_profile
 from model_check.ladder.verdict import Climb
+from model_check.oracle.cost import Cost
 
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """An adapter may print characters that XML cannot hold."""
 
 
-def as_junit(result: Climb[F], describe: Callable[[F], str], error: str | None = None) -> str:
+def as_junit(
+    result: Climb[F], describe: Callable[[F, Cost | None], str], error: str | None = None
+) -> str:
     """The XML text; ``error`` is a fault of the adapter."""
     suite = Element("testsuite", name="raft-ref")
     SubElement(
@@ -27,20 +30,32 @@ def as_junit(result: Climb[F], describe: Callable[[F], str], error: str | None =
     for each in result.results:
         element = case(each.rung.name, each.seconds)
         if each.faults:
-            texts = [describe(fault.finding) for fault in each.faults]
-            _add_outcome(element, "failure", "\n".join(texts))
+            faults = _with_consequences(result, each.faults)
+            text = "\n".join(describe(fault.finding, fault.cost) for fault in faults)
+            if any(fault.cost is None or fault.cost.fails for fault in faults):
+                _add_outcome(element, "failure", text)
+            else:
+                SubElement(element, "system-out").text = text
         elif each.incomplete is not None:
             _add_outcome(element, "skipped", each.incomplete)
     for rung in result.planned[len(result.results) :]:
         _add_outcome(case(rung.name), "skipped", "not begun")
-    if not result.faults:
+    if not result.faults or result.is_tolerated:
         verdict = case("verdict")
-        if (reason := error or result.doubt) is not None:
+        if (reason := error or result.doubt_of_tolerance) is not None:
             _add_outcome(verdict, "error", reason)
         SubElement(verdict, "system-out").text = "\n".join(
             [str(result.detection), *notes_on_profile(result)]
         )
     return _text(suite)
+
+
+def _with_consequences(result: Climb[F], faults: Sequence[RungFault[F]]) -> list[RungFault[F]]:
+    """``faults`` with their costs, and the runs that searches for their consequences have found."""
+    own = [each for each in result.findings if any(each.finding is it.finding for it in faults)]
+    costs = [each.cost for each in own]
+    more = [each for each in result.findings if each.cost in costs and not result.is_of_rung(each)]
+    return [*more, *own]
 
 
 def error_as_junit(error: str) -> str:

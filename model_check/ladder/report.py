@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from typing import Literal
+from collections.abc import Callable, Mapping, Sequence
+from typing import Literal, TypeVar
 
 import msgspec
 
@@ -14,6 +14,7 @@ from model_check.ladder.rungs import Depth
 from model_check.ladder.subject import F, RungResult
 from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
 from model_check.ladder.verdict import Climb
+from model_check.oracle.cost import Cost, CostKind
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
@@ -42,6 +43,9 @@ from model_check.present.text.verdict_text import VerdictText
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.setup import NetworkName
+
+_P = TypeVar("_P", CheckReport, FindingPart)
+_C = TypeVar("_C", bound="CausePart")
 
 
 class RungPart(ReportPart, frozen=True, kw_only=True):
@@ -95,6 +99,44 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
     """By reason, those in which a correct Raft need not reach them."""
 
 
+class CausePart(ReportPart, frozen=True, kw_only=True):
+    """The findings that have one cause, and what that costs."""
+
+    kind: CostKind
+    """Of the worst consequence. `safety`: a property is violated. `failure`: a server fails on a
+    step. `progress`: the cluster does not recover. `unknown`: the search was not completed.
+    `none`: it found nothing."""
+    consequence: str
+    """The worst one, in words."""
+    violated: Sequence[str]
+    """The names of all consequences that have a run, the worst first."""
+    rules: Sequence[str]
+    """The rules that are to blame."""
+    findings: Sequence[Count]
+    """Places in the `findings` of the report, from 0."""
+    steps: Count
+    """The steps of the search for consequences."""
+    stopped_by: str | None
+    """Why that search was not completed."""
+    fails: bool
+    """Whether it is bad enough for `--fail-on`."""
+
+
+class CoreCausePart(CausePart, frozen=True, kw_only=True):
+    """A cause of findings in a core."""
+
+    runs: Sequence[CheckReport]
+    """The runs that the search for consequences has found, the worst first."""
+
+
+class ForeignCausePart(CausePart, frozen=True, kw_only=True):
+    """A cause of findings in an implementation."""
+
+    runs: Sequence[FindingPart]
+    """The runs that the search for consequences has found, the worst first. Each was repeated on a
+    fresh process."""
+
+
 class LadderReport(Report, frozen=True, kw_only=True):
     """The fields of every ladder."""
 
@@ -116,7 +158,10 @@ class CoreLadderReport(LadderReport, frozen=True, kw_only=True):
     command: Literal["check ladder"] = "check ladder"
     verdict: Verdict
     findings: Sequence[CheckReport]
-    """One for each violated property or rule. `raft-ref check replay` takes the first."""
+    """One for each property or rule that a rung has found violated, the worst first.
+    `raft-ref check replay` takes the first."""
+    causes: Sequence[CoreCausePart] = ()
+    """The worst first. Each finding belongs to one."""
     representative: CheckReport
     """One exploration in full: the first finding, or else the largest rung that was completed."""
 
@@ -154,13 +199,16 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     network: NetworkName
     unjudged: Unjudged
     findings: Sequence[FindingPart]
-    """One for each violated property or rule, repeated on a fresh process."""
+    """One for each property or rule that a rung has found violated, the worst first. Each was
+    repeated on a fresh process."""
+    causes: Sequence[ForeignCausePart] = ()
+    """The worst first. Each finding belongs to one."""
     played: PlayedPart
 
 
 def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
     """The report of a ladder on a core."""
-    findings = [report(each.finding) for each in result.faults]
+    findings = _finding_parts(result, report, of_rungs=True)
     return part_from(
         CoreLadderReport,
         None,
@@ -168,6 +216,7 @@ def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
         verdict=CORE_VERDICTS[result.outcome],
         notes=[*notes_on_ladder(result)],
         findings=findings,
+        causes=[_cause_part(CoreCausePart, result, each, report) for each in result.costs],
         representative=findings[0] if findings else report(_largest(result)),
     )
 
@@ -191,7 +240,8 @@ def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignL
         adapter=text.setup.adapter.command,
         options=dict(text.setup.adapter.options),
         network=text.setup.space.network,
-        findings=[finding_part(each) for each in text.findings],
+        findings=_finding_parts(result, finding_part, of_rungs=True),
+        causes=[_cause_part(ForeignCausePart, result, it, finding_part) for it in result.costs],
         played=_played_part(result, text.setup.adapter.servers),
     )
 
@@ -239,6 +289,27 @@ def _common(result: Climb[F]) -> dict[str, object]:
         "stopped_by": result.stopped_by,
         "reason": None if result.faults else result.doubt,
     }
+
+
+def _finding_parts(result: Climb[F], part_of: Callable[[F], _P], *, of_rungs: bool) -> list[_P]:
+    """The findings ``of_rungs``, or else those of the searches for consequences."""
+    parts = []
+    for each in result.findings:
+        if result.is_of_rung(each) == of_rungs:
+            cost = {"cause": each.cost.cause, "consequence": str(each.cost)} if each.cost else {}
+            parts.append(msgspec.structs.replace(part_of(each.finding), **cost))
+    return parts
+
+
+def _cause_part(kind: type[_C], result: Climb[F], cost: Cost, part_of: Callable[[F], _P]) -> _C:
+    of_rungs = enumerate(filter(result.is_of_rung, result.findings))
+    runs = _finding_parts(result, part_of, of_rungs=False)
+    return part_from(
+        kind,
+        cost,
+        findings=[place for place, each in of_rungs if each.cost == cost],
+        runs=[each for each in runs if each.cause == cost.cause],
+    )
 
 
 def _rung_part(result: RungResult[F]) -> RungPart:

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Generic, Self, TypeVar
+from typing import Any, Generic, NamedTuple, Self, TypeVar
 
+from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.rungs import Rung, SubjectKind
+from model_check.oracle.consequences.guides import Shape
+from model_check.oracle.cost import Cost
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import GuidedSearch, Reach
 from model_check.oracle.guided.servers import M, Servers
@@ -21,7 +24,9 @@ from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
 from spec.milestones import RaftMilestone
+from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import FALLBACKS, PAPER, Profile
+from spec.monitor.run import MonitoredStep
 
 F = TypeVar("F")
 """A finding, with its run."""
@@ -39,6 +44,16 @@ class RungFault(Generic[F]):
     actions: int
     finding: F
     is_shortened: bool = True
+    cost: Cost | None = None
+    """Known once the ladder has ended; see `model_check.ladder.costs`."""
+
+
+class ObservedRun(NamedTuple):
+    """A run, its steps, and the checker of all rules that bind its servers."""
+
+    run: Replay[Any, Any, Any, Any]
+    steps: Sequence[MonitoredStep | None]
+    checker: RuleChecker
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -137,6 +152,25 @@ class Subject(ABC, Generic[F]):
         step by which they were found."""
         weakened = self.profile.weakened
         return frozenset(each.id for each in MUTANTS.values() if each.breaks in weakened)
+
+    # --- what a search for consequences needs ---------------------------------------------------
+
+    def observed(self, finding: F) -> ObservedRun:
+        """The run of ``finding`` as the rules see it."""
+        raise NotImplementedError
+
+    def configuration_of(self, finding: F) -> Hashable:
+        """All of ``finding`` that `servers_like` depends on."""
+        return None
+
+    def servers_like(self, finding: F, shape: Shape) -> Servers[Any] | None:
+        """The servers of ``finding`` in another number, with all checks; None if they do not
+        start."""
+        return None
+
+    def confirmed(self, run: Run[Any]) -> RungFault[F]:
+        """The violation of a run on such servers, repeated by independent means."""
+        raise NotImplementedError
 
     # --- running a rung ------------------------------------------------------------------------
 

@@ -16,6 +16,7 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult
 from model_check.ladder.verdict import Climb, duration_text
+from model_check.oracle.cost import Cost
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.setup import judged_vacuously
 from model_check.present.text.departures import describe_departures, notes_on_departures
@@ -26,7 +27,12 @@ from model_check.present.text.summary import (
     describe_vacuous,
     describe_violation,
 )
-from model_check.present.text.verdict_text import VerdictText, describe_adapter, describe_rules
+from model_check.present.text.verdict_text import (
+    VerdictText,
+    describe_adapter,
+    describe_cost,
+    describe_rules,
+)
 from model_check.raft.check import CheckResult, Setup
 
 CORE_VERDICTS: dict[str, Verdict] = {
@@ -64,7 +70,10 @@ def _otherwise(result: Climb[F]) -> str:
 
 
 def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
-    yield "findings", ", ".join(name for each in result.faults for name in each.names)
+    violated = (name for each in result.findings for name in each.names)
+    yield "findings", ", ".join(dict.fromkeys(violated))
+    for cost in result.costs if len(result.costs) > 1 else ():
+        yield f"cause {cost.cause}", ": ".join(filter(None, (", ".join(cost.rules), str(cost))))
     runs = sum(each.reach.runs for each in result.results if each.reach)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
@@ -114,18 +123,19 @@ def _situations(result: Climb[F]) -> str:
     return f"{text}, but not these, which the core reaches: {shown}{more}"
 
 
-def describe_core_finding(finding: CheckResult) -> str:
-    """The violated property or rule, in one line."""
+def describe_core_finding(finding: CheckResult, cost: Cost | None = None) -> str:
+    """The violated property or rule, and what that costs."""
     found = finding.exploration
     assert found.violation is not None
-    return f"violated: {describe_violation(found.violation, found.depth)}"
+    words = f"violated: {describe_violation(found.violation, found.depth)}"
+    return "\n".join([words, *describe_cost(cost)])
 
 
 def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
     """The verdict, the detection power, and the rungs."""
     headline = f"{CORE_VERDICTS[result.outcome]}: {_otherwise(result)}"
     if result.faults:
-        headline = describe_core_finding(result.faults[0].finding)
+        headline = describe_core_finding(result.findings[0].finding, result.findings[0].cost)
     elif result.outcome == "passed":
         headline += describe_departures(result.subject.profile)
     rows = ("features", ", ".join(sorted(result.subject.features))), *_rows(result)
@@ -134,12 +144,16 @@ def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
 
 def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
     """The findings that were not shortened, and the `notes_on_profile`."""
-    for fault in result.faults:
+    for fault in result.findings:
         if not fault.is_shortened:
             yield (
                 f"note: the run to {fault.names[0]} was not shortened to the end, and may have "
                 "actions that it does not need"
             )
+    if result.is_tolerated:
+        note = f"note: no finding is bad enough for --fail-on {result.costs[0].fail_on}"
+        doubt = result.doubt_of_tolerance
+        yield f"{note}, but a worse one may have been missed: {doubt}" if doubt else note
     yield from notes_on_profile(result)
 
 
@@ -157,7 +171,7 @@ def notes_on_profile(result: Climb[F]) -> Iterator[str]:
 
 def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> VerdictText:
     """The verdict, the detection power, the rungs, and every finding."""
-    setup, findings = subject.setup, tuple(each.finding for each in result.faults)
+    setup, findings = subject.setup, tuple(each.finding for each in result.findings)
     rows = (
         *describe_adapter(subject.init.name, setup),
         *_rows(result),
@@ -173,6 +187,7 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
         unjudged=result.unjudged,
         notes=tuple(_notes(result, subject)),
         findings=findings,
+        costs=tuple(each.cost for each in result.costed),
         hidden=subject.tested.hidden,
     )
 

@@ -13,6 +13,7 @@ from model_check.ladder.plan import cost, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from model_check.oracle.adapter.declarations import EVENT_TYPES
+from model_check.oracle.cost import Cost
 from model_check.oracle.coverage import NO_COMMIT, NO_LEADER
 from model_check.oracle.guided.healed import Healed
 from model_check.oracle.guided.situations import Situation
@@ -43,6 +44,22 @@ class Climb(Generic[F]):
     stopped_by: str | None = None
     missed_situations: Sequence[Situation] = ()
     """Those that the core often reaches with the same features, and the subject did not."""
+    costed: tuple[RungFault[F], ...] = ()
+    """The faults and the runs to their consequences; see `model_check.ladder.costs`."""
+
+    @property
+    def findings(self) -> tuple[RungFault[F], ...]:
+        """All that is reported, the worst first once the costs are known."""
+        return self.costed or self.faults
+
+    def is_of_rung(self, fault: RungFault[F]) -> bool:
+        """Whether a rung has found one of the `findings`, and not a search for consequences."""
+        return any(each.finding is fault.finding for each in self.faults)
+
+    @property
+    def costs(self) -> list[Cost]:
+        """One for each cause, the worst first."""
+        return [*dict.fromkeys(each.cost for each in self.costed if each.cost)]
 
     @property
     def faults(self) -> tuple[RungFault[F], ...]:
@@ -56,8 +73,12 @@ class Climb(Generic[F]):
 
     @property
     def unjudged(self) -> dict[str, tuple[str, ...]]:
-        """The properties and rules that some rung could not check, with what it did not observe."""
-        return {name: why for each in self.results for name, why in each.unjudged.items()}
+        """The properties and rules that some rung could not check, with what it did not observe,
+        unless they were found violated."""
+        violated = {name for each in self.findings for name in each.names}
+        violated.update(name for each in self.costs for name in each.rules)
+        found = (item for each in self.results for item in each.unjudged.items())
+        return {name: why for name, why in found if name not in violated}
 
     # --- what was reached, also by rungs that were cut short -----------------------------------
 
@@ -179,6 +200,16 @@ class Climb(Generic[F]):
         if self.faults:
             return "failed"
         return "passed" if self.doubt is None else "inconclusive"
+
+    @property
+    def is_tolerated(self) -> bool:
+        """Whether there are findings, and none is bad enough for ``--fail-on``."""
+        return bool(self.costs) and not any(each.fails for each in self.costs)
+
+    @property
+    def doubt_of_tolerance(self) -> str | None:
+        """Why a worse finding may have been missed."""
+        return self.doubt or next(filter(None, (each.stopped_by for each in self.costs)), None)
 
 
 MARGIN, START = 1.2, 4.0

@@ -11,9 +11,10 @@ from raft_ref.files.text import printable_lines
 _ESCAPES = str.maketrans({"%": "%25", "\r": "%0D", "\n": "%0A"})
 
 
-def annotation(verdict: str, text: str) -> str:
-    """The line that shows ``text`` as an error."""
-    return f"::error title=raft-ref {verdict}::{printable_lines(text).translate(_ESCAPES)}"
+def annotation(verdict: str, text: str, *, is_error: bool = True) -> str:
+    """The line that shows ``text`` as an error, or else as a warning."""
+    level = "error" if is_error else "warning"
+    return f"::{level} title=raft-ref {verdict}::{printable_lines(text).translate(_ESCAPES)}"
 
 
 def annotate_failure(arguments: Sequence[str], verdict: str, text: str) -> None:

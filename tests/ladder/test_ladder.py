@@ -241,6 +241,7 @@ def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]
     rung with so many steps of guided runs.
     """
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 60))
     prepare(Deadline())
 
     def choose(*names: str, steps: int = 0, **scripts: str) -> None:

@@ -256,17 +256,28 @@ def _stored(state: PersistentState, everyone: Members | None) -> _Part:
     return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log} | base
 
 
-def main() -> None:
-    """Answer the requests on standard input."""
-    servers = None
-    for request in map(msgspec.json.decode, sys.stdin):
+class CoreHost:
+    """The adapter without its pipes."""
+
+    def __init__(self) -> None:
+        self._servers: _Servers | None = None
+
+    def reply(self, line: str | bytes) -> bytes:
+        """The reply to a request."""
+        request = msgspec.json.decode(line)
         try:
-            servers = servers or _Servers(request)
+            servers = self._servers = self._servers or _Servers(request)
             fields = servers.init if request["type"] == "init" else servers.answer(request)
         except Exception as error:  # some bugs make the core raise
             fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}
         reply = {"type": f"{request['type']}_ok", "in_reply_to": request["msg_id"], **fields}
-        print(msgspec.json.encode(reply).decode(), flush=True)
+        return msgspec.json.encode(reply)
+
+
+def main() -> None:
+    """Answer the requests on standard input."""
+    for reply in map(CoreHost().reply, sys.stdin):
+        print(reply.decode(), flush=True)
 
 
 if __name__ == "__main__":

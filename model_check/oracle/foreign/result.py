@@ -38,6 +38,13 @@ class ForeignResult(ABC):
     unconfirmed: Finding | None = None
     """The first finding that there was no time to confirm, so that it does not count."""
 
+    def __post_init__(self) -> None:
+        # A rule that some steps leave undecided has been judged if another one breaks it.
+        violated = {each.violation.property for each in self.findings}
+        violated |= {each.breach.rule.id for each in self.findings if each.breach}
+        others = {name: why for name, why in self.unjudged.items() if name not in violated}
+        object.__setattr__(self, "unjudged", others)
+
     @property
     @abstractmethod
     def verdict(self) -> ConformanceVerdict | None:

@@ -63,6 +63,12 @@ class TraceVerdict:
     """The steps that would be violations if the trace claimed more; see `claims`."""
 
     @property
+    def unjudged(self) -> dict[str, tuple[str, ...]]:
+        """`Trace.unjudged`, without a rule that a server with more claims has broken."""
+        broken = None if self.violation is None else self.violation.name
+        return {rule: claims for rule, claims in self.trace.unjudged.items() if rule != broken}
+
+    @property
     def reason(self) -> str | None:
         """Why the verdict is not known; None if it is."""
         if self.violation is not None:

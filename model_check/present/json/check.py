@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Annotated, Literal, TypeAlias
 
 import msgspec
-from msgspec import UNSET, Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from model_check.compat.files.check_reports import upgraded_report
 from model_check.kernel.explore import Verdict
@@ -107,6 +107,10 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     """Properties that nothing within the bounds could have violated, each with the milestones that
     were not reached."""
     violation: ViolationPart | None
+    cause: Positive | UnsetType = UNSET
+    """In the report of a ladder: the place of its cause among the `causes`, from 1."""
+    consequence: str | UnsetType = UNSET
+    """In the report of a ladder: what its cause leads to, in words."""
 
 
 class ReplayReport(Report, frozen=True, kw_only=True):

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Annotated, Literal, TypeAlias
 
 import msgspec
-from msgspec import Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import ScheduledAction, encode_action
@@ -84,6 +84,10 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     """Null if the run breaks no rule."""
     actions: Sequence[ScheduledAction]
     """As in a schedule."""
+    cause: Positive | UnsetType = UNSET
+    """In the report of a ladder: the place of its cause among the `causes`, from 1."""
+    consequence: str | UnsetType = UNSET
+    """In the report of a ladder: what its cause leads to, in words."""
     healing: StallPart | None = None
     """Null unless the property is Progress."""
 

@@ -168,7 +168,7 @@ def trace_report(
         verdict=verdict.verdict,
         profile=verdict.profile.name,
         features=sorted(trace.features),
-        unjudged=trace.unjudged,
+        unjudged=verdict.unjudged,
         servers=_names(trace, trace.servers),
         learners=_names(trace, trace.learners),
         joining=_names(trace, trace.joining),

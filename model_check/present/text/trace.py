@@ -46,7 +46,7 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
     if verdict.potential_violations:
         rows.append(("may violate", _describe_potential(verdict.potential_violations)))
     yield from as_rows(rows)
-    for rule, lacking in trace.unjudged.items():
+    for rule, lacking in verdict.unjudged.items():
         needed = (f"complete {each}" if each in EVENT_NAMES else each for each in lacking)
         yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
     yield from (f"note: {each}" for each in _notes_on_files(verdict))

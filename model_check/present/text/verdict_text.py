@@ -5,10 +5,12 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import repeat, zip_longest
 
 import click
 
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.cost import Cost
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
@@ -46,14 +48,21 @@ class VerdictText:
     notes: tuple[str, ...] = ()
     """Notes to read before relying on the verdict."""
     findings: tuple[Finding, ...] = ()
+    costs: tuple[Cost | None, ...] = ()
+    """One for each finding, if consequences were looked for."""
     hidden: frozenset[str] = frozenset()
     """The fields of a server's state that the adapter does not show."""
+
+    @property
+    def costed(self) -> list[tuple[Finding, Cost | None]]:
+        """Each finding with its cost."""
+        return [*zip(self.findings, self.costs or repeat(None), strict=False)]
 
     @property
     def headline(self) -> str:
         """The verdict, with the first finding if there is one."""
         if self.findings:
-            return describe_finding(self.findings[0])
+            return describe_finding(*self.costed[0])
         is_clean = self.setup.space.rules and self.verdict in ("conforms", "played")
         departures = describe_departures(self.setup.profile) if is_clean else ""
         return as_line(f"{self.verdict}: {self.otherwise}{departures}")
@@ -95,10 +104,10 @@ def show_verdict(text: VerdictText, rendering: Rendering) -> None:
 
 def show_findings(text: VerdictText, rendering: Rendering) -> None:
     """Print the runs. The headline has described the first finding already."""
-    for number, finding in enumerate(text.findings):
+    for number, (finding, cost) in enumerate(text.costed):
         is_first = number == 0
         if not is_first:
-            click.echo(f"\n{describe_finding(finding)}", err=rendering != "table")
+            click.echo(f"\n{describe_finding(finding, cost)}", err=rendering != "table")
         if rendering == "table":
             if is_first:
                 click.echo()
@@ -117,8 +126,13 @@ def _as_pytest(setup: ForeignSetup, findings: Sequence[Finding]) -> str:
     return as_foreign_pytest(runs, setup.adapter.command)
 
 
-def describe_finding(finding: Finding) -> str:
-    """The violated property or rule, and the first rule that was broken on the way."""
+def describe_cost(cost: Cost | None) -> Iterator[str]:
+    """The row that says what a finding costs, if that is known."""
+    return as_rows([("consequence", f"{cost} (cause {cost.cause})" if cost else "")])
+
+
+def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
+    """The violated property or rule, its cost, and the first rule that was broken on the way."""
     violation, actions = finding.violation, len(finding.run.moments)
     if finding.is_failure:
         # What a server died of may be a whole stack; the run shows it.
@@ -126,7 +140,7 @@ def describe_finding(finding: Finding) -> str:
         words = f"failed-step: after {actions} actions: {as_line(first)}"
     else:
         words = f"violates: {describe_violation(violation, actions)}"
-    breach = finding.breach
+    words, breach = "\n".join([words, *describe_cost(cost)]), finding.breach
     if breach is None or finding.is_broken_rule:
         return words
     return (
@@ -139,14 +153,14 @@ def describe_finding(finding: Finding) -> str:
 def annotate(text: VerdictText, *, err: bool) -> None:
     """Print each finding as an annotation for GitHub; without any, a verdict that fails the job."""
     if text.findings:
-        failures = [describe_finding(finding) for finding in text.findings]
+        failures = [describe_finding(*each) for each in text.costed]
     elif text.verdict == "adapter-failed":
         failures = [describe_failure(text)]
     else:
         failures = [] if text.verdict == "conforms" else [text.headline]
-    for failure in failures:
+    for failure, cost in zip_longest(failures, text.costs):
         verdict, _, details = failure.partition(": ")
-        click.echo(annotation(verdict, details), err=err)
+        click.echo(annotation(verdict, details, is_error=cost is None or cost.fails), err=err)
 
 
 def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:

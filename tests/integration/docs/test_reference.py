@@ -12,8 +12,12 @@ import click
 import pytest
 
 from model_check.cli.main import cli
+from model_check.oracle.cost import CONSEQUENCES, COST_KINDS
+from model_check.oracle.traces import verdict as trace_verdict
+from model_check.present.text.summary import STATEMENTS
 from raft_ref.cluster.io.settings import read_settings
-from spec.rules import FEATURE_RULES, RULES
+from spec.properties.progress import PROGRESS
+from spec.rules import FEATURE_RULES, RULES, RULES_BY_ID
 from tests.support.markdown import CURRENT, FENCED, README, name_of
 from tests.support.paths import ROOT
 
@@ -83,6 +87,23 @@ def test_every_option_of_check_is_listed() -> None:
     params = (each for each in check.get_params(click.Context(check)) if "--help" not in each.opts)
     names = [{*each.opts, *each.secondary_opts} for each in params]
     assert [each for each in names if not any(f"`{name}" in text for name in each)] == []
+
+
+def test_every_name_of_a_finding_is_listed() -> None:
+    of_traces = [value for name, value in vars(trace_verdict).items() if name.isupper()]
+    names = [*STATEMENTS, *RULES_BY_ID, *(each.name for each in PROGRESS)]
+    names += [each for each in of_traces if isinstance(each, str)]
+    listed = re.findall(
+        r"^\| \[?`?([^`|\]]+?)[`\] ]+[|(]", text_of("rules") + text_of("reports"), re.M
+    )
+    assert {"Totality", "the log"} <= {*names}
+    assert [each for each in names if each not in listed] == []
+
+
+def test_every_consequence_is_listed_in_its_order() -> None:
+    places = [text_of("ladder").index(f"| {words} |") for words in CONSEQUENCES.values()]
+    assert places == sorted(places)
+    assert all(f"| `{each}` |" in text_of("ladder") for each in COST_KINDS)
 
 
 def test_the_example_of_a_cluster_configuration_is_valid(tmp_path: Path) -> None:

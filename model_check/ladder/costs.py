@@ -1,0 +1,239 @@
+"""What the findings of a ladder cost: their causes, and a search for the consequences of each.
+
+A search keeps to runs that break no rule of another cause, so that a harmless departure is not
+blamed for a bug beside it. The causes that do no damage alone are then searched together.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, Generic
+
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.explore import without_garbage_collection
+from model_check.kernel.monitor import TOTALITY
+from model_check.ladder.rungs import Depth
+from model_check.ladder.subject import F, RungFault, Subject
+from model_check.ladder.verdict import Climb
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.consequences.causes import blamed, grouped, routine_rules, serve_liveness
+from model_check.oracle.consequences.guides import Guide, Shape, guide_of, known_guides
+from model_check.oracle.consequences.search import ConsequenceSearch
+from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost, FailOn, rank
+from model_check.oracle.guided.run import Run
+from model_check.oracle.guided.servers import Servers
+from model_check.oracle.guided.shortening import shortened
+from model_check.oracle.stall import PROGRESS
+from spec.monitor.run import RuleViolation, rule_violations
+from spec.rules import RULES_BY_ID
+
+STEPS: Mapping[Depth, int] = {"quick": 10_000, "standard": 30_000, "deep": 300_000}
+"""The steps of one search."""
+MOST_SEARCHES = 4
+"""More causes share the steps of so many searches."""
+OF_LIVENESS = 5
+"""A search is so many times shorter if no property depends on the rules of its cause."""
+SHORTENING = 3_000
+"""A run that turns out to have another cause counts as so many steps."""
+TWO_LEADERS = "ElectionSafety"
+"""Of the lesser violations on the way to `DAMAGE`, only this one is reported, too."""
+DIVERGENCE, AFTER_DIVERGENCE = "StateMachineSafety", 5
+"""Two leaders soon commit different entries. The search then goes on for a lost commit, for a fifth
+of its steps at most."""
+
+
+def with_costs(
+    result: Climb[F],
+    deadline: Deadline,
+    *,
+    fail_on: FailOn = "any",
+    on_search: Callable[[str], None] = lambda _: None,
+    withheld: frozenset[str] = frozenset(),
+) -> Climb[F]:
+    """``result`` with its `Climb.costed` findings.
+
+    ``on_search`` gets the names of each cause before its search. The known runs of the
+    ``withheld`` bugs guide no search.
+    """
+    if not result.faults:
+        return result
+    with ExitStack() as stack:
+        costs = _Costs(result, deadline, stack, withheld)
+        try:
+            with enforced(deadline), deadline.phase("looking for consequences"):
+                costs.search_all(on_search)
+        except KeyboardInterrupt as interrupt:
+            costs.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
+        except AdapterFailed as failed:
+            costs.stopped_by = f"the adapter has failed: {failed.reason}"
+    return replace(result, costed=costs.findings(fail_on))
+
+
+@dataclass(frozen=True, eq=False)
+class _Case(Generic[F]):
+    """A finding, with its run as a guide, and all violations of rules in it."""
+
+    fault: RungFault[F]
+    guide: Guide
+    breaches: Sequence[RuleViolation]
+
+    @property
+    def name(self) -> str:
+        return self.fault.names[0]
+
+
+class _Costs(Generic[F]):
+    """The findings so far. ``stack`` closes the servers that the searches start."""
+
+    def __init__(
+        self, result: Climb[F], deadline: Deadline, stack: ExitStack, withheld: frozenset[str]
+    ) -> None:
+        self._subject: Subject[F] = result.subject
+        self._most_steps = STEPS[result.depth]
+        self._deadline, self._stack, self._withheld = deadline, stack, withheld
+        self._cases = [*map(self._case, result.faults)]
+        self._of_rungs = {name for each in result.faults for name in each.names}
+        self._routine = frozenset[str]()
+        self._servers: dict[tuple[object, Shape], Servers[Any] | None] = {}
+        self._searches: list[tuple[frozenset[str], ConsequenceSearch[Any]]] = []
+        self._done: set[str] = set()
+        """The names of the causes whose own search is completed."""
+        self.stopped_by: str | None = None
+
+    def _case(self, fault: RungFault[F]) -> _Case[F]:
+        run, steps, checker = self._subject.observed(fault.finding)
+        breaches = [*rule_violations(run.initial, steps, checker)]
+        return _Case(fault, guide_of(run, steps), breaches)
+
+    # --- causes --------------------------------------------------------------------------------
+
+    def _blame(self, case: _Case[F]) -> tuple[str, ...]:
+        """The rules to blame; without any, what is violated."""
+        # Another rule in the run may be a harmless departure that no rung has met.
+        known = [each for each in case.breaches if each.rule.id in self._of_rungs]
+        return blamed(case.name, known or case.breaches, self._routine) or (case.name,)
+
+    def _causes(self) -> list[list[_Case[F]]]:
+        groups = grouped(map(self._blame, self._cases))
+        return [[self._cases[place] for place in each] for each in groups]
+
+    def _names(self, cause: Iterable[_Case[F]]) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(name for case in cause for name in self._blame(case)))
+
+    def _open(self) -> list[list[_Case[F]]]:
+        """The causes that may have a worse consequence than is known."""
+        return [
+            cause
+            for cause in self._causes()
+            if not any(case.name in DAMAGE for case in cause)
+            and not {TOTALITY, PROGRESS}.issuperset(self._names(cause))
+        ]
+
+    def findings(self, fail_on: FailOn) -> tuple[RungFault[F], ...]:
+        """All findings with their costs: the worst cause first, and its worst finding first."""
+        ranked = [sorted(each, key=lambda case: rank(case.name)) for each in self._causes()]
+        costs = sorted(((self._cost(each), each) for each in ranked), key=lambda it: it[0].order)
+        return tuple(
+            replace(case.fault, cost=replace(cost, cause=number, fail_on=fail_on))
+            for number, (cost, cause) in enumerate(costs, start=1)
+            for case in cause
+        )
+
+    def _cost(self, cause: list[_Case[F]]) -> Cost:
+        names = self._names(cause)
+        is_left = self._done.isdisjoint(names) and any(cause[0] in each for each in self._open())
+        return Cost(
+            rules=tuple(name for name in names if name in RULES_BY_ID),
+            violated=tuple(dict.fromkeys(it.name for it in cause if it.name in CONSEQUENCES)),
+            steps=sum(search.steps for own, search in self._searches if own.intersection(names)),
+            stopped_by=self.stopped_by if is_left else None,
+        )
+
+    # --- searches ------------------------------------------------------------------------------
+
+    def search_all(self, on_search: Callable[[str], None]) -> None:
+        """Search for each cause alone, and then for those that are left together."""
+        breaking = [each for each in self._cases if each.breaches]
+        is_needed = breaking and (len(self._cases) > 1 or self._open())
+        if is_needed and (servers := self._like(breaking[0], Shape(3, 3))):
+            self._routine = routine_rules(servers, self._deadline.check)
+        count = sum(not serve_liveness(self._names(each)) for each in self._open())
+        self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, count)
+        while left := [it for it in self._open() if self._done.isdisjoint(self._names(it))]:
+            names = self._names(left[0])
+            on_search(", ".join(names))
+            self._search(left[0])
+            self._done.update(names)
+        unsafe = [each for each in self._open() if not serve_liveness(self._names(each))]
+        if len(unsafe) > 1:
+            together = [case for each in unsafe for case in each]
+            on_search(", ".join(self._names(together)))
+            self._search(together)
+
+    def _like(self, case: _Case[F], shape: Shape) -> Servers[Any] | None:
+        finding = case.fault.finding
+        key = self._subject.configuration_of(finding), shape
+        if key not in self._servers:
+            servers = self._subject.servers_like(finding, shape)
+            self._servers[key] = servers and self._stack.enter_context(closing(servers))
+        return self._servers[key]
+
+    @without_garbage_collection()
+    def _search(self, cause: list[_Case[F]]) -> None:
+        own = frozenset(self._names(cause))
+        allowed = self._routine.union(it.rule.id for case in cause for it in case.breaches)
+        first = min(cause, key=lambda case: len(case.guide.cues))
+        servers = self._like(first, first.guide.shape)
+        features = frozenset[str]() if servers is None else servers.checks.checker.features
+        search: ConsequenceSearch[Any] = ConsequenceSearch(
+            partial(self._like, first),
+            [case.guide for case in cause],
+            known_guides(own, features, self._withheld),
+            own=own,
+            forbidden=RULES_BY_ID.keys() & {*self._names(self._cases)} - own - allowed,
+            seed=f"{self._subject.seed} {' '.join(sorted(own))}",
+            before_each=self._deadline.check,
+        )
+        self._searches.append((own, search))
+        best = min(rank(case.name) for case in cause)
+        search.unwanted = {name for name in CONSEQUENCES if rank(name) >= best}
+        steps = self._most_steps // (OF_LIVENESS if serve_liveness(own) else 1)
+        self._take_runs(search, own, steps)
+
+    def _take_runs(self, search: ConsequenceSearch[Any], own: frozenset[str], steps: int) -> None:
+        """Add the worst violation that ``search`` finds. Shortening costs more than searching, so
+        the lesser ones wait."""
+        waiting: dict[str, Run[Any]] = {}
+        is_shown = False
+        try:
+            for run in search.violating_runs(steps):
+                name = run.violated or ""
+                if name == DIVERGENCE and TWO_LEADERS in waiting:
+                    search.end_within(steps // AFTER_DIVERGENCE)
+                elif name in DAMAGE:
+                    if is_shown := self._add(run, own):
+                        break
+                    search.lost += SHORTENING
+                    continue
+                waiting[name] = run
+                search.unwanted.add(name)
+        finally:  # at the deadline, too
+            for name in sorted(waiting, key=rank):
+                if name == TWO_LEADERS or not is_shown:
+                    is_shown |= self._add(waiting[name], own)
+
+    def _add(self, run: Run[Any], own: frozenset[str]) -> bool:
+        """Add the finding of ``run``, unless its cause has the same already. Returns whether one
+        of ``own`` is to blame for it."""
+        shortest = shortened(run, self._deadline)
+        with self._deadline.finishing():
+            fault = self._subject.confirmed(shortest)
+        case = self._case(replace(fault, is_shortened=self._deadline.ended is None))
+        self._cases.append(case)
+        (cause,) = (each for each in self._causes() if case in each)
+        if sum(each.name == case.name for each in cause) > 1:
+            self._cases.pop()
+        return not own.isdisjoint(self._names(cause))

@@ -1,0 +1,150 @@
+"""How many bugs of the catalogue ``raft-ref conform`` reports with their consequence.
+
+    python -m tests.detection.consequences FILE
+
+Each bug runs behind the adapter of the core, in this process. The ladder of the depth ``standard``
+stops at its first finding, whose consequences are then searched as the command does. The search is
+repeated without the bug's own known run, which is what an unknown bug would get.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from unittest.mock import patch
+
+import click
+import msgspec
+
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.climb import climb
+from model_check.ladder.costs import with_costs
+from model_check.ladder.detection import KNOWN_BUGS
+from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.plan import ladder
+from model_check.ladder.verdict import Climb
+from model_check.oracle.adapter import core
+from model_check.oracle.adapter.cluster import Adapter, Cluster
+from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed, AdapterProcess
+from model_check.oracle.adapter.requests import decode_reply, encode_request
+from model_check.oracle.cost import DAMAGE, SAFETY
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.mutant import PRIMARY
+
+RECORD = Path(__file__).with_name("consequences.ndjson")
+
+
+class ConsequenceLine(msgspec.Struct, frozen=True):
+    """The result for one bug."""
+
+    bug: str
+    found: tuple[str, ...]
+    """The names of the ladder's first finding."""
+    violated: tuple[str, ...]
+    """The consequences that are reported, the worst first."""
+    steps: int
+    violated_if_unknown: tuple[str, ...]
+    """The same without its own known run."""
+    steps_if_unknown: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class DirectAdapter(Adapter):
+    """The adapter of the core. Requests and replies are encoded as usual, but take no pipe."""
+
+    def start(self):
+        return _DirectCluster(self)
+
+
+class _DirectCluster(Cluster):
+    def __init__(self, adapter):
+        self._host = core.CoreHost()
+        with patch.object(AdapterProcess, "__init__", return_value=None):
+            super().__init__(adapter)
+
+    def exchange(self, requests):
+        return [decode_reply(self._host.reply(encode_request(each)), each) for each in requests]
+
+    def failed(self, reason, reply):
+        return AdapterFailed(f"{reason}: {reply}")
+
+    def close(self):
+        """There is no process to end."""
+
+
+def setup_of(**options: str) -> ForeignSetup:
+    """What the plain command checks of the core with these options."""
+    adapter = DirectAdapter(
+        command=core.COMMAND, servers=3, options=(*options.items(),), step_timeout=STEP_TIMEOUT
+    )
+    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+
+
+def first_finding(bug: str) -> Climb:
+    with foreign_subject(setup_of(mutant=bug), Deadline()) as subject:
+        rungs = ladder("adapter", "standard", subject.features)
+        # Explorations need the compiled engine, and every bug is found before them.
+        runs = [each for each in rungs if not each.is_exploration]
+        return climb(subject, runs, Deadline(), stop_at_first=True)
+
+
+def measured(bug: str) -> ConsequenceLine:
+    found = first_finding(bug)
+
+    def costs(*withheld: str) -> tuple[tuple[str, ...], int]:
+        causes = with_costs(found, Deadline(), withheld=frozenset(withheld)).costs
+        return causes[0].violated if causes else (), sum(each.steps for each in causes)
+
+    return ConsequenceLine(
+        bug, found.faults[0].names if found.faults else (), *costs(), *costs(bug)
+    )
+
+
+def is_shown(bug: str, violated: Sequence[str]) -> bool:
+    """An auxiliary property counts only for a bug that violates no other in the catalogue."""
+    counted = SAFETY if MUTANTS[bug].is_auxiliary else {*PRIMARY, *DAMAGE}
+    return any(each in counted for each in violated)
+
+
+def is_held_out(bug: str) -> bool:
+    """Improve the search only with the other bugs, or these say nothing any more."""
+    return zlib.crc32(bug.encode()) % 2 == 1
+
+
+def read(path: Path = RECORD) -> list[ConsequenceLine]:
+    return msgspec.json.Decoder(ConsequenceLine).decode_lines(path.read_bytes())
+
+
+def table(lines: Iterable[ConsequenceLine]) -> Iterator[str]:
+    """The rows of the table in the documentation."""
+    every = [*lines]
+    for name, some in (("all", every), ("held out", [it for it in every if is_held_out(it.bug)])):
+        counts = (
+            sum(is_shown(each.bug, each.found) for each in some),
+            sum(is_shown(each.bug, each.violated) for each in some),
+            sum(is_shown(each.bug, each.violated_if_unknown) for each in some),
+        )
+        cells = (f"{each} ({100 * each / max(len(some), 1):.0f} %)" for each in counts)
+        yield f"| {name} | {len(some)} | {' | '.join(cells)} |"
+
+
+@click.command()
+@click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
+def main(path: Path) -> None:
+    """Add a line to FILE for each bug that it lacks, and print the table."""
+    known = {each.bug for each in read(path)} if path.exists() else set()
+    for bug in (each for each in KNOWN_BUGS if each not in known):
+        line = msgspec.json.encode(measured(bug))
+        click.echo(line, err=True)
+        with path.open("ab") as file:
+            file.write(line + b"\n")
+    click.echo("\n".join(table(read(path))))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,234 @@
+"""What the findings of a ladder cost, and how reports say it."""
+
+from __future__ import annotations
+
+import json
+import sys
+from contextlib import closing
+from dataclasses import replace
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.kernel.actions import Occur
+from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.ladder import costs
+from model_check.ladder.climb import climb
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.costs import with_costs
+from model_check.ladder.rungs import DEPTHS
+from model_check.ladder.subject import RungFault, RungResult
+from model_check.ladder.verdict import Climb
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.consequences.causes import blamed, grouped
+from model_check.oracle.consequences.guides import known_guides
+from model_check.oracle.consequences.search import ConsequenceSearch
+from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
+from model_check.oracle.foreign.result import ReplayResult
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.play.player import Player
+from model_check.present.text.summary import STATEMENTS
+from raft_ref import ElectionTimeout
+from spec.monitor.run import RuleViolation
+from spec.rules import RULES_BY_ID
+from tests.detection.consequences import setup_of
+from tests.ladder.test_ladder import FILES, PLAIN, TOY, Prepared, only, rung_named, written
+from tests.support import in_process
+
+__all__ = ["only"]  # fixtures
+
+
+@pytest.fixture
+def steps(monkeypatch):
+    """Sets the steps of a search."""
+    return lambda count: monkeypatch.setattr(costs, "STEPS", dict.fromkeys(DEPTHS, count))
+
+
+def violated_by(rule, features=(), *, network="replayable", steps=3000, cut=None, **options):
+    """What a search finds if its one guide is a known run of ``rule`` up to the action ``cut``."""
+    setup = setup_of(**options)
+    setup = replace(setup, space=replace(setup.space, network=network))
+    guide = known_guides({rule}, frozenset(features))[0]
+    setup = replace(setup, adapter=replace(setup.adapter, servers=guide.shape.servers))
+    with closing(setup.adapter.start()) as cluster:
+        servers = AdapterServers(setup.declaring(cluster.init.features))
+    search = ConsequenceSearch(
+        lambda shape: servers if shape == guide.shape else None,
+        [replace(guide, cues=guide.cues[:cut])],
+        [],
+        own=frozenset({rule}),
+        forbidden=frozenset(),
+        seed="0",
+    )
+    for found in search.violating_runs(steps):
+        yield found.violated
+        search.unwanted.add(found.violated)
+
+
+# --- the search ----------------------------------------------------------------------------------
+
+
+def test_a_vote_request_that_is_not_durable_loses_a_commit_without_a_known_run():
+    bug = "vote-requested-before-own-is-durable"
+    assert "LeaderCompleteness" in violated_by("VOTE-REQUEST-DURABLE", cut=1, mutant=bug)
+
+
+@pytest.mark.parametrize("cut", [None, 0], ids=["known", "unknown"])
+def test_the_bug_of_2015_loses_a_commit_with_no_ops_and_pre_votes(cut):
+    options = {"mutant": "change-before-own-term-commit", "noop": "true", "pre_vote": "true"}
+    found = violated_by("MEMBERS-OWN-TERM", ["single_server_changes"], cut=cut, **options)
+    assert "LeaderCompleteness" in found
+
+
+@pytest.mark.parametrize("network", ["fifo", "once"])
+def test_a_commit_is_lost_on_every_network(network):
+    found = violated_by("VOTE-UP-TO-DATE", network=network, cut=0, mutant="up-to-date-by-term-only")
+    assert "LeaderCompleteness" in found
+
+
+def test_a_deposed_leader_is_led_to_a_stale_read():
+    found = violated_by("READ-CONFIRMED", ["read_index"], cut=3, mutant="read-without-round")
+    assert "LinearizableReads" in found
+
+
+def test_the_search_finds_nothing_in_a_correct_raft():
+    options = {"reads": "lease", "membership": "both", "snapshots": "true", "disk": "async"}
+    assert [*violated_by("ACK-DURABLE", steps=700, **options)] == []
+
+
+# --- causes --------------------------------------------------------------------------------------
+
+
+def breaches(*broken):
+    return [RuleViolation(action, node, RULES_BY_ID[rule], None) for action, node, rule in broken]
+
+
+def test_a_rule_that_every_run_breaks_is_blamed_only_if_no_other_is():
+    routine = {"VOTE-SELF"}
+    both = breaches((1, 1, "VOTE-SELF"), (4, 1, "COMMIT-QUORUM"))
+    assert blamed("LeaderCompleteness", both, routine) == ("COMMIT-QUORUM",)
+    assert blamed("COMMIT-QUORUM", both, routine) == ("COMMIT-QUORUM",)
+    assert blamed("ElectionSafety", both[:1], routine) == ("VOTE-SELF",)
+    assert blamed("Totality", both[:1], routine) == ()
+
+
+def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():
+    run = breaches((1, 2, "RESTART-LOG"), (2, 1, "RESTART-VOTE"), (5, 1, "VOTE-ONCE"))
+    assert blamed("VOTE-ONCE", run, ()) == ("RESTART-VOTE", "VOTE-ONCE")
+    assert grouped(["ab", "c", "d", "bd", "e"]) == [[0, 2, 3], [1], [4]]
+
+
+TWO_FAULTS = """
+from dataclasses import replace
+from raft_ref import AppendEntries, Follower, Receive, RequestVote, Transition, step as core
+
+def step(config, state, event):
+    request = event.message if isinstance(event, Receive) else None
+    if isinstance(request, RequestVote):
+        blind = replace(request, last_log_term=request.term - 1, last_log_index=request.term - 1)
+        return core(config, state, Receive(blind))
+    if isinstance(request, AppendEntries) and request.term < state.current_term:
+        later = replace(state.persistent, current_term=state.current_term + 1, voted_for=None)
+        return Transition(replace(state, persistent=later, role=Follower()), ())
+    return core(config, state, event)
+"""
+"""A voter overrates candidates, and a stale request makes a server leave its term."""
+
+
+def test_a_harmless_fault_is_not_blamed_for_the_bug_beside_it(only, steps, monkeypatch, capsys):
+    only(steps=400)
+    steps(400)
+    Path("two_faults.py").write_text(TWO_FAULTS)
+    monkeypatch.syspath_prepend(Path.cwd())
+    assert run(["check", "--core", "two_faults:step", *FILES, "--fail-on", "safety"]) == 1
+    report, shown = written("check_report")[0], capsys.readouterr().out
+    causes = [(each["rules"], each["kind"], each["fails"]) for each in report["causes"]]
+    assert causes == [(["VOTE-UP-TO-DATE"], "safety", True), (["TERM-ADOPT"], "none", False)]
+    assert [each["cause"] for each in report["findings"]][-2:] == [1, 2]
+    assert "cause 1      VOTE-UP-TO-DATE: loses a committed entry\n" in shown
+    assert "cause 2      TERM-ADOPT: no consequence found within " in shown
+
+
+# --- reports -------------------------------------------------------------------------------------
+
+
+def test_the_consequence_is_in_every_report_and_can_be_replayed(only, steps, monkeypatch, capsys):
+    steps(2000)
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    only("known-runs")
+    options = ["--option", "bug=ignores-logs", "--stop-at-first", "--github", "--html", "page.html"]
+    adapter = ["--", sys.executable, str(TOY)]
+    assert run(["conform", *FILES, *options, "--save-schedule", "run.txt", *adapter]) == 1
+    (report, suite), shown = written("conform_report"), capsys.readouterr().out
+    ((cause,), (finding,)), lost = (report["causes"], report["findings"]), "loses a committed entry"
+    assert (finding["property"], finding["consequence"]) == ("VOTE-UP-TO-DATE", lost)
+    assert (cause["runs"][0]["property"], cause["findings"]) == ("LeaderCompleteness", [0])
+    assert shown.startswith("violates: LeaderCompleteness after 9 actions")
+    annotations = [each for each in shown.splitlines() if each.startswith("::error")]
+    texts = [*annotations, suite.findtext("*/failure"), Path("page.html").read_text()]
+    assert [lost in each for each in texts] == [True] * 4
+    assert run(["conform", "replay", "run.txt", "--json", "again.json", *adapter]) == 1
+    assert json.loads(Path("again.json").read_text())["finding"]["property"] == "LeaderCompleteness"
+
+
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [([], 1), (["--fail-on", "safety"], 0), (["--fail-on", "progress", "--stop-at-first"], 4)],
+)
+def test_fail_on_tolerates_a_finding_only_after_the_whole_plan(only, options, code, monkeypatch):
+    only(steps=300)
+    Path("harmless.py").write_text(TWO_FAULTS.replace("Receive(blind)", "event"))
+    monkeypatch.syspath_prepend(Path.cwd())
+    assert run(["check", "--core", "harmless:step", *FILES, *options]) == code
+    report, suite = written("check_report")
+    assert (report["verdict"], report["causes"][0]["kind"]) == ("violated", "none")
+    assert (suite.get("failures"), suite.get("errors")) == (str(int(code == 1)), str(code // 4))
+
+
+def test_kinds_fail_from_the_chosen_one_upwards():
+    worst_first = [Cost(rules=(), violated=each) for each in (("CommitStability",), ("Totality",))]
+    worst_first += [Cost(rules=(), violated=each) for each in (("Progress",), ())]
+    assert all(one.order < other.order for one, other in pairwise(worst_first))
+    for count, level in enumerate(("safety", "failure", "progress", "any"), start=1):
+        fails = [replace(each, fail_on=level).fails for each in worst_first]
+        assert fails == [True] * count + [False] * (4 - count)
+
+
+def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
+    subject, deadline = CoreSubject(mutant="commit-by-half"), Deadline()
+    rung = replace(rung_named("core", "random-1"), steps=500)
+    found = climb(subject, [rung], deadline, stop_at_first=True)
+    deadline.interrupted(OutOfTime("the budget"))
+    result = with_costs(found, deadline, fail_on="safety")
+    (cost,) = result.costs
+    assert (cost.kind, "stopped by the budget" in str(cost)) == ("unknown", True)
+    assert replace(result, planned=(), results=()).doubt_of_tolerance is not None
+
+
+def test_rungs_leave_a_part_of_the_budget_to_the_consequences():
+    clock = iter([0, 0])
+    deadline = Deadline(0.01, clock=lambda: next(clock, 0.008))
+    subject = Prepared({"faults": (RungFault(("VOTE-ONCE",), 1, None),)}, {}, {})
+    result = climb(subject, [replace(each, steps=10**6) for each in PLAIN], deadline)
+    assert (len(result.results), deadline.ended) == (1, None)
+    assert "the time for consequences" in result.stopped_by
+
+
+def test_a_rule_that_is_violated_is_not_called_unjudged():
+    unjudged = {"VOTE-SELF": ("gossip",), "VOTE-ONCE": ("gossip",)}
+    setup = setup_of(mutant="self-vote-not-recorded")
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        played = player.take([Occur(1, ElectionTimeout())])
+    result = ReplayResult.of(setup, player.reader, played.run, played.breach, unjudged)
+    fault = RungFault(("VOTE-SELF",), 1, played.finding)
+    rung = RungResult(rung=PLAIN[0], faults=(fault,), unjudged=unjudged)
+    for each in (result, Climb(subject=Prepared(), planned=PLAIN, results=(rung,))):
+        assert each.unjudged.keys() & unjudged == {"VOTE-ONCE"}
+
+
+def test_every_property_has_a_consequence():
+    assert CONSEQUENCES.keys() - RULES_BY_ID.keys() == STATEMENTS.keys()
+    assert DAMAGE.keys() - STATEMENTS.keys() <= RULES_BY_ID.keys()
