@@ -12,7 +12,7 @@ import shutil
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
-from math import sqrt
+from math import prod, sqrt
 from pathlib import Path, PurePosixPath
 from tempfile import TemporaryDirectory
 
@@ -129,7 +129,18 @@ class Reach:
         # Tests share fixtures and cached results, whose lines count only for the first of them.
         files = set(map(_file, reaching))
         tests = (test for test in self._seconds if _file(test) in files)
-        return sorted(tests, key=lambda test: (cost(test), test))
+        return self._in_turns({test: cost(test) for test in tests})
+
+    def _in_turns(self, costs: dict[str, float]) -> list[str]:
+        """The cheapest first; but the longer a file or the cases of a test have passed, the less
+        the others of them promise."""
+        spent: Counter[str] = Counter()
+        raised = {}
+        for test in sorted(costs, key=lambda test: (costs[test], test)):
+            groups = _file(test), test.partition("[")[0]
+            raised[test] = costs[test] * prod((1 + spent[each]) ** 2 for each in groups)
+            spent.update(dict.fromkeys(groups, self._seconds[test]))
+        return sorted(raised, key=raised.__getitem__)
 
     def _around(self, changes: Iterable[Change]) -> tuple[set[str], list[set[str]]]:
         found = [part.around(change) for change in changes for part in self._parts]

@@ -19,6 +19,7 @@ from typing import NamedTuple
 import psutil
 import pytest
 
+from tests.known_answers.answers import RECORD
 from tests.mutation import plugin
 from tests.mutation.faults import Fault
 from tests.mutation.packages import COMPILED, SOURCE_FOLDERS
@@ -33,7 +34,10 @@ MOST_MEMORY = 4 << 30
 """Bytes above which a test counts as one that never ends."""
 
 _NOT_COPIED = shutil.ignore_patterns(".*", "node_modules")
+_HYPOTHESIS = "hypothesis-cache"
+"""It has the constants of the source, which take seconds to collect. Copies keep it."""
 _COMPILED_FILES = ("*.nbi", "*.nbc", "raft-ref-*")
+_UNSET = ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE", LIMIT, RECORD)
 _POLL_INTERVAL = 0.5
 _PREPARE = f"""
 import compileall
@@ -42,6 +46,9 @@ for folder in {(*SOURCE_FOLDERS, "tests/support")}:
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.prepared import prepare
 prepare(Deadline())
+import hypothesis.strategies, pytest
+pytest.main(["--collect-only"])
+hypothesis.find(hypothesis.strategies.text(), bool, settings=hypothesis.settings(database=None))
 """
 
 interrupted = Event()
@@ -104,7 +111,7 @@ class Workspace:
             each.unlink()
 
     def prepare(self) -> None:
-        """Compile the source and the engine, so that no copy of this one has to."""
+        """Compile the source, the engine and the tests, so that no copy of this one has to."""
         with self._python("-c", _PREPARE) as process:
             process.wait()
 
@@ -143,8 +150,11 @@ class Workspace:
 
     @contextmanager
     def _python(self, *arguments: str) -> Iterator[psutil.Popen]:
-        environment = os.environ | {"PYTHONPATH": str(self.root)}
-        for name in ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE", LIMIT):
+        environment = os.environ | {
+            "PYTHONPATH": str(self.root),
+            "HYPOTHESIS_STORAGE_DIRECTORY": str(self.root / _HYPOTHESIS),
+        }
+        for name in _UNSET:
             environment.pop(name, None)
         process = psutil.Popen(
             [sys.executable, *arguments],
