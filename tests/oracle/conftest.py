@@ -8,6 +8,7 @@ from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.play import plan
 from model_check.raft.runs.stored import recorded_runs
 from tests.oracle.small import small_oracle
+from tests.support.conversations import conversations  # noqa: F401
 
 
 @pytest.fixture(scope="module", autouse=True)
