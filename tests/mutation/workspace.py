@@ -5,8 +5,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import subprocess
-import sys
 from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, suppress
@@ -22,6 +20,7 @@ import pytest
 from tests.known_answers.answers import RECORD
 from tests.mutation import plugin
 from tests.mutation.faults import Fault
+from tests.mutation.forking import Fork, import_libraries
 from tests.mutation.packages import COMPILED, SOURCE_FOLDERS
 from tests.support.processor_time import LIMIT
 
@@ -38,6 +37,7 @@ _HYPOTHESIS = "hypothesis-cache"
 """It has the constants of the source, which take seconds to collect. Copies keep it."""
 _COMPILED_FILES = ("*.nbi", "*.nbc", "raft-ref-*")
 _UNSET = ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE", LIMIT, RECORD)
+_IMPORTED_EARLY = "-Wignore::pytest.PytestAssertRewriteWarning"
 _POLL_INTERVAL = 0.5
 _PREPARE = f"""
 import compileall
@@ -47,7 +47,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.prepared import prepare
 prepare(Deadline())
 import hypothesis.strategies, pytest
-pytest.main(["--collect-only"])
+pytest.main(["--collect-only", "{_IMPORTED_EARLY}"])
 hypothesis.find(hypothesis.strategies.text(), bool, settings=hypothesis.settings(database=None))
 """
 
@@ -112,7 +112,8 @@ class Workspace:
 
     def prepare(self) -> None:
         """Compile the source, the engine and the tests, so that no copy of this one has to."""
-        with self._python("-c", _PREPARE) as process:
+        import_libraries()
+        with self._python(_PREPARE) as process:
             process.wait()
 
     def first_failure(self, tests: Sequence[str], ignored: Collection[str] = ()) -> Failure | None:
@@ -136,36 +137,28 @@ class Workspace:
 
     def chosen(
         self, directory: Path, tests: Sequence[str], *options: str, ignored: Collection[str] = ()
-    ) -> AbstractContextManager[psutil.Popen]:
+    ) -> AbstractContextManager[Fork]:
         """Start pytest on ``tests``, which `plugin` reads from ``directory``. It and its
         descendants end with the context."""
         (directory / plugin.CHOSEN).write_text(json.dumps(list(tests)), "utf-8")
         (directory / plugin.IGNORED).write_text(json.dumps(list(ignored)), "utf-8")
         quiet = "-q", "--tb=no", "-p", plugin.__name__, f"--chosen-in={directory}"
-        return self._python("-m", "pytest", *quiet, *options, *self._files(tests))
+        arguments = [*quiet, _IMPORTED_EARLY, *options, *self._files(tests)]
+        return self._python(f"import pytest; raise SystemExit(int(pytest.main({arguments!r})))")
 
     def _files(self, tests: Sequence[str]) -> list[str]:
         named = dict.fromkeys(test.split("::")[0] for test in tests)
         return [file for file in named if (self.root / file).exists()]
 
     @contextmanager
-    def _python(self, *arguments: str) -> Iterator[psutil.Popen]:
+    def _python(self, code: str) -> Iterator[Fork]:
         environment = os.environ | {
             "PYTHONPATH": str(self.root),
             "HYPOTHESIS_STORAGE_DIRECTORY": str(self.root / _HYPOTHESIS),
         }
         for name in _UNSET:
             environment.pop(name, None)
-        process = psutil.Popen(
-            [sys.executable, *arguments],
-            cwd=self.root,
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL,
-            # Ctrl-C must not look like a test that fails. A new session would also escape `nice`.
-            process_group=0,
-        )
+        process = Fork(code, self.root, environment)
         try:
             yield process
         finally:
@@ -175,7 +168,7 @@ class Workspace:
             process.wait()
 
 
-def _wait(process: psutil.Popen, progress: Path, patience: float) -> int | None:
+def _wait(process: Fork, progress: Path, patience: float) -> int | None:
     """The exit code, or None if one test takes too much time or memory."""
     size, began, slept = 0, 0.0, 0.0
     while True:

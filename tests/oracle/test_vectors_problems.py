@@ -59,8 +59,10 @@ def test_a_trace_is_wrong_at_its_first_wrong_action(suite):
 
     def wrong(**fields):
         traces = changed(suite.traces, cases=[changed(case, **fields)])
-        found = check.wrong_cases(Written({"trace.json": traces}, {}))
-        return [each.what.partition(": the core says")[0] for each in found][-1:]
+        found = check.wrong_cases(Written(suite.files | {"trace.json": traces}, {}))
+        return [
+            each.what.partition(": the core says")[0] for each in found if each.case == case.id
+        ][-1:]
 
     at = f"action {len(earlier)}"
     assert wrong() == []
