@@ -7,6 +7,8 @@ from contextlib import closing
 import pytest
 
 from model_check.kernel.interning import Numbering
+from model_check.oracle.consequences.guides import known_guides
+from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.describe import describe_action
 from model_check.oracle.guided import search
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
@@ -15,6 +17,7 @@ from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.shortening import shortened
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.raft.mutants import MUTANTS
 from spec.properties import PROPERTY_NAMES
 from tests.known_answers.answers import digest, listed
 from tests.support.conversations import setup_of
@@ -142,3 +145,26 @@ def test_a_finding_on_an_adapter(bug, known, conversations):
         f"{finding.violation.property} after {len(finding.run.moments)}, {finding.breach.rule.id}",
         *(digest(each.requests) for each in conversations),
     )
+
+
+@pytest.mark.parametrize(
+    "mutant",
+    [
+        "vote-not-persisted",
+        "vote-reply-before-sync",
+        "read-without-round",
+        "snapshot-drops-members",
+    ],
+)
+def test_a_search_for_consequences(mutant, known, actions):
+    bug = MUTANTS[mutant]
+    features = bug.bounds.needed_features | ({"async_disk"} if bug.is_of_disk else set())
+    guides = known_guides({bug.breaks}, bug.bounds.features)[:2]
+
+    def servers_of(shape):
+        return core((), features, servers=shape.servers, voters=shape.voters, mutant=mutant)
+
+    own = frozenset({bug.breaks})
+    searching = ConsequenceSearch(servers_of, guides, [], own=own, forbidden=set(), seed="0")
+    found = [(each.violated, len(each.moves)) for each in searching.violating_runs(900)]
+    known(f"found: {digest(found)}", f"actions: {digest(map(describe_action, actions))}")
