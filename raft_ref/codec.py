@@ -42,7 +42,10 @@ from raft_ref.schema import (
     shape_of,
 )
 from raft_ref.types import (
+    AskedRead,
     Entry,
+    ForwardedRead,
+    Forwarding,
     IndexMap,
     Log,
     Members,
@@ -73,6 +76,9 @@ Encodable: TypeAlias = (
     | Members
     | Reads
     | WaitingRead
+    | AskedRead
+    | Forwarding
+    | ForwardedRead
 )
 
 _T = TypeVar("_T")

@@ -69,6 +69,8 @@ class Config:
     """Whether a leader answers reads, each after a round of heartbeats; see `extensions.reads`."""
     lease_reads: bool = field(default=False, metadata=EXTENSION)
     """Whether it answers reads, without a round while it has a lease; see `extensions.leases`."""
+    follower_reads: bool = field(default=False, metadata=EXTENSION)
+    """Whether followers answer reads, too; see `extensions.follower_reads`."""
     single_server_changes: bool = field(default=False, metadata=EXTENSION)
     """Whether voters can be added and removed one at a time; see `extensions.membership`."""
     joint_consensus: bool = field(default=False, metadata=EXTENSION)

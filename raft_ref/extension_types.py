@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from raft_ref.basic_types import IndexMap, NodeId
+from raft_ref.basic_types import Index, IndexMap, NodeId
 from raft_ref.schema import EXTENSION
 
 ReadId: TypeAlias = int
@@ -13,6 +13,9 @@ ReadId: TypeAlias = int
 
 Round: TypeAlias = int
 """Numbers the rounds of heartbeats of one term, from 1; 0 means none (dissertation §6.4)."""
+
+RequestId: TypeAlias = int
+"""Numbers the requests of one server for a read index, from 1. They rise, even across restarts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +35,40 @@ class WaitingRead:
     id: ReadId
     round: Round
     """The round that a quorum must have answered first."""
+
+
+@dataclass(frozen=True, slots=True)
+class AskedRead:
+    """A follower's request for a read index, to which the leader has not replied yet."""
+
+    follower: NodeId
+    request: RequestId
+    round: Round
+    """The round that a quorum must have answered first."""
+
+
+@dataclass(frozen=True, slots=True)
+class ForwardedRead:
+    """A read that a follower has not answered yet."""
+
+    id: ReadId
+    request: RequestId
+    """The first request that was sent after the read began."""
+    index: Index | None = None
+    """The index that the leader has given it; None until then."""
+
+
+@dataclass(frozen=True, slots=True)
+class Forwarding:
+    """A server's state for `extensions.follower_reads`."""
+
+    last_request: RequestId = 0
+    """The number of the last request that it has sent.
+
+    Invariant: it never decreases. `step` keeps it in a restart. A driver need not store it: it may
+    start a server with any number above those of its earlier runs, such as its count of starts
+    times 2**32."""
+    waiting: tuple[ForwardedRead, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,3 +94,7 @@ class Reads:
     """The last round that was confirmed before the voters changed; it gives no lease.
 
     Invariant: ``revoked <= confirmed``."""
+    asked: tuple[AskedRead, ...] = field(default=(), metadata=EXTENSION)
+    """The requests of followers that wait; see `extensions.follower_reads`."""
+    served: IndexMap = field(default=IndexMap(), metadata=EXTENSION)
+    """For some followers, the last request to which it has replied."""

@@ -94,6 +94,13 @@ _RECORDS = (
         observes=("current_term", "role", "read", "lease_expired"),
         observes_because="leases are safe only if their timers can be fired in time",
     ),
+    Feature(
+        "follower_reads",
+        "reads at followers",
+        "reads",
+        "follower_read",
+        needs=("read_index", "lease_reads"),
+    ),
     _membership("single_server_changes", "single-server changes", "configuration_committed"),
     _membership("joint_consensus", "joint consensus", "joint_entered"),
     Feature("auto_leave", "auto-leave", "membership", "joint_left", needs=("joint_consensus",)),

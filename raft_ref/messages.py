@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Annotated, TypeAlias
 
 from raft_ref.schema import EXTENSION, AtLeast
-from raft_ref.types import Entry, Index, Members, NodeId, Round, Term
+from raft_ref.types import Entry, Index, Members, NodeId, RequestId, Round, Term
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,13 +143,42 @@ class InstallSnapshot:
     """The members as of that entry (§7); None if another implementation does not report them."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReadIndex:
+    """A follower asks the leader for the index at which it may answer reads (dissertation §6.4)."""
+
+    source: NodeId
+    destination: NodeId
+    term: Term
+    id: Annotated[RequestId, AtLeast(1)]
+    """A retry repeats it. A new request has a higher one than all that the sender has ever sent."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReadIndexReply:
+    """The answer to a `ReadIndex`."""
+
+    source: NodeId
+    destination: NodeId
+    term: Term
+    id: Annotated[RequestId, AtLeast(1)]
+    """That of the request."""
+    index: Index
+    """No later entry was committed when the request was first sent."""
+
+
+ReadMessage: TypeAlias = ReadIndex | ReadIndexReply
+"""The messages of `extensions.follower_reads`."""
+
 LeaderRequest: TypeAlias = AppendEntries | InstallSnapshot
 """The requests by which a leader replicates its log."""
 
 BasicMessage: TypeAlias = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
 """The messages of Figure 2."""
 
-Message: TypeAlias = BasicMessage | PreVote | PreVoteReply | TimeoutNow | InstallSnapshot
+Message: TypeAlias = (
+    BasicMessage | PreVote | PreVoteReply | TimeoutNow | InstallSnapshot | ReadMessage
+)
 
 
 def proposes_term(message: Message) -> bool:

@@ -40,7 +40,16 @@ from raft_ref.events import (
     TransferTimeout,
     Transition,
 )
-from raft_ref.extensions import contact, leases, membership, prevote, reads, snapshots, transfer
+from raft_ref.extensions import (
+    contact,
+    follower_reads,
+    leases,
+    membership,
+    prevote,
+    reads,
+    snapshots,
+    transfer,
+)
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -48,6 +57,8 @@ from raft_ref.messages import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
@@ -73,7 +84,11 @@ def step(config: Config, state: NodeState, event: Event) -> Transition:
     # After that: new members may confirm a round, or make the leader step down and drop its reads.
     # A crash drops them without an answer.
     if (config.read_index or config.lease_reads) and not isinstance(event, Restart):
-        return reads.answer_reads(state, transition)
+        transition = reads.answer_reads(state, transition)
+    # After: the same for the reads of followers, at the leader and at the follower itself.
+    if config.follower_reads:
+        transition = follower_reads.answer_followers(config, transition)
+        return follower_reads.answer_forwarded(config, state, event, transition)
     return transition
 
 
@@ -93,6 +108,9 @@ def handle_event(config: Config, state: NodeState, event: Event) -> Transition:
         case ClientRequest() if transfer.is_in_progress(state):
             # Instead: the target of a transfer may never catch up with a log that keeps growing.
             return Transition(state, (NotLeader(None),))
+        case ReadRequest() if follower_reads.forwards(config, state):
+            # Instead of refusing it, as a non-leader does with `reads` alone.
+            return follower_reads.forward_read(config, state, event)
         case ElectionTimeout() | ClientRequest():
             return figure_2.step(config, state, event)
         case HeartbeatTimeout():
@@ -169,6 +187,10 @@ def receive(config: Config, state: NodeState, message: Message) -> Transition:
             return replication.handle_install_snapshot(config, state, message)
         case TimeoutNow():
             return handle_timeout_now(config, state, message)
+        case ReadIndex():
+            return follower_reads.handle_read_index(config, state, message)
+        case ReadIndexReply():
+            return follower_reads.handle_read_index_reply(state, message)
         case _:
             assert_never(message)
 

@@ -18,15 +18,28 @@ from dataclasses import dataclass, field, replace
 from typing import Annotated, Final, Literal, Self, TypeAlias, assert_never
 
 from raft_ref.basic_types import Command, Index, IndexMap, NodeId, Term
-from raft_ref.extension_types import PreCandidate, ReadId, Reads, Round, WaitingRead
+from raft_ref.extension_types import (
+    AskedRead,
+    ForwardedRead,
+    Forwarding,
+    PreCandidate,
+    ReadId,
+    Reads,
+    RequestId,
+    Round,
+    WaitingRead,
+)
 from raft_ref.schema import EXTENSION, JsonName
 
 __all__ = [
     "NOOP",
+    "AskedRead",
     "Candidate",
     "Command",
     "Entry",
     "Follower",
+    "ForwardedRead",
+    "Forwarding",
     "Index",
     "IndexMap",
     "Leader",
@@ -39,6 +52,7 @@ __all__ = [
     "PreCandidate",
     "ReadId",
     "Reads",
+    "RequestId",
     "Role",
     "RoleName",
     "Round",
@@ -277,6 +291,9 @@ class NodeState:
     """Highest index applied to the state machine.
 
     Invariant: it equals ``commit_index``, since a step applies all that it commits."""
+    forwarding: Forwarding | None = field(default=None, kw_only=True, metadata=EXTENSION)
+    """The reads for which it has asked a leader; see `extensions.follower_reads`. None until it
+    asks for the first time."""
 
     @property
     def current_term(self) -> Term:

@@ -24,6 +24,8 @@ from raft_ref.messages import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
@@ -85,6 +87,8 @@ def check_contents(message: Message) -> None:
         case InstallSnapshot(last_included_index=index):
             _require(index >= 1, "last_included_index", "at least 1", index)
             _check_position("last_included", index, message.last_included_term, message.term)
+        case ReadIndex() | ReadIndexReply():
+            _check_read_message(message)
         case _:
             assert_never(message)
     if (claim := claim_in(message)) is not None:
@@ -131,6 +135,12 @@ def _check_append_entries_reply(message: AppendEntriesReply) -> None:
         f"absent, or from 1 to the message's term {message.term}",
         hint.term,
     )
+
+
+def _check_read_message(message: ReadIndex | ReadIndexReply) -> None:
+    _require(message.id >= 1, "id", "at least 1", message.id)
+    if isinstance(message, ReadIndexReply):
+        _require(message.index >= 0, "index", "at least 0", message.index)
 
 
 def _check_position(name: str, index: Index, term: Term, message_term: Term) -> None:

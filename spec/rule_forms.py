@@ -71,7 +71,8 @@ class Rule:
     allowed_by: frozenset[str]
     """Evidence that may allow a step which is otherwise forbidden: ``arrival``, the message that
     has just arrived; ``later_outputs``, an answer that the observer may see only later;
-    ``unknown_messages``, any of the current term; or variables of the evidence."""
+    ``unknown_messages``, any of the current term; ``unknown_replies``, any that may have given an
+    answered read its index; or variables of the evidence."""
     exercised_by: frozenset[str]
     """Milestones. Until a run has reached one of them, no step can break the rule: it holds
     vacuously."""
@@ -127,9 +128,13 @@ class Rule:
         self, step: ObservedStep, reported: frozenset[str]
     ) -> frozenset[UnknownMessage]:
         """The unknown messages that may allow a step that is otherwise forbidden."""
-        if "unknown_messages" in self.allowed_by:
-            return step.after.evidence.unknown_messages
         excuses = frozenset[UnknownMessage]()
+        if "unknown_replies" in self.allowed_by:
+            excuses = excuses.union(*(read.unknown_messages for _, read in step.answered_reads))
+        if "unknown_messages" in self.allowed_by:
+            return excuses | step.after.evidence.unknown_messages
+        if excuses:
+            return excuses
         if "arrival" in self.allowed_by and isinstance(step.event, UnknownMessage):
             excuses |= {step.event}
         for name in sorted(self.allowed_by & MESSAGE_EVIDENCE):

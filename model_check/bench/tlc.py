@@ -82,6 +82,8 @@ def configuration(setup: Setup) -> str:
         raise ValueError("raft.tla has no election timeouts of leaders")
     if bounds.redirects:
         raise ValueError("raft.tla has no requests to servers that are not leader: no redirects")
+    if bounds.follower_reads:
+        raise ValueError("raft.tla has no follower reads")
     if bounds.window is not None and setup.network == "fifo":
         raise ValueError("raft.tla sends at most one message a step on a fifo link: no pipelining")
     is_asynchronous = bounds.disk == "async"
@@ -98,7 +100,11 @@ def configuration(setup: Setup) -> str:
         "Values": str(bounds.values),
         "MaxEntries": str(bounds.max_entries),
         "Window": str(bounds.window or 0),
-        **{name.title().replace("_", ""): str(getattr(bounds, name)).upper() for name in SWITCHES},
+        **{
+            name.title().replace("_", ""): str(getattr(bounds, name)).upper()
+            for name in SWITCHES
+            if name != "follower_reads"
+        },
         "Reads": f'"{bounds.reads}"',
         "MaxRounds": str(bounds.max_rounds),
         "Clocks": str(bool(bounds.assumptions)).upper(),

@@ -168,6 +168,18 @@ OF_FEATURES = (
         ),
     ),
     Rung(
+        "follower-reads",
+        "read indexes that arrive late or twice",
+        "compiled",
+        _scripted(
+            "timeout 1, request 1, read 2, request 1, restart 2, read 2",
+            servers=2,
+            reads="index",
+            follower_reads=True,
+            max_rounds=2,
+        ),
+    ),
+    Rung(
         "leases",
         "leases that last too long",
         "compiled",

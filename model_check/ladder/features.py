@@ -7,7 +7,7 @@ from itertools import combinations
 
 from model_check.oracle.guided.core import bounds_with
 from model_check.raft.bounds import ASYNC_DISK, Bounds, following
-from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of
+from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, supported
 
 ALL_FEATURES = frozenset({*FEATURES, ASYNC_DISK})
 """The features of the reference core."""
@@ -26,7 +26,7 @@ def pairs() -> list[frozenset[str]]:
 
 def bounds_for(features: frozenset[str]) -> Bounds:
     """Two leaders in turn, the first of which uses these features, and those that they need."""
-    on = features.union(NEEDS[name][0] for name in features & NEEDS.keys())
+    on = features.union(NEEDS[name][0] for name in features - supported(features))
     events = all_events_of(on)
     changes, is_async = "change" in events, ASYNC_DISK in on
     lines = {
@@ -35,7 +35,8 @@ def bounds_for(features: frozenset[str]) -> Bounds:
         "change 1": changes,
         "compact 1": "compact" in events,
         "heartbeat 1": bool(on & {"snapshots", "lease_reads", "pipelining"}),
-        "read 1": "read" in events,
+        "read 1": "read" in events and "follower_reads" not in on,
+        "read 2": "follower_reads" in on,
         "restart 2": is_async,
         "timeout 2": not (changes and is_async),
         "writes": is_async,

@@ -34,8 +34,8 @@ _FOR_CORES = _at(
     {
         "quick": "restarts terms votes one-server",
         "standard": "batches order extensions conflicts four-servers five-servers elections "
-        "compaction snapshots reads lease-votes disks-of-three early-changes auto-leave "
-        "on-apply-leaders on-apply-transfer on-apply-joint",
+        "compaction snapshots reads follower-reads lease-votes disks-of-three early-changes "
+        "auto-leave on-apply-leaders on-apply-transfer on-apply-joint",
     },
     (*EXPLORATIONS, *OF_FEATURES, *OF_THE_CORE, *OF_MEMBERSHIP),
 )

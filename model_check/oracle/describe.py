@@ -51,6 +51,8 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadIndex,
+    ReadIndexReply,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -165,6 +167,8 @@ def describe_message(message: AnyMessage) -> str:
             | PreVoteReply()
             | TimeoutNow()
             | InstallSnapshot()
+            | ReadIndex()
+            | ReadIndexReply()
         ):
             return f"{type(message).__name__}({_describe_declared(message)})"
         case Forged(sender, forged):
@@ -318,15 +322,24 @@ def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:
         yield "confirmed round", str(before.reads.confirmed), str(after.reads.confirmed)
         yield "expired round", str(before.reads.expired), str(after.reads.expired)
         yield "revoked round", str(before.reads.revoked), str(after.reads.revoked)
+        yield "waiting requests", str(len(before.reads.asked)), str(len(after.reads.asked))
 
 
 def _read_fields(before: NodeState, after: NodeState) -> Iterator[tuple[str, str, str]]:
+    if before.forwarding or after.forwarding:
+        yield "forwarded reads", _forwarded(before), _forwarded(after)
     if isinstance(before, ObservedState) and isinstance(after, ObservedState):
         old, new = before.reads, after.reads
         yield "pending reads", str(sorted(old.pending)), str(sorted(new.pending))
         yield "round", str(old.round), str(new.round)
         yield "expired round", str(old.expired), str(new.expired)
         yield "backlog", str(before.backlog), str(after.backlog)
+
+
+def _forwarded(state: NodeState) -> str:
+    waiting = state.forwarding.waiting if state.forwarding else ()
+    named = (f"{it.id}" if it.index is None else f"{it.id} at index {it.index}" for it in waiting)
+    return ", ".join(named) or "none"
 
 
 def _disk_fields(

@@ -33,11 +33,12 @@ from raft_ref import (
     ElectionTimeout,
     HeartbeatTimeout,
     InstallSnapshot,
-    Message,
     NodeId,
     NodeState,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     ReadLost,
     ReadReady,
     Receive,
@@ -49,6 +50,7 @@ from raft_ref import (
     role_name,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.messages import BasicMessage
 from spec.monitor.run import RuleViolation
 
 Alarms: TypeAlias = Mapping[int, tuple[str, ...]]
@@ -80,6 +82,10 @@ def kind_of(message: AnyMessage) -> str:
             return "pre-vote granted" if granted else "pre-vote refused"
         case RequestVote() | AppendEntries() | PreVote() | TimeoutNow() | InstallSnapshot():
             return type(message).__name__
+        case ReadIndex():
+            return "ReadIndex"
+        case ReadIndexReply(index=index):
+            return f"read index {index}"
         case ForeignMessage():
             known = understood(message)
             return message.kind if known is None else kind_of(known)
@@ -97,11 +103,15 @@ def brief(message: AnyMessage) -> str:
         case ForeignMessage():
             known = understood(message)
             return describe_message(message) if known is None else brief(known)
+        case ReadIndex(term=term, id=number):
+            return f"ReadIndex of term {term}, request {number}"
+        case ReadIndexReply(term=term, id=number, index=index):
+            return f"read index {index} in term {term}, for request {number}"
         case _:
             return _brief(message)
 
 
-def _brief(message: Message) -> str:
+def _brief(message: BasicMessage | PreVote | PreVoteReply | TimeoutNow | InstallSnapshot) -> str:
     match message:
         case RequestVote(term=term, by_transfer=by_transfer):
             cause = ", by transfer" if by_transfer else ""

@@ -115,8 +115,15 @@ class Bounds:
         1,
         least=1,
         help="Most rounds of heartbeats that a leader begins in its term, and most "
-        "reads that wait at once. With leases, every heartbeat timeout begins a round.",
+        "reads that wait at once. With leases, every heartbeat timeout begins a round. With "
+        "--follower-reads, also the most reads that a follower forwards; their rounds are extra.",
         needs=("reads",),
+    )
+    follower_reads: bool = option(
+        False,
+        help="Followers answer reads, too, with an index from the leader (dissertation §6.4).",
+        needs=("reads",),
+        is_of_core=True,
     )
     clocks: ClockKind = option(
         "assumed",

@@ -58,11 +58,13 @@ class MonitoredState(ExtendedState):
 
 def monitored(server: NodeState, evidence: Evidence = NO_EVIDENCE) -> MonitoredState:
     """``server`` with the monitor's ``evidence``."""
-    return _monitored(*_fields_of(server), server=server, evidence=evidence)
+    return _monitored(
+        *_fields_of(server), server=server, evidence=evidence, forwarding=server.forwarding
+    )
 
 
 _monitored: Callable[..., MonitoredState] = MonitoredState
-_fields_of = attrgetter(*(field.name for field in fields(NodeState)))
+_fields_of = attrgetter(*(field.name for field in fields(NodeState) if not field.kw_only))
 
 
 class MonitoredNode(Node[NodeState, E, O, M]):

@@ -38,6 +38,8 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadIndex,
+    ReadIndexReply,
     ReadRequest,
     Receive,
     RequestVote,
@@ -53,8 +55,8 @@ from raft_ref import (
 from raft_ref import node as core
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.events import ExtensionEvent
-from raft_ref.extensions import leases
-from raft_ref.types import Reads
+from raft_ref.extensions import follower_reads, leases
+from raft_ref.types import Forwarding, ReadId, Reads
 from spec.properties import PROPERTIES
 from spec.property_forms import Property, Renaming
 from spec.renaming import rename
@@ -102,11 +104,10 @@ def extension_events(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator
         last = state.log.last_index if bounds.max_compactions is None else state.last_applied
         yield from map(Compact, range(state.log.snapshot_index + 1, last + 1))
     if not isinstance(role, Leader):
-        if bounds.reads != "none" and bounds.redirects:
-            yield ReadRequest(1)
+        yield from _reads_of_non_leader(bounds, node, state)
         return
     if bounds.reads != "none":
-        yield from _read_events(bounds, bounds.config(node), role.reads)
+        yield from _read_events(bounds, bounds.config(node), role.reads, pending_reads(state))
     if bounds.check_quorum:
         yield QuorumCheck()
     if role.transferee is not None:
@@ -129,10 +130,30 @@ def change_requests(bounds: Bounds, state: NodeState) -> Iterator[ChangeRequest]
                 yield ChangeRequest(Members(voters, old.voters, learners))
 
 
-def _read_events(bounds: Bounds, config: Config, reads: Reads) -> Iterator[ExtensionEvent]:
+def pending_reads(state: NodeState) -> frozenset[ReadId]:
+    """The reads that a server of the core may still answer."""
+    own = state.role.reads.waiting if isinstance(state.role, Leader) else ()
+    forwarded = state.forwarding.waiting if state.forwarding else ()
+    return frozenset([*(each.id for each in own), *(each.id for each in forwarded)])
+
+
+def _reads_of_non_leader(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator[ReadRequest]:
+    """The next read that it forwards, or one that it must refuse."""
+    if bounds.follower_reads and follower_reads.forwards(bounds.config(node), state):
+        has_room = (state.forwarding or Forwarding()).last_request < bounds.max_rounds
+    else:
+        has_room = bounds.reads != "none" and bounds.redirects
+    if has_room:
+        pending = pending_reads(state)
+        yield ReadRequest(min({*range(1, len(pending) + 2)} - pending))
+
+
+def _read_events(
+    bounds: Bounds, config: Config, reads: Reads, pending: frozenset[ReadId]
+) -> Iterator[ExtensionEvent]:
     """A leader's next read, with the lowest free number, and the expiry of its oldest lease."""
-    most = min(bounds.max_rounds, len(reads.waiting) + 1)
-    free = {*range(1, most + 1)} - {each.id for each in reads.waiting}
+    most = min(bounds.max_rounds, len(pending) + 1)
+    free = {*range(1, most + 1)} - pending
     # Another core may begin a round in spite of its lease; it must not do so without end.
     needs_no_round = reads.round == bounds.max_rounds and leases.holds_lease(config, reads)
     if free and (reads.round < bounds.max_rounds or needs_no_round):
@@ -206,6 +227,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         match message:
             case RequestVote() | AppendEntries() | PreVote() | InstallSnapshot():
                 return False
+            case ReadIndex() | ReadIndexReply():
+                return message.term < state.current_term
             case _ if state.current_term != message.term:
                 return state.current_term > message.term
             case RequestVoteReply():

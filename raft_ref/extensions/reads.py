@@ -30,14 +30,21 @@ def handle_read_request(config: Config, state: NodeState, request: ReadRequest) 
     leader = state.role
     if not (config.read_index or config.lease_reads) or not isinstance(leader, Leader):
         return Transition(state, (ReadLost(request.id),))
-    if leases.holds_lease(config, leader.reads):
-        reads = queued(leader.reads, WaitingRead(request.id, leader.reads.confirmed))
-        return Transition(with_reads(state, leader, reads))
-    reads = begin_round(config, state, leader.reads)
-    reads = queued(reads, WaitingRead(request.id, reads.round))
+    reads, number, heartbeats = round_for_read(config, state, leader.reads)
+    reads = queued(reads, WaitingRead(request.id, number))
+    return Transition(with_reads(state, leader, reads), heartbeats)
+
+
+def round_for_read(
+    config: Config, state: NodeState, reads: Reads
+) -> tuple[Reads, Round, tuple[Send, ...]]:
+    """``reads`` once a read has begun, the round that it waits for, and the heartbeats to send."""
+    if leases.holds_lease(config, reads):
+        return reads, reads.confirmed, ()
+    reads = begin_round(config, state, reads)
     peers = members(config, state).peers(config.id)
     heartbeats = (empty_heartbeat(config, state, peer, reads.round) for peer in peers)
-    return Transition(with_reads(state, leader, reads), tuple(map(Send, heartbeats)))
+    return reads, reads.round, tuple(map(Send, heartbeats))
 
 
 def begin_round(config: Config, state: NodeState, reads: Reads) -> Reads:

@@ -13,6 +13,7 @@ from raft_ref.messages import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadMessage,
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
@@ -46,6 +47,8 @@ def is_dead(
 ) -> bool:
     """Whether ``message`` is of no more use to a server that obeys ``rules``, unless it crashes."""
     state = before.state
+    if isinstance(message, ReadMessage):
+        return False  # it counts in any term, and again after a restart
     if not rules >= _RULES_ON_DEAD_MESSAGES or message.term > state.current_term:
         return False
     if before.evidence.lease and before.evidence.lease.is_released_by(message):

@@ -25,6 +25,8 @@ from raft_ref.messages import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
@@ -243,6 +245,8 @@ def _is_subsumed_by(message: Message, other: Message) -> bool:
             )
         case RequestVoteReply() | PreVoteReply() | TimeoutNow() | InstallSnapshot():
             return False  # none says more than another of its kind
+        case ReadIndex() | ReadIndexReply():
+            return False  # each is a step of its own
         case AppendEntries():
             return (
                 isinstance(other, AppendEntries)

@@ -2,14 +2,17 @@
 
 Other messages are sent as early as possible, since that only allows more. A round is different: it
 confirms only reads that began before it. And TimeoutNow ends a lease. So each of these, and each
-answer to a read, is a step of its own, which leaves the state as it is.
+answer to a read, is a step of its own, which leaves the state as it is. So is each request for a
+read index, and each reply to one.
 
-Two simplifications lose nothing:
+Three simplifications lose nothing:
 
 - *Rounds travel alone*, in an empty AppendEntries and in a rejection. A message that also carries
   entries, or an acknowledgement, allows no more than the two that it combines.
 - *One read.* No rule allows anything because of another read. So a run that violates
   LinearizableReads does so without all reads but one.
+- *Requests and replies are of term 1.* No rule reads their terms, and a server may enter a later
+  term without them.
 """
 
 from __future__ import annotations
@@ -28,7 +31,8 @@ from raft_ref.events import (
     Send,
     TransferRequest,
 )
-from raft_ref.messages import AppendEntries, TimeoutNow
+from raft_ref.messages import AppendEntries, ReadIndex, ReadIndexReply, TimeoutNow
+from raft_ref.types import RequestId
 from spec.most_general.scope import Scope
 from spec.observation.monitor_state import MonitorState
 from spec.property_forms import AtMost
@@ -70,6 +74,8 @@ def read_outputs(scope: Scope, server: MonitorState, event: Event) -> Iterator[t
                 yield tuple(_round(server, reads.sent + 1))
             for read, index in product(reads.pending, range(scope.max_log + 1)):
                 yield (ReadReady(read.id, index),)
+            if scope.requests:
+                yield from _of_follower_reads(scope, server, reads.last_request)
         case _:
             pass
 
@@ -79,10 +85,24 @@ def is_chosen(output: Output) -> bool:
     match output:
         case Send(AppendEntries(round=number)):
             return number > 0
-        case Send(TimeoutNow()) | ReadReady():
+        case Send(TimeoutNow() | ReadIndex() | ReadIndexReply()) | ReadReady():
             return True
         case _:
             return False
+
+
+def _of_follower_reads(
+    scope: Scope, server: MonitorState, last: RequestId
+) -> Iterator[tuple[Send, ...]]:
+    """The next request, to all peers; and each reply."""
+    own, peers = server.id, server.default_members.peers(server.id)
+    numbers = range(1, (scope.requests or 0) + 1)
+    if last + 1 in numbers:
+        yield tuple(
+            Send(ReadIndex(source=own, destination=to, term=1, id=last + 1)) for to in peers
+        )
+    for peer, number, index in product(peers, numbers, range(scope.max_log + 1)):
+        yield (Send(ReadIndexReply(source=own, destination=peer, term=1, id=number, index=index)),)
 
 
 def _round(server: MonitorState, number: int) -> Iterator[Send]:

@@ -41,6 +41,8 @@ class Scope:
     """Whether reads may rely on leases. Then the clock assumption limits the runs."""
     transfers: bool = False
     """Whether there is TimeoutNow beside the leases."""
+    requests: int | None = None
+    """If followers answer reads: the most requests for an index that a server sends."""
     configurations: tuple[tuple[NodeId, ...], ...] = ()
     """If the members change: the sets of voters that there are, the initial one first."""
     joint: bool = False
@@ -70,6 +72,8 @@ class Scope:
                 raise ValueError(f"{bound} must be at least {minimum}, not {value}")
         if (self.leases and not self.rounds) or (self.transfers and not self.leases):
             raise ValueError("leases need rounds, and transfers need leases")
+        if self.requests and not self.rounds:
+            raise ValueError("requests need rounds")
         if (self.joint or self.on_apply) and not self.configurations:
             raise ValueError("joint and on_apply need configurations")
         for server in chain(self.candidates, *self.participants, *self.configurations):
@@ -84,6 +88,7 @@ class Scope:
         are_on = {
             "snapshots": self.snapshots,
             reads: self.rounds,
+            "follower_reads": self.requests,
             changes: self.configurations,
             "members_on_apply": self.on_apply,
         }

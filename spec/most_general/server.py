@@ -67,6 +67,8 @@ from raft_ref.messages import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
@@ -182,6 +184,8 @@ class MostGeneralServer:
             case RequestVoteReply() | AppendEntriesReply():
                 # Without a claim, a reply allows no state that an election timeout does not.
                 allowed = self._states(before, event) if claim_in(event.message) else ()
+            case ReadIndex() | ReadIndexReply():
+                allowed = ()  # they are only evidence
             case _:
                 assert_never(event.message)
         if self.scope.direct_replies and isinstance(event.message, RequestVote):

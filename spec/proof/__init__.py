@@ -4,7 +4,8 @@
 obeys the rules of `spec.rules`, then the safety properties of Figure 3 hold in all reachable
 states. Messages may be lost, duplicated, delayed and reordered; servers may restart at any time,
 compact their logs, and install snapshots, each of which stands for a prefix of the committed log.
-If they also obey the rules of ``read_index``, their reads are linearizable. Leases are not proved.
+If they also obey the rules of ``read_index``, the reads of their leaders are linearizable. Leases
+and follower reads are not proved.
 The membership is fixed: nothing is proved of a run in which a log holds a configuration entry.
 
 **How.** The proof is by induction over steps, with *inductive invariants*:

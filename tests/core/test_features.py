@@ -32,7 +32,7 @@ def test_the_records_name_only_what_exists() -> None:
 
 @pytest.mark.parametrize("name", sorted({*SWITCHES, *WITH_RULES}))
 def test_bounds_turn_on_exactly_a_feature_and_what_it_needs(name: str) -> None:
-    on = {name, *FEATURES[name].needs}
+    on = {name, *FEATURES[name].needs[:1]}  # any one of them will do
     assert Bounds(**settings_for(on)).features == on
 
 

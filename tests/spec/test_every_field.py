@@ -71,6 +71,7 @@ from tests.support.trace_writer import recorded
 
 CLIENTS = "no rule says anything of it"
 APPLIED = "it equals commit_index between steps"
+FOLLOWER_READS = "it has no reads at followers"
 ROLE = "a trace tells which role it is; what it remembers is the server's own"
 
 
@@ -264,6 +265,7 @@ def test_traces_tell_every_part_of_a_step(of_cluster: bool) -> None:
             "Appended.index": CLIENTS,
             "Appended.term": CLIENTS,
             "ChangeRefused.reason": CLIENTS,
+            "NodeState.forwarding": "the lines of reads and of messages show it",
             **{name: ROLE for kind in ROLES for name in named(kind)},
         },
     )
@@ -284,6 +286,7 @@ def test_the_specification_in_tla_names_every_field() -> None:
             "ClientRequest.command": "it is called value",
             "Receive.message": "it is called m",
             "NodeState.last_applied": APPLIED,
+            "NodeState.forwarding": FOLLOWER_READS,
             "Entry.payload": "it is called value",
             "Log.snapshot_index": of_base,
             "Log.snapshot_term": of_base,
@@ -303,6 +306,7 @@ def test_the_proof_has_a_symbol_for_every_field_of_a_state() -> None:
         ],
         {
             "NodeState.persistent": "its fields have symbols of their own",
+            "NodeState.forwarding": FOLLOWER_READS,
             "NodeState.last_applied": APPLIED,
         },
     )
@@ -341,6 +345,7 @@ def test_the_specification_in_tla_names_every_kind_and_switch() -> None:
         [name for name in named(Config) if name not in SWITCHES],
         {
             "Config.id": "a server is an argument there, i",
+            "Config.follower_reads": FOLLOWER_READS,
             "Config.max_size_per_append": "commands are numbers there, of no size",
         },
     )

@@ -59,6 +59,8 @@ EITHER = "either value may stand in any message"
 LIVENESS = "no rule of safety reads it"
 DEPARTURE = "only a departure reads it, in the step in which it arrives"
 REFUSED = "what refuses lets its receiver do nothing that it may not do anyway"
+OWN_STEP = "it is a step of its own: see spec.most_general.reads"
+FOLLOWER_READS = dict.fromkeys(("ReadIndex", "ReadIndexReply"), "it has no reads at followers")
 MEMBERS = "members do not change; SNAPSHOT-TRUTHFUL checks them at the sender"
 
 LEFT_OUT: Mapping[str, Reasons] = {
@@ -77,21 +79,26 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "TimeoutNow": "rules read it only in the step in which it arrives",
         "*.destination": "whoever it was sent to, it has arrived here",
         "AppendEntriesReply.hint": "a rejection is no evidence",
+        "ReadIndex.term": "a request of any term may be answered",
+        "ReadIndexReply": "it is evidence only for a read that waits",
     },
     "most_general": {
         "*.committed": DEPARTURE,
         "*.vote_granted": REFUSED,
         "PreVote.last_log_index": "it may claim any log, and the longest subsumes the others",
         "*.members": MEMBERS,
-        "AppendEntries.round": "a round is a step of its own: see spec.most_general.reads",
+        "AppendEntries.round": OWN_STEP,
+        "ReadIndex": OWN_STEP,
+        "ReadIndexReply": OWN_STEP,
         "AppendEntriesReply.hint": REFUSED,
     },
     "proof": {
         "*.committed": DEPARTURE,
         "AppendEntriesReply.hint": "no rule says anything of hints",
         "RequestVote.by_transfer": LIVENESS,
+        **FOLLOWER_READS,
     },
-    "tla": {"*.committed": DEPARTURE},
+    "tla": {"*.committed": DEPARTURE, **FOLLOWER_READS},
     "wellformed": {
         "*.vote_granted": EITHER,
         "RequestVote.by_transfer": EITHER,
@@ -127,6 +134,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
     assert {kind.__name__ for kind in MESSAGES if kind not in silent} == {
         "PreVoteReply",
         "InstallSnapshot",
+        "ReadIndex",
     } | {each.kind.__name__ for each in VARIABLES.values() if isinstance(each, MessageVariable)}
     assert {
         *MESSAGE_EVIDENCE,

@@ -192,7 +192,13 @@ def _(s, old):
 @defines("reads.pending", KEPT)
 def _(s, old):
     known, reads, lease = s.known.reads, s.now.reads, s.now.lease
-    pending = {e.id: e if s.keeps_term or e.is_confirmed else PendingRead(e.id) for e in old}
+    anew = {"round": 0, "commit_index": 0, "inherited_index": None}
+    pending = {e.id: e if s.keeps_term or e.is_confirmed else replace(e, **anew) for e in old}
+    if s.on == "UnknownMessage" and not s.new.leads:
+        pending = {
+            number: replace(e, unknown_messages=e.unknown_messages | {s.step.event})
+            for number, e in pending.items()
+        }
     if s.on == "ReadRequest":
         began = known.sent, max(known.commit_index, s.old.commit * s.old.leads)
         pending.setdefault(s.step.event.id, PendingRead(s.step.event.id, *began * s.keeps_term))

@@ -134,6 +134,7 @@ DEFINITIONS = {
     ),
     "read": lambda s: s.out("ReadReady"),
     "lease_read": lambda s: s.on == "ReadRequest" and s.out("ReadReady"),
+    "follower_read": lambda s: s.out("ReadReady") and not (s.old.leads or s.new.leads),
     "read_at_new_leader": lambda s: (
         s.on == "ReadRequest" and s.old.leads and s.old.terms.get(s.old.commit + 1, 99) < s.old.term
     ),

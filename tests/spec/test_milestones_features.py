@@ -217,6 +217,10 @@ REACHED: dict[str, tuple[list[RaftStep], list[RaftStep]]] = {
         ],
     ),
     "lease_read": ([stays(LED, READ, READY)], [stays(LED, READ), stays(LED, TICK, READY)]),
+    "follower_read": (
+        [stays(server(2), TICK, READY)],
+        [stays(LED, TICK, READY), stays(server(2), READ)],
+    ),
     "configuration_appended": (
         [does(leading(), ASKED, leading(TWO))],
         [does(leading(TWO), ASKED, leading(TWO, A)), stores(TWO)],

@@ -132,7 +132,9 @@ LEGAL: dict[str, History] = {
 
 
 def test_every_rule_has_a_breach_here() -> None:
-    assert dict(BREACHES).keys() == {rule.id for rule in FEATURE_RULES if rule.group == "read"}
+    elsewhere = {"READ-REPLY"}  # test_follower_read_rules.py
+    named = dict(BREACHES).keys() | elsewhere
+    assert named == {rule.id for rule in FEATURE_RULES if rule.group == "read"}
 
 
 @pytest.mark.parametrize(("name", "history"), BREACHES)

@@ -82,6 +82,7 @@ EXTENDED = replace(
     transfer=True,
     snapshots=True,
     lease_reads=True,
+    follower_reads=True,
     single_server_changes=True,
     joint_consensus=True,
 )

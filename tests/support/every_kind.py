@@ -7,6 +7,7 @@ another value, fail by name.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import fields, replace
 from typing import Any, TypeAlias, assert_never, get_args
 
@@ -44,6 +45,8 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadIndex,
+    ReadIndexReply,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -72,7 +75,7 @@ from raft_ref.schema import (
     Sum,
     fields_of,
 )
-from raft_ref.types import Members, Reads, WaitingRead
+from raft_ref.types import AskedRead, ForwardedRead, Forwarding, Members, Reads, WaitingRead
 from tests.support.random_steps import Way
 
 WAY = Way(source=2, destination=1, term=3)
@@ -80,7 +83,12 @@ CLAIM = CommitClaim(2, 2)
 ENTRY = Entry(2, "a")
 PERSISTENT = PersistentState(3, 2, Log((Entry(1, "a"), ENTRY)))
 MEMBERS = Members(frozenset({1, 3}), frozenset({1}), frozenset({2}))
-READS = Reads((WaitingRead(1, 2),), 3, 1, IndexMap(((2, 2),)))
+ASKED = AskedRead(2, 1, 2)
+READS = Reads(
+    (WaitingRead(1, 2),), 3, 1, IndexMap(((2, 2),)), asked=(ASKED,), served=IndexMap(((2, 1),))
+)
+CONFIG = Config(id=1, servers=frozenset({1, 2, 3}), pipelining=Window(2), joint_consensus=True)
+FORWARDING = Forwarding(2, (ForwardedRead(1, 2, 1),))
 
 MESSAGES: Mapping[type, tuple[Any, ...]] = {
     RequestVote: (RequestVote(**WAY, last_log_index=2, last_log_term=2, committed=CLAIM),),
@@ -100,6 +108,8 @@ MESSAGES: Mapping[type, tuple[Any, ...]] = {
     InstallSnapshot: (
         InstallSnapshot(**WAY, last_included_index=2, last_included_term=2, members=MEMBERS),
     ),
+    ReadIndex: (ReadIndex(**WAY, id=2),),
+    ReadIndexReply: (ReadIndexReply(**WAY, id=2, index=1),),
 }
 ROLES: Mapping[type, tuple[Any, ...]] = {
     Follower: (Follower(2),),
@@ -143,11 +153,12 @@ STATES: Mapping[type, tuple[Any, ...]] = {
     Log: (Log((ENTRY,), 1, 1, MEMBERS),),
     PersistentState: (PERSISTENT,),
     NodeState: tuple(NodeState(PERSISTENT, each, 1, 1) for kind in ROLES.values() for each in kind),
-    Config: (
-        Config(id=1, servers=frozenset({1, 2, 3}), pipelining=Window(2), joint_consensus=True),
-    ),
+    Config: (CONFIG, replace(CONFIG, read_index=True)),
     Members: (MEMBERS,),
     Reads: (READS,),
+    AskedRead: (ASKED,),
+    Forwarding: (FORWARDING,),
+    ForwardedRead: FORWARDING.waiting,
     WaitingRead: READS.waiting,
     Window: (Window(2, 3),),
 }
@@ -159,7 +170,7 @@ SUM_TYPES: Mapping[str, tuple[Any, Mapping[type, tuple[Any, ...]]]] = {
 }
 KINDS: Mapping[type, tuple[Any, ...]] = {**MESSAGES, **ROLES, **EVENTS, **OUTPUTS, **STATES}
 
-SERVERS = ("NodeId", "IndexMap", "Members", "Reads")
+SERVERS = ("NodeId", "IndexMap", "Members", "Reads", "AskedRead")
 COMMANDS = ("Payload", "Command", "Entry")
 NESTED = ("Log", "PersistentState", "Role", "Message")
 """Words in the annotation of a field that holds servers, commands or, perhaps, either."""
@@ -182,7 +193,10 @@ def variants(value: Any) -> Iterator[tuple[str, Any]]:
     """By the name of each field: the value, with another value in this field alone."""
     for field in fields_of(type(value)):
         name = f"{type(value).__name__}.{field.name}"
-        yield name, replace(value, **{field.name: _other(field.shape, getattr(value, field.name))})
+        other = {field.name: _other(field.shape, getattr(value, field.name))}
+        # Some switches need or exclude each other; another sample allows them.
+        with suppress(*[ValueError] if isinstance(value, Config) else []):
+            yield name, replace(value, **other)
 
 
 def _other(shape: Shape, value: Any) -> object:

@@ -20,10 +20,12 @@ from model_check.raft.check import Setup
 from model_check.raft.disk import with_disks
 from model_check.raft.feature_bounds import settings_for
 from model_check.raft.mutants.node import MutantNode
+from model_check.raft.system import pending_reads
 from raft_ref import Leader, Message, NodeId, NodeState, Receive
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP, all_events_of, supported
+from raft_ref.types import Reads
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import MonitoredStep
@@ -32,6 +34,7 @@ from spec.property_forms import Step
 
 SHARE, STRESSED_SHARE = 0.45, 0.85
 """The share of the runs in which a feature is on."""
+_NO_ROUNDS = Reads()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -159,8 +162,7 @@ class CoreServers(Servers[Message]):
         return Receive(message)
 
     def reads(self, state: NodeState) -> ReadProgress:
-        if not isinstance(state.role, Leader) or not state.role.reads.round:
+        reads = state.role.reads if isinstance(state.role, Leader) else _NO_ROUNDS
+        if not reads.round and state.forwarding is None:
             return NO_READS
-        reads = state.role.reads
-        pending = frozenset(each.id for each in reads.waiting)
-        return ReadProgress(pending=pending, round=reads.round, expired=reads.expired)
+        return ReadProgress(pending=pending_reads(state), round=reads.round, expired=reads.expired)

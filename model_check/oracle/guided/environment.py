@@ -179,7 +179,8 @@ class Environment(Generic[M]):
             is_for_leader = (
                 name not in ("compact", "timeout", "restart") and kind is not ContactLost
             )
-            is_at_leader = chance.random() < (0.9 if is_for_leader else 0.25)
+            is_shared = name == "read" and "follower_reads" in self._features
+            is_at_leader = chance.random() < (0.9 if is_for_leader and not is_shared else 0.25)
             node = chance.choice((is_at_leader and self._leaders()) or run.nodes)
         state = run.states[node - 1]
         is_full = state.log.last_index - state.commit_index >= LONGEST_TAIL

@@ -92,7 +92,7 @@ class ForeignNode(ForeignServers):
     def _read_events(self, state: ObservedState) -> Iterator[ReadRequest | LeaseExpired]:
         bounds, reads, leads = self._bounds, state.reads, isinstance(state.role, Leader)
         has_room = len(reads.pending) < bounds.max_rounds and bounds.max_reads != 0
-        if has_room and (leads or bounds.redirects):
+        if has_room and (leads or bounds.redirects or bounds.follower_reads):
             yield ReadRequest(reads.free_id())
         if leads and reads.expired < reads.round:
             yield LeaseExpired(reads.expired + 1)

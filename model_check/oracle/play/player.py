@@ -32,7 +32,7 @@ from raft_ref import (
 )
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import events_of
-from raft_ref.messages import BasicMessage
+from raft_ref.messages import BasicMessage, ReadMessage
 from spec.monitor.profiles import Profile, ProfileError
 from spec.monitor.run import RuleViolation
 
@@ -203,4 +203,4 @@ def _is_of_election_feature(action: RaftAction) -> bool:
         return isinstance(action.event, ExtensionEvent) and not isinstance(
             action.event, Compact | ReadRequest | ChangeRequest
         )
-    return not isinstance(action.message, BasicMessage | InstallSnapshot)
+    return not isinstance(action.message, BasicMessage | InstallSnapshot | ReadMessage)

@@ -14,6 +14,8 @@ from raft_ref import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     RequestVoteReply,
     Term,
@@ -75,6 +77,8 @@ def _similarity(wanted: Message, known: Message) -> Similarity:
             return True, -abs(wanted.last_log_index - known.last_log_index)
         case TimeoutNow(), TimeoutNow():
             return True, 0
+        case ReadIndex() | ReadIndexReply(), ReadIndex() | ReadIndexReply():
+            return True, -abs(wanted.id - known.id)
         case InstallSnapshot(), InstallSnapshot():
             return True, -abs(wanted.last_included_index - known.last_included_index)
         case RequestVoteReply() | PreVoteReply(), RequestVoteReply() | PreVoteReply():

@@ -40,7 +40,12 @@ from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.play.catch_up import catch_up
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import Similarity, most_similar, shifted
-from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage, understood
+from model_check.oracle.wire.messages import (
+    FIGURE_2_KINDS,
+    MESSAGE_TYPES,
+    ForeignMessage,
+    understood,
+)
 from model_check.raft.system import RaftAction
 from raft_ref import (
     AppendEntries,
@@ -58,12 +63,15 @@ from raft_ref import (
     NodeId,
     PreVote,
     QuorumCheck,
+    ReadIndex,
+    ReadIndexReply,
     ReadRequest,
     Receive,
     RequestVote,
     Term,
 )
 from raft_ref.event_kinds import EnvironmentEvent
+from raft_ref.tracing import kind_name
 
 MOST_UNKNOWN = 4
 """How many messages of unknown kinds are delivered at most to get the wanted one, times the number
@@ -137,6 +145,14 @@ class Translation:
                 yield from catch_up(self._run, snapshot, self._first_term)
                 if len(self._run.moments) == start:
                     self._skip(snapshot)
+            case Deliver(ReadIndex() | ReadIndexReply() as wanted) if self._has_own_kinds(wanted):
+                link = wanted.source, wanted.destination
+                yield from self._unknown_until(
+                    lambda: False,
+                    lambda each, _: (
+                        (each.source, each.destination) == link and not understood(each)
+                    ),
+                )
             case Deliver(message):
                 yield from self._deliveries(message)
             case Lose(message):
@@ -155,7 +171,9 @@ class Translation:
             case ReadRequest():
                 yield Occur(node, ReadRequest(before.reads.free_id()))
                 if not self._leads(node):
-                    yield from self._unknown_until(lambda: False, lambda _, sent: sent > start)
+                    yield from self._unknown_until(
+                        lambda: False, lambda each, sent: sent > start and not understood(each)
+                    )
             case LeaseExpired(number):
                 yield Occur(node, LeaseExpired(min(number, before.reads.round)))
             case _:
@@ -164,6 +182,11 @@ class Translation:
             yield from self._until_votes_requested(node, start)
         if isinstance(event, ClientRequest) and not self._leads(node):
             yield from self._unknown_until(lambda: False, lambda _, sent: sent == start + 1)
+
+    def _has_own_kinds(self, wanted: Message) -> bool:
+        """Whether the implementation has sent nothing of this kind, but may have kinds for it."""
+        sent = self._run.coverage.sent
+        return kind_name(type(wanted)) not in sent and not sent.keys() <= MESSAGE_TYPES.keys()
 
     def _compaction(self, node: NodeId, index: int) -> Iterator[ForeignAction]:
         """A compaction up to the core's ``index``, counted from the initial log."""

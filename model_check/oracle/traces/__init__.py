@@ -27,7 +27,8 @@ a broken promise (`promises`), or two servers that contradict each other.
 
 **Cluster properties.** The properties of Figure 3 are about all servers together. They are checked
 on what all beliefs of a server agree on, in time linear in the length of the trace
-(`cluster_properties`). Reads are compared with the commits that happened before them (`reads`).
+(`cluster_properties`). Reads are compared with the commits that happened before them (`reads`), and
+the snapshots that a state machine loads with what it has applied (`state_machines`).
 
 **Speed.** Steps that only replicate entries, and show everything, are accepted without beliefs
 (`routine`, `native.plain`).
@@ -36,6 +37,6 @@ on what all beliefs of a server agree on, in time linear in the length of the tr
 
 Read the modules in this order: `claims`, `steps`, `native.lines`, `native.reader`, `delivery`,
 `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`,
-`promises`, `server`, `inconclusive`, `cluster_properties`, `reads`, `single_steps`,
-`property_checks`, `monitor`, `judge`.
+`promises`, `server`, `inconclusive`, `cluster_properties`, `reads`, `state_machines`,
+`single_steps`, `property_checks`, `monitor`, `judge`.
 """

@@ -168,7 +168,9 @@ def contradiction(belief: Belief) -> str | None:
     if belief.commit_index > log.last_index:
         return f"the commit index is {belief.commit_index}, but the log ends at {log.last_index}"
     terms = [(chain.last_index, entry.term) for chain, entry in log.back_to(0)]
-    if terms:  # etcd starts with a snapshot of term 1 and no entries, in term 0
+    if (
+        terms or belief.current_term
+    ):  # etcd starts with a snapshot of term 1 and no entries, in term 0
         terms.append((log.beginning.last_index, log.beginning.last_term))
     next_term = belief.current_term
     for index, term in terms:

@@ -42,6 +42,8 @@ from raft_ref import (
     NodeId,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -140,6 +142,8 @@ def _votes(context: StepContext, before: Belief, term: Term) -> Iterator[NodeId 
             pass
         case PreVote() | PreVoteReply() | TimeoutNow() | InstallSnapshot():
             pass
+        case ReadIndex() | ReadIndexReply():
+            pass
     yield context.server
 
 
@@ -168,6 +172,8 @@ def _limits(context: StepContext, before: Belief) -> set[Index]:
         case InstallSnapshot(last_included_index=index):
             known.add(index)
         case RequestVote() | RequestVoteReply() | PreVote() | PreVoteReply() | TimeoutNow() | None:
+            pass
+        case ReadIndex() | ReadIndexReply():
             pass
     return known
 
@@ -258,7 +264,7 @@ def _possible_logs(
             yield from _installed(context, before.log)
         case RequestVote() | RequestVoteReply() | AppendEntriesReply() | None:
             pass
-        case PreVote() | PreVoteReply() | TimeoutNow():
+        case PreVote() | PreVoteReply() | TimeoutNow() | ReadIndex() | ReadIndexReply():
             pass
 
 

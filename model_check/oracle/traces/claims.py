@@ -43,8 +43,9 @@ from spec.rules.term import term_adopt, term_step_down
 from spec.rules.vote import vote_requested, vote_self, vote_truthful, vote_up_to_date
 
 EVENT_NAMES = (
-    *("start", "receive", "send", "apply", "configurations"),
+    *("start", "receive", "send", "apply", "restore", "configurations"),
     *(name for name in EVENT_KINDS if name not in ("restart", "change")),
+    "shutdown",
 )
 """The events of which a trace may claim that no line is missing. ``start`` means restarts, too,
 and ``propose`` requests for changes. ``configurations`` says that each configuration entry shows in
@@ -123,6 +124,11 @@ class Claims:
         return self.complete.issuperset(_OF_APPLYING)
 
     @property
+    def has_all_restores(self) -> bool:
+        """Whether, besides, every snapshot that it loads while it runs has a line."""
+        return self.has_all_applied and "restore" in self.complete
+
+    @property
     def has_all_writes(self) -> bool:
         """Whether every write that its disk completes has a line."""
         return "persist" in self.complete
@@ -162,5 +168,7 @@ class Claims:
 
 
 NO_CLAIMS = Claims()
-ALL_CLAIMS = Claims(frozenset(EVENT_NAMES) - {"persist"}, is_synchronous=True, shows_commits=True)
+ALL_CLAIMS = Claims(
+    frozenset(EVENT_NAMES) - {"persist", "restore"}, is_synchronous=True, shows_commits=True
+)
 """The claims of a trace that shows everything, in steps as they are in Figure 2."""

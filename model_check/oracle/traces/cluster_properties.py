@@ -30,6 +30,7 @@ from model_check.oracle.traces.steps import (
     ObservedMessage,
     TraceStep,
     is_elided,
+    is_to_itself,
 )
 from raft_ref import (
     AppendEntries,
@@ -170,6 +171,8 @@ class ClusterProperties:
     def tell(self, message: ObservedMessage) -> Iterator[PropertyViolation]:
         """Add what a message says about its sender, and find what that violates."""
         match message:
+            case _ if is_to_itself(message):
+                pass  # a crash may still undo what it says
             case AppendEntries():
                 yield from self._lead(message.term, message.source)
                 committed = message.entries[

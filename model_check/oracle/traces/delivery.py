@@ -22,7 +22,16 @@ from model_check.oracle.traces.steps import (
     source_of,
     term_of,
 )
-from raft_ref import AppendEntries, Message, NodeId, PreVote, PreVoteReply, Term
+from raft_ref import (
+    AppendEntries,
+    Message,
+    NodeId,
+    PreVote,
+    PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
+    Term,
+)
 
 MessageKey: TypeAlias = tuple[ObservedMessage, str]
 """A message without its entries, and its digest."""
@@ -35,6 +44,8 @@ def key_of(message: ObservedMessage, digest: str) -> MessageKey:
     """
     if isinstance(message, AppendEntries):
         return ElidedEntries(replace(message, entries=()), len(message.entries)), digest
+    if digest and isinstance(message, ReadIndex | ReadIndexReply):  # each side numbers its id
+        return OpaqueMessage(message.source, message.destination, ""), digest
     return message, digest
 
 

@@ -18,6 +18,8 @@ from model_check.oracle.traces.steps import (
     ObservedFields,
     ObservedMessage,
     OpaqueMessage,
+    Shutdown,
+    SnapshotLoaded,
     Start,
     TraceStep,
     UnmodelledEvent,
@@ -31,6 +33,8 @@ from raft_ref import (
     NodeId,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     ReadReady,
     RequestVote,
     RequestVoteReply,
@@ -51,7 +55,7 @@ def describe_observed_message(message: ObservedMessage) -> str:
             return f"{kind} from {server_name(source)} to {server_name(destination)}"
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
             return describe_way(message)
-        case PreVote() | PreVoteReply() | TimeoutNow():
+        case PreVote() | PreVoteReply() | TimeoutNow() | ReadIndex() | ReadIndexReply():
             return describe_way(message)
         case _:
             assert_never(message)
@@ -63,6 +67,8 @@ def describe_step(step: TraceStep) -> str:
     match cause:
         case Start():
             return f"{server_name(server)} starts"
+        case Shutdown():
+            return f"{server_name(server)} shuts down"
         case UnmodelledEvent(feature):
             return f"{server_name(server)}: {feature}"
         case MessageArrival(message):
@@ -79,7 +85,10 @@ def describe_sent(step: TraceStep) -> Iterator[str]:
     """The messages that a step sends, the entries that it applies, and the reads that it ends."""
     for sent in step.sent:
         yield f"sends {describe_observed_message(sent.message)}"
-    for applied in step.applied:
+    for applied in step.to_state_machine:
+        if isinstance(applied, SnapshotLoaded):
+            yield f"restores the snapshot up to index {applied.index}"
+            continue
         entry = "" if isinstance(applied.entry, UnsetType) else f", {entry_text(applied.entry)}"
         yield f"applies index {applied.index}{entry}"
     for answer in (each.answer for each in step.answered):

@@ -18,14 +18,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from msgspec import UNSET
+from msgspec import UNSET, UnsetType
 
 from model_check.oracle.traces.belief import BEFORE_THE_TRACE, Belief, as_observed
 from model_check.oracle.traces.candidates import StepContext, candidates
 from model_check.oracle.traces.describe import describe_change
 from model_check.oracle.traces.lookahead import Upcoming, committed_by
 from model_check.oracle.traces.outputs import outputs_of
-from model_check.oracle.traces.steps import NOTHING_OBSERVED, TraceStep
+from model_check.oracle.traces.steps import NOTHING_OBSERVED, ObservedFields, TraceStep
 from raft_ref import (
     HeartbeatTimeout,
     Index,
@@ -34,7 +34,6 @@ from raft_ref import (
     NotLeader,
     Output,
     PersistentState,
-    ReadRequest,
     Restart,
     Send,
     Term,
@@ -42,7 +41,6 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk
 from raft_ref.types import Members
 from spec.describe import describe_undecidable
-from spec.extensions.reads.evidence import PendingRead
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence
@@ -159,6 +157,25 @@ class EstimatedServer:
         )
         return replace(self, beliefs=tuple(noted))
 
+    def after_torn_write(self, stored: ObservedFields) -> EstimatedServer:
+        """The server with only as much of its term, vote and log as a crash has left."""
+
+        def left(belief: Belief) -> Belief:
+            end = stored.last_log_index
+            log = belief.log if isinstance(end, UnsetType) else belief.log.until(end)
+            term, vote = stored.current_term, stored.voted_for
+            return replace(
+                belief,
+                log=log,
+                current_term=belief.current_term if isinstance(term, UnsetType) else term,
+                voted_for=belief.voted_for if isinstance(vote, UnsetType) else vote,
+                role="follower",
+                commit_index=min(belief.commit_index, log.last_index),
+                evidence=belief.evidence.in_next_term().up_to(log.last_index),
+            )
+
+        return replace(self, beliefs=tuple(dict.fromkeys(map(left, self.beliefs))))
+
     def as_observed(self, step: TraceStep, event: ObservedEvent, chains: Chains) -> EstimatedServer:
         """The server in the state that a step shows, however it came there."""
         before = self.beliefs[0]
@@ -232,13 +249,8 @@ def _commits_unshown(step: ObservedStep, after: Belief) -> bool:
 
 def _with_read(evidence: Evidence, event: ObservedEvent) -> Evidence:
     """The evidence with the read that begins, before a guessed commit index can get into it."""
-    reads = evidence.reads
-    if reads is None or not isinstance(event, ReadRequest):
-        return evidence
-    if any(each.id == event.id for each in reads.pending):
-        return evidence
-    pending = (*reads.pending, PendingRead(event.id, reads.sent, reads.commit_index))
-    return replace(evidence, reads=replace(reads, pending=pending))
+    reads = evidence.reads and evidence.reads.with_begun(event)
+    return evidence if reads is evidence.reads else replace(evidence, reads=reads)
 
 
 def _with_shown_commit(evidence: Evidence, before: Belief, shown: Iterable[Index]) -> Evidence:
@@ -306,7 +318,13 @@ def allowed_changes(
 ) -> list[str]:
     """How Raft would have allowed the server to change in a step, in words."""
     unseen = replace(
-        context.step, observed=NOTHING_OBSERVED, sent=(), applied=(), redirected=(), answered=()
+        context.step,
+        observed=NOTHING_OBSERVED,
+        sent=(),
+        applied=(),
+        redirected=(),
+        answered=(),
+        restored=(),
     )
     blind = replace(context, step=unseen, look_ahead=lambda _: Upcoming())
     steps = server.possible_steps(blind, checker)

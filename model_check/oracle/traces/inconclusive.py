@@ -14,6 +14,7 @@ from model_check.oracle.traces.lookahead import log_ends
 from model_check.oracle.traces.steps import ElidedEntries, MessageArrival, Trace, TraceStep
 from model_check.oracle.traces.verdict import InconclusiveStep
 from raft_ref import AppendEntries, InstallSnapshot, NodeId, Receive
+from spec.extensions.membership.unique_ids import UNIQUE_IDS, staying
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent, UnknownMessage
 
@@ -120,7 +121,7 @@ def excessive_growth(
         commit_index=UNSET,
         base=UNSET,
     )
-    without_log = replace(step, observed=seen, sent=(), applied=(), answered=())
+    without_log = replace(step, observed=seen, sent=(), applied=(), answered=(), restored=())
     steps = server.possible_steps(replace(context, step=without_log), checker)
     leads = any(each.after.role == "leader" and not each.broken for each in steps)
     has_led = any(server.server in belief.evidence.leaders for belief in server.beliefs)
@@ -139,3 +140,19 @@ def undecided_rule(step: TraceStep, allowed: Sequence[CheckedStep]) -> Inconclus
     if reason is None or None in reasons:
         return None
     return InconclusiveStep(step, reason, is_final=False)
+
+
+def reused_id(
+    removed: set[NodeId], before: Iterable[Belief], after: Sequence[Belief]
+) -> str | None:
+    """The reason if a leader adds one of the ``removed`` servers, though ids must be unique. The
+    servers that it removes are added to these."""
+    olds, news = ({staying(each.log.members) for each in some} for some in (before, after))
+    if len(olds) > 1 or len(news) > 1 or any(each.role != "leader" for each in after):
+        return None
+    (old,), (new,) = olds, news
+    again = (new - old) & removed
+    removed |= old - new
+    if not again:
+        return None
+    return f'S{min(again)} was removed and is added again, though "requires" names {UNIQUE_IDS}'

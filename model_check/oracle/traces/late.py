@@ -27,7 +27,13 @@ from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.outputs import outputs_of
 from model_check.oracle.traces.promises import last_index
-from model_check.oracle.traces.steps import ElidedEntries, ObservedMessage, TraceStep, term_of
+from model_check.oracle.traces.steps import (
+    ElidedEntries,
+    ObservedMessage,
+    TraceStep,
+    is_to_itself,
+    term_of,
+)
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -256,6 +262,8 @@ def _promised(step: TraceStep, taken: CheckedStep) -> Index:
     promised = [0]
     for sent in step.sent:
         match sent.message:
+            case message if is_to_itself(message):
+                pass
             case AppendEntriesReply(success=True, match_index=index) if sent.message.term == term:
                 promised.append(index)
             case RequestVote(last_log_index=index) if sent.message.term == term:

@@ -23,6 +23,7 @@ from model_check.oracle.traces.steps import (
     OpaqueMessage,
     PackedSteps,
     Place,
+    Shutdown,
     Start,
     Trace,
     TraceStep,
@@ -48,6 +49,8 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadIndex,
+    ReadIndexReply,
     ReadRequest,
     RequestVote,
     RequestVoteReply,
@@ -92,7 +95,7 @@ class Upcoming:
             return False
         next_term, role = self.next.observed.current_term, self.next.observed.role
         match self.next.cause:
-            case Restart() | ElectionTimeout() | QuorumCheck():
+            case Restart() | ElectionTimeout() | QuorumCheck() | Shutdown():
                 return True
             case MessageArrival(message) if term_of(message) > term:
                 return True
@@ -249,8 +252,8 @@ def committed_in(message: ObservedMessage) -> Index | None:
             return request.leader_commit
         case RequestVote() | RequestVoteReply() | AppendEntriesReply() | OpaqueMessage():
             return None
-        case PreVote() | PreVoteReply() | TimeoutNow():
-            return None
+        case PreVote() | PreVoteReply() | TimeoutNow() | ReadIndex() | ReadIndexReply():
+            return None  # a read index may be committed only later
         case _:
             assert_never(message)
 
@@ -273,6 +276,8 @@ def log_ends(step: TraceStep) -> Iterator[Index]:
             yield index
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
             pass
+        case ReadIndex() | ReadIndexReply():
+            pass
         case InstallSnapshot():
             pass  # it is sent to a log that is too short
         case PreVote() | PreVoteReply() | TimeoutNow() | ElidedEntries() | OpaqueMessage() | None:
@@ -290,7 +295,7 @@ def log_hints(step: TraceStep) -> Iterator[Index]:
             yield index
         case RequestVote() | RequestVoteReply() | AppendEntriesReply() | OpaqueMessage() | None:
             pass
-        case PreVote() | PreVoteReply() | TimeoutNow():
+        case PreVote() | PreVoteReply() | TimeoutNow() | ReadIndex() | ReadIndexReply():
             pass
 
 
@@ -313,7 +318,7 @@ def end_of(message: ObservedMessage) -> Index:
             return message.match_index
         case RequestVoteReply() | AppendEntriesReply() | OpaqueMessage():
             return 0
-        case PreVoteReply() | TimeoutNow():
+        case PreVoteReply() | TimeoutNow() | ReadIndex() | ReadIndexReply():
             return 0
         case _:
             assert_never(message)

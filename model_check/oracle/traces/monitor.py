@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
@@ -27,7 +28,7 @@ from model_check.oracle.traces.property_checks import PropertyChecks
 from model_check.oracle.traces.reads import TracedReads
 from model_check.oracle.traces.routine.cluster import RoutineCluster
 from model_check.oracle.traces.routine.steps import PlainStep
-from model_check.oracle.traces.server import TracedServer
+from model_check.oracle.traces.server import BrokenRule, TracedServer
 from model_check.oracle.traces.single_steps import (
     describe_impossible_log,
     describe_intermediate,
@@ -35,16 +36,19 @@ from model_check.oracle.traces.single_steps import (
     possible_messages,
 )
 from model_check.oracle.traces.spilling import NumberedDict
+from model_check.oracle.traces.state_machines import TracedStateMachine
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     MessageArrival,
     ObservedMessage,
     OpaqueMessage,
+    Shutdown,
     Start,
     Trace,
     TraceStep,
     UnmodelledEvent,
     source_of,
+    term_of,
 )
 from model_check.oracle.traces.verdict import (
     BEGINNING,
@@ -56,13 +60,16 @@ from model_check.oracle.traces.verdict import (
 )
 from raft_ref import (
     Compact,
+    ElectionTimeout,
     HeartbeatTimeout,
     InstallSnapshot,
     Message,
     NodeId,
+    PreVote,
+    ReadIndexReply,
     Receive,
+    Restart,
 )
-from raft_ref.disk import WriteCompleted
 from raft_ref.tracing import kind_name
 from spec.monitor.profiles import Profile
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -86,6 +93,10 @@ class TraceMonitor:
     lookahead: Lookahead = field(init=False)
     reads: TracedReads = field(init=False)
     routine: RoutineCluster = field(init=False)
+    state_machines: dict[NodeId, TracedStateMachine] | None = None
+    """None if the trace says nothing about loading snapshots."""
+    removed: set[NodeId] = field(default_factory=set)
+    """If ids must be unique: the servers that a leader has removed."""
 
     def __post_init__(self) -> None:
         cluster = ClusterProperties(self.trace.changes_members)
@@ -97,6 +108,9 @@ class TraceMonitor:
             self.delivery, self.trace.is_chronological, self.trace.reading.logs
         )
         self.routine = RoutineCluster(self.servers, self.chains, cluster)
+        claims = map(self.trace.claims_of, self.trace.steps.by_server)
+        if self.trace.steps.has_restores or any(each.has_all_restores for each in claims):
+            self.state_machines = defaultdict(TracedStateMachine)
 
     def check(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         """Check the next step; None if Raft allows it, or it is a potential violation."""
@@ -105,6 +119,13 @@ class TraceMonitor:
         if isinstance(found, TraceViolation):
             return found
         shown: TraceViolation | InconclusiveStep | None = self.properties.check_base(step)
+        if shown is None and self.state_machines is not None and step.server in self.servers:
+            broken = self.state_machines[step.server].check(step, self.servers[step.server])
+            shown = self.properties.check_restored(step) or self._shown_by_lines(step, broken)
+        if shown is None and isinstance(step.cause, Restart):
+            shown = self._shown_by_lines(
+                step, self.servers[step.server].behind_its_log(step.observed)
+            )
         if shown is None and self.trace.steps.has_reads:
             shown = self.reads.check(step)
         if not isinstance(shown, TraceViolation):
@@ -121,11 +142,25 @@ class TraceMonitor:
             assert isinstance(whole.cause, MessageArrival)
             if not self.delivery.was_sent(whole.cause) or self.properties.check_sender(whole):
                 return False
+        machine = None if self.state_machines is None else self.state_machines[previous.server]
+        if machine is not None and not machine.goes_on_with(step):
+            return False
         if not self.routine.take(previous.server, step):
             return False
+        if machine is not None:
+            machine.take_routine(step, previous)
         for each in step.sent:
             sent[each.block][each.key] = True
         return True
+
+    def _shown_by_lines(self, step: TraceStep, broken: BrokenRule | None) -> TraceViolation | None:
+        """The violation of a rule that lines show by themselves; None if it is a potential one."""
+        if broken is None:
+            return None
+        found = TraceViolation(step, broken.rule.id, str(broken.mismatch))
+        if not broken.is_proven and not (self.potential and self.potential[-1].step is step):
+            self.potential.append(found)
+        return found if broken.is_proven else None
 
     def _check_step(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         cause = step.cause
@@ -138,10 +173,7 @@ class TraceMonitor:
             explanation = f"{describe_observed_message(cause.message)} {_NOT_SENT}"
             return TraceViolation(step, NEVER_SENT, explanation)
         event, server = self._event(step), self.servers[step.server]
-        if isinstance(cause, WriteCompleted):
-            server.store(step.stored)
-        if step.snapshot is not None:
-            server.offered = max(server.offered, step.snapshot.last_included_index)
+        server.prepare(step)
         beliefs = server.estimated.beliefs
         reason = inconclusive.unclear_members(step, self.trace, beliefs)
         if reason is None:
@@ -151,7 +183,11 @@ class TraceMonitor:
             reason = inconclusive.unknown_entries(step, event, beliefs)
         if reason is not None:
             return self._inconclusive(step, event, reason)
-        return self._check_rules(step, event)
+        found = self._check_rules(step, event)
+        if found is None and self.trace.has_unique_ids:
+            reason = inconclusive.reused_id(self.removed, beliefs, server.estimated.beliefs)
+            return InconclusiveStep(step, reason, is_final=True) if reason else None
+        return found
 
     def _start(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         """Begin to follow a server, whose start may have no line."""
@@ -176,9 +212,15 @@ class TraceMonitor:
         if isinstance(cause, Compact) and UNSET in (step.observed.log, step.observed.commit_index):
             return HeartbeatTimeout()  # entries and commits that no line has shown may come first
         if not isinstance(cause, MessageArrival):
-            return cause
+            return HeartbeatTimeout() if isinstance(cause, Shutdown) else cause
         if source_of(cause.message) == step.server:
-            return HeartbeatTimeout()  # a message to itself is no message: it acts spontaneously
+            # A message to itself is no message: it acts spontaneously, or its timer has fired.
+            term = max(each.current_term for each in self.servers[step.server].estimated.beliefs)
+            shown = (step.observed.current_term or 0, *(term_of(it.message) for it in step.sent))
+            stands = max(shown) > term or any(isinstance(it.message, PreVote) for it in step.sent)
+            return ElectionTimeout() if stands else HeartbeatTimeout()
+        if isinstance(cause.message, ReadIndexReply) and step.place in self.trace.copies:
+            return Receive(replace(cause.message, id=self.trace.copies[step.place]))
         message = self.delivery.full_message(cause) or self._as_taken(step, cause.message)
         if message is not None:
             return Receive(message)

@@ -15,7 +15,14 @@ from typing import assert_never
 from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
-from model_check.oracle.traces.steps import ElidedEntries, OpaqueMessage, TraceStep, is_elided
+from model_check.oracle.traces.steps import (
+    ElidedEntries,
+    OpaqueMessage,
+    SnapshotLoaded,
+    TraceStep,
+    is_elided,
+    is_to_itself,
+)
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -27,8 +34,11 @@ from raft_ref import (
     Output,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     RequestVoteReply,
+    Restore,
     Send,
     TimeoutNow,
 )
@@ -46,16 +56,27 @@ def outputs_of(step: TraceStep, before: Belief, after: Belief) -> Iterator[Outpu
     covered = min(log.beginning.last_index, max(after.commit_index, after.base))
     for sent in step.sent:
         message = sent.message
-        is_own = not isinstance(message, ElidedEntries) and message.destination == step.server
-        if not isinstance(message, OpaqueMessage) and not is_own:
+        if not isinstance(message, OpaqueMessage) and not is_to_itself(message):
             yield Send(_above_base(_above_snapshot(message, after), after))
-    for applied in step.applied:
+    for applied in step.to_state_machine:
+        if isinstance(applied, SnapshotLoaded):
+            yield from _restored(applied, after)
+            continue
         held = log.entry_at(applied.index) or Entry(log.last_term, "?")
         if applied.index <= covered:
             held = before.state.log.entry_at(applied.index) or COVERED_ENTRY
         yield Apply(applied.index, held if isinstance(applied.entry, UnsetType) else applied.entry)
     yield from (NotLeader(each.leader) for each in step.redirected)
     yield from (each.answer for each in step.answered)
+
+
+def _restored(loaded: SnapshotLoaded, server: Belief) -> Iterator[Restore]:
+    """The output for a snapshot that ends at the log's base, or at a later committed entry. Others
+    are earlier or later than the state that the step shows; `state_machines` checks those."""
+    log = server.state.log
+    if log.snapshot_index <= loaded.index <= max(log.snapshot_index, server.commit_index):
+        held = log.term_at(loaded.index) or 0
+        yield Restore(loaded.index, held if isinstance(loaded.term, UnsetType) else loaded.term)
 
 
 def _above_base(message: Message, sender: Belief) -> Message:
@@ -119,7 +140,7 @@ def reaches_into_snapshot(message: Message | ElidedEntries, log: Chain) -> bool:
             return log.beginning.last_index > index
         case RequestVote() | RequestVoteReply() | AppendEntriesReply():
             return False
-        case PreVote() | PreVoteReply() | TimeoutNow():
+        case PreVote() | PreVoteReply() | TimeoutNow() | ReadIndex() | ReadIndexReply():
             return False
         case _:
             assert_never(message)

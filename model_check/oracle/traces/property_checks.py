@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from itertools import chain
 
 from model_check.oracle.traces.cluster_properties import ClusterProperties, PropertyViolation
 from model_check.oracle.traces.delivery import Delivery
@@ -23,6 +24,7 @@ from model_check.oracle.traces.steps import (
     Trace,
     TraceStep,
     is_elided,
+    is_to_itself,
     source_of,
 )
 from model_check.oracle.traces.verdict import TraceViolation
@@ -82,6 +84,13 @@ class PropertyChecks:
             return None
         return _violation(step, next(self.cluster.snapshot(step.server, base), None))
 
+    def check_restored(self, step: TraceStep) -> TraceViolation | None:
+        """Check the snapshots that a step loads likewise."""
+        first = self.servers[step.server].first_base
+        bases = (LogBase(it.index, it.term) for it in step.restored if isinstance(it.term, int))
+        found = (self.cluster.snapshot(step.server, each) for each in bases if each != first)
+        return _violation(step, next(chain.from_iterable(found), None))
+
     # --- properties ---
 
     def check_step(self, step: TraceStep, allowed: list[CheckedStep]) -> TraceViolation | None:
@@ -116,9 +125,9 @@ class PropertyChecks:
         """Check what a message that arrives says about its sender: a request must be well-formed,
         and the cluster properties must hold."""
         match step.cause:
-            case MessageArrival(message) if (
-                source_of(message) in self.trace.servers | self.trace.joining
-            ):
+            case MessageArrival(message) if source_of(
+                message
+            ) in self.trace.servers | self.trace.joining and not is_to_itself(message):
                 return self._check_request(step, message) or _violation(
                     step, next(self.cluster.tell(message), None)
                 )

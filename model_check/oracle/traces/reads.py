@@ -109,7 +109,7 @@ def _shown_commits(step: TraceStep) -> Iterator[ShownCommit]:
     if isinstance(step.cause, MessageArrival):
         yield ShownCommit(committed_in(step.cause.message) or 0, step.place)
     yield from (ShownCommit(committed_in(each.message) or 0, each.place) for each in step.sent)
-    yield from (ShownCommit(each.index, each.place) for each in step.applied)
+    yield from (ShownCommit(each.index, each.place) for each in step.to_state_machine)
     for ended in step.answered:
         if isinstance(ended.answer, ReadReady):
             yield ShownCommit(ended.answer.index, ended.place)

@@ -15,25 +15,31 @@ from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.late import VOTES_LATER, Past, is_late, may_only_be_late
 from model_check.oracle.traces.promises import Promises, last_index, last_term
 from model_check.oracle.traces.steps import (
+    NOTHING_OBSERVED,
     ElidedEntries,
     LogBase,
+    MessageArrival,
     ObservedFields,
     ObservedMessage,
     OpaqueMessage,
+    Shutdown,
     Start,
     Trace,
     TraceStep,
+    is_to_itself,
     term_of,
 )
 from raft_ref import (
     AppendEntriesReply,
     Index,
+    InstallSnapshot,
     PersistentState,
     RequestVote,
     RequestVoteReply,
     Restart,
+    Term,
 )
-from raft_ref.disk import AsyncDisk
+from raft_ref.disk import AsyncDisk, WriteCompleted
 from raft_ref.features import MEMBERSHIP
 from spec.extensions.disk.evidence import last_common_index
 from spec.extensions.disk.rules import ack_durable, vote_durable, vote_request_durable
@@ -47,6 +53,7 @@ from spec.rule_forms import Mismatch, Rule
 from spec.rules import ALL_RULES
 from spec.rules.apply import apply_order
 from spec.rules.commit import commit_quorum
+from spec.rules.restart import restart_term
 
 MAX_GUESSES = 16
 """The number of states that are followed of a server whose state is not certain."""
@@ -82,10 +89,14 @@ class TracedServer:
     """The state on its disk; None if that is not known, since ``persist`` lines may be missing."""
     first_base: LogBase | UnsetType
     """The base in its first line, which need not be committed."""
+    first_term: Term | UnsetType
+    """The term in that line."""
     promises: Promises = field(default_factory=Promises)
     offered: Index = 0
     """The highest index of a snapshot that has arrived."""
     _past: Past = field(default_factory=Past)
+    _running: RuleChecker | None = None
+    """While it is shut down: the checker for its next run."""
 
     @classmethod
     def beginning(
@@ -112,6 +123,7 @@ class TracedServer:
             is_certain=claims.has_all_steps and not (may_lose_terms or trace.lacking_for_members),
             durable=belief.state.persistent if claims.has_all_writes else None,
             first_base=step.observed.base,
+            first_term=step.observed.current_term,
         )
 
     @property
@@ -174,6 +186,43 @@ class TracedServer:
             return self.is_certain
         return rule not in WHOLE_STEP_RULES and not may_only_be_late(rule, step)
 
+    def prepare(self, step: TraceStep) -> None:
+        """Note what the cause of its next step changes, before the rules look at that step."""
+        match step.cause:
+            case MessageArrival(InstallSnapshot(last_included_index=index)):
+                self.offered = max(self.offered, index)
+            case WriteCompleted():
+                self.store(step.stored)
+            case Shutdown():  # the rules that serve liveness no longer bind it
+                self._running = running = self._running or self.checker
+                idle = (each.id for each in running.rules if each.serves_liveness)
+                self.checker = replace(running, ignored=running.ignored.union(idle))
+            case Restart():
+                self.checker, self._running = self._running or self.checker, None
+                if step.stored != NOTHING_OBSERVED:
+                    self.estimated = self.estimated.after_torn_write(step.stored)
+            case _:
+                pass
+
+    def behind_its_log(self, seen: ObservedFields) -> BrokenRule | None:
+        """How a restart in this state has lost the term in which the server got its last entry.
+
+        If that is in a snapshot, it is committed, and the server has forgotten the term of a
+        commit. Other entries were only written before the term, which promises nothing.
+        """
+        term, base = seen.current_term, seen.base
+        if isinstance(term, UnsetType):
+            return None
+        # etcd starts a cluster with a snapshot of term 1, in term 0.
+        is_first = term == 0 and (self.first_base, self.first_term) == (base, 0)
+        covered = base.term if isinstance(base, LogBase) else 0
+        least = covered if covered > term else last_term(seen) or 0
+        if least <= term or (is_first and least == covered):
+            return None
+        expected = f"at least {least}, that of its {'snapshot' if covered > term else 'last entry'}"
+        mismatch = Mismatch("the term after a restart", expected, str(term))
+        return BrokenRule(restart_term, mismatch, is_proven=covered > term)
+
     # --- the disk ---
 
     def store(self, stored: ObservedFields) -> None:
@@ -209,7 +258,9 @@ class TracedServer:
             return None
         now = self.estimated.beliefs[0]
         for sent in step.sent:
-            if isinstance(sent.message, ElidedEntries | OpaqueMessage):
+            if isinstance(sent.message, ElidedEntries | OpaqueMessage) or is_to_itself(
+                sent.message
+            ):
                 continue
             rule = DISK_RULES.get(type(sent.message))
             # Of an earlier term, the entries may have been replaced since they were stored.
@@ -253,6 +304,8 @@ class TracedServer:
     def promise(self, message: ObservedMessage) -> None:
         """The server sends a message. If it has lost its vote, it may still be elected without it
         (dissertation §4.2.2)."""
+        if is_to_itself(message):
+            return
         counts_itself = MEMBERSHIP.isdisjoint(self.checker.features) or (
             self.is_certain and self.estimated.stands_as_voter(term_of(message))
         )

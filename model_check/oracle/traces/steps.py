@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from heapq import merge
 from typing import TypeAlias, assert_never
@@ -24,6 +24,8 @@ from raft_ref import (
     NodeId,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -37,7 +39,7 @@ from raft_ref.event_kinds import (
     EnvironmentEvent,
 )
 from raft_ref.features import MEMBERSHIP
-from raft_ref.types import Members
+from raft_ref.types import Members, RequestId
 from spec.extensions.reads.rules import read_leader
 from spec.extensions.snapshots.rules import snapshot_applied
 from spec.rules import rules_of
@@ -118,6 +120,12 @@ def endpoints_of(message: ObservedMessage) -> tuple[NodeId, NodeId]:
     return known.source, known.destination
 
 
+def is_to_itself(message: ObservedMessage) -> bool:
+    """Whether a server sends a message to itself. That is an internal matter, and no promise."""
+    source, destination = endpoints_of(message)
+    return source == destination
+
+
 def term_of(message: ObservedMessage) -> Term:
     """The term in which a message was made; 0 if it is not known."""
     match message:
@@ -131,6 +139,8 @@ def term_of(message: ObservedMessage) -> Term:
             return message.term
         case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
             return message.term
+        case ReadIndex() | ReadIndexReply():
+            return message.term
         case _:
             assert_never(message)
 
@@ -141,6 +151,11 @@ def term_of(message: ObservedMessage) -> Term:
 @dataclass(frozen=True, slots=True)
 class Start:
     """A server starts for the first time, or the trace begins."""
+
+
+@dataclass(frozen=True, slots=True)
+class Shutdown:
+    """A server stops, such as one that was removed. Until it restarts, it owes no answer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,7 +175,7 @@ class UnmodelledEvent:
     feature: str
 
 
-Cause: TypeAlias = Start | EnvironmentEvent | MessageArrival | UnmodelledEvent
+Cause: TypeAlias = Start | Shutdown | EnvironmentEvent | MessageArrival | UnmodelledEvent
 """The cause of a step."""
 
 
@@ -225,6 +240,15 @@ class EntryApplied:
 
 
 @dataclass(frozen=True, slots=True)
+class SnapshotLoaded:
+    """A server replaces its state machine by a snapshot that ends with this entry."""
+
+    place: Place
+    index: Index
+    term: Term | UnsetType = UNSET
+
+
+@dataclass(frozen=True, slots=True)
 class ClientRedirected:
     """A server names a leader to a client."""
 
@@ -254,11 +278,21 @@ class TraceStep:
     redirected: tuple[ClientRedirected, ...] = ()
     answered: tuple[ReadEnded, ...] = ()
     stored: ObservedFields = NOTHING_OBSERVED
-    """The fields that its disk has stored now; only if a `WriteCompleted` is the cause."""
+    """The fields that its disk has stored now; if a `WriteCompleted` is the cause. In a `Restart`:
+    the term, vote and last index that the crash has left, if it may have torn a write."""
     intermediate: tuple[ObservedFields, ...] = ()
     """States within the step, when only some of its changes were made."""
     last_line: Place | None = None
     """The place of its last line; None if it has only one."""
+    restored: tuple[SnapshotLoaded, ...] = ()
+
+    @property
+    def to_state_machine(self) -> Sequence[EntryApplied | SnapshotLoaded]:
+        """The entries that it applies and the snapshots that it loads, in their order."""
+        if not self.restored:
+            return self.applied
+        both: list[EntryApplied | SnapshotLoaded] = [*self.applied, *self.restored]
+        return sorted(both, key=lambda each: each.place)
 
     @property
     def messages(self) -> list[ObservedMessage]:
@@ -325,6 +359,7 @@ class TraceSteps:
         self.has_packed = False
         self.has_elided = False
         """Whether a request is shown without its entries."""
+        self.has_restores = False
 
     def append(self, step: TraceStep) -> None:
         """Add the next step of a server."""
@@ -336,6 +371,7 @@ class TraceSteps:
         if step.answered or isinstance(step.cause, ReadRequest):
             self.has_reads = True
         self.has_elided |= any(isinstance(each, ElidedEntries) for each in step.messages)
+        self.has_restores |= bool(step.restored)
         self._count_shown(step.observed, 1)
 
     def append_packed(self, steps: PackedSteps) -> None:
@@ -381,6 +417,10 @@ class Trace:
     notes: tuple[str, ...] = ()
     """Remarks on how it was read, as sentences."""
     reading: Reading = field(default_factory=Reading)
+    has_unique_ids: bool = False
+    """Whether the servers require that a removed one is never added again."""
+    copies: Mapping[Place, RequestId] = field(default_factory=dict)
+    """The arrivals of replies that answer an earlier request for a read index than they seem to."""
 
     @property
     def listed(self) -> frozenset[NodeId]:

@@ -21,6 +21,8 @@ from raft_ref import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     RequestVoteReply,
     Term,
@@ -89,6 +91,9 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
             faults.append({"match_index": st.integers(min_value=1) | _NEGATIVE})
             faults.append({"hint": st.builds(ConflictHint, too_low, st.none())})
             faults.append({"hint": st.builds(ConflictHint, st.integers(1, MAX_LENGTH), bad_term)})
+        case ReadIndex() | ReadIndexReply():
+            faults.append({"id": st.integers(max_value=0)})
+            faults += [{"index": _NEGATIVE}] if isinstance(message, ReadIndexReply) else []
         case RequestVoteReply() | PreVoteReply() | TimeoutNow():
             pass  # any other field is a Boolean
         case _:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import replace
-from functools import lru_cache
-from typing import assert_never
+from dataclasses import fields, replace
+from functools import lru_cache, partial
+from typing import assert_never, cast
 
 from hypothesis import strategies as st
 
@@ -52,6 +52,8 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadIndex,
+    ReadIndexReply,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -79,6 +81,8 @@ MESSAGE_TYPES: tuple[type[Message], ...] = (
     PreVoteReply,
     TimeoutNow,
     InstallSnapshot,
+    ReadIndex,
+    ReadIndexReply,
 )
 
 # --- messages ----------------------------------------------------------------------------------
@@ -121,8 +125,10 @@ def _messages(
         return RequestVoteReply(**common, vote_granted=draw(st.booleans()), committed=None)
     if kind is PreVoteReply:
         return PreVoteReply(**common, vote_granted=draw(st.booleans()))
-    if kind is TimeoutNow:
-        return TimeoutNow(**common)
+    if kind in (TimeoutNow, ReadIndex, ReadIndexReply):
+        numbers = {"id": st.integers(1, MAX_ROUND), "index": indexes}
+        own = {each.name: numbers[each.name] for each in fields(kind) if each.name in numbers}
+        return cast("Message", draw(st.builds(partial(kind, **common), **own)))
     if kind is InstallSnapshot:
         fixed = st.sampled_from([None, Members.all_voting(config.servers)])
         return InstallSnapshot(
@@ -223,6 +229,8 @@ def _messages_to(
             | AppendEntriesReply()
             | PreVoteReply()
             | TimeoutNow()
+            | ReadIndex()
+            | ReadIndexReply()
         ):
             return message
         case _:

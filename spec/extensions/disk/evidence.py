@@ -52,11 +52,11 @@ class Released:
 
 def with_disk(server: NodeState, disk: AsyncDisk) -> DiskState:
     """``server`` with its ``disk``."""
-    return _disk_state(*_fields_of(server), server=server, disk=disk)
+    return _disk_state(*_fields_of(server), server=server, disk=disk, forwarding=server.forwarding)
 
 
 _disk_state: Callable[..., DiskState] = DiskState
-_fields_of = attrgetter(*(each.name for each in fields(NodeState)))
+_fields_of = attrgetter(*(each.name for each in fields(NodeState) if not each.kw_only))
 
 
 def disk_of(state: NodeState) -> AsyncDisk | None:

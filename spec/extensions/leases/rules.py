@@ -18,7 +18,7 @@ from spec.rule_text import vote_text
     features="lease_reads",
     observes="current_term role outputs read lease_expired",
     concerns="ReadReady",
-    allowed_by="reads lease unknown_messages",
+    allowed_by="reads lease unknown_messages unknown_replies",
     exercised_by="lease_read",
     implemented_by=leases.holds_lease,
 )
@@ -58,7 +58,7 @@ def lease_kept(step: ObservedStep) -> Mismatch | None:
     features="lease_reads",
     observes="current_term role outputs read lease_expired",
     concerns="ReadReady sends_TimeoutNow sends_RequestVote",
-    allowed_by="reads lease unknown_messages",
+    allowed_by="reads lease unknown_messages unknown_replies",
     exercised_by="transfer",
     implemented_by=leases.give_up_lease,
 )

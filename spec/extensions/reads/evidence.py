@@ -1,7 +1,8 @@
 """The evidence about reads and leases (dissertation §6.4, §6.4.1).
 
 A read may be answered long after it became safe to answer, even by a server that no longer leads.
-So the monitor notes for each pending read what has happened since it began.
+So the monitor notes for each pending read what has happened since it began. A follower's request
+for an index is noted in the same way, as a read that begins when the request first arrives.
 """
 
 from __future__ import annotations
@@ -27,15 +28,30 @@ from raft_ref.messages import (
     AppendEntriesReply,
     InstallSnapshot,
     Message,
+    ReadIndex,
+    ReadIndexReply,
     RequestVote,
     TimeoutNow,
 )
-from raft_ref.types import Index, IndexMap, Leader, Members, NodeId, NodeState, ReadId, Round, Term
+from raft_ref.types import (
+    Index,
+    IndexMap,
+    Leader,
+    Members,
+    NodeId,
+    NodeState,
+    ReadId,
+    RequestId,
+    Round,
+    Term,
+)
 from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent
+from spec.observation.events import ObservedEvent, UnknownMessage
 
 ALL_ROUNDS: Round = 2**53
 """Above every round that a message can name."""
+MOST_PASSED = 16
+"""How many requests of a follower are remembered before the last one that has got a reply."""
 
 
 class ReadStep(NamedTuple):
@@ -138,7 +154,34 @@ class PendingRead:
     """The last index of the earlier terms in the leader's log; None if the server has not led."""
     is_confirmed: bool = False
     """Whether, since it began, the server has been the leader and could know that no later one
-    exists. From then on nothing changes here, whatever the term."""
+    exists. From then on the fields above do not change, whatever the term."""
+    last_request: RequestId = 0
+    """The last request for an index that the server had sent before the read began."""
+    given_index: Index | None = None
+    """The lowest index in a reply to a later request; None if none has arrived."""
+    unknown_messages: frozenset[UnknownMessage] = frozenset()
+    """Those that have arrived since, while the server did not lead. Any may have given an index."""
+
+    def in_next_term(self) -> PendingRead:
+        """The read when the term changes. Unless it is confirmed, it needs a new round."""
+        return (
+            self
+            if self.is_confirmed
+            else changed(self, round=0, commit_index=0, inherited_index=None)
+        )
+
+    def is_forwarded(self, answer: ReadReady) -> bool:
+        """Whether an index from a leader justifies ``answer``."""
+        return self.given_index is not None and answer.index >= self.given_index
+
+
+@dataclass(frozen=True, slots=True)
+class PendingRequest:
+    """A follower's request for a read index that has arrived at a server."""
+
+    follower: NodeId
+    read: PendingRead
+    """As a read that began at the first arrival; its id is that of the request."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,11 +206,39 @@ class ReadEvidence:
     revoked: Round = 0
     """Its value at the change before that. A lease outlasts one change, since adjacent quorums
     overlap, but not two."""
+    last_request: RequestId = 0
+    """The last request for an index that it has sent. This outlasts terms and restarts."""
+    asked: tuple[PendingRequest, ...] = ()
+    """The requests that have arrived, in that order. A request that arrives after a later one of
+    its follower is left out: it was sent first, so the later one stands for it."""
 
     def in_next_term(self) -> ReadEvidence:
         """The evidence when the term changes: unconfirmed reads begin anew."""
-        kept = (each if each.is_confirmed else PendingRead(each.id) for each in self.pending)
-        return ReadEvidence(pending=tuple(kept))
+        return ReadEvidence(
+            pending=tuple(each.in_next_term() for each in self.pending),
+            last_request=self.last_request,
+            asked=tuple(changed(each, read=each.read.in_next_term()) for each in self.asked),
+        )
+
+    def with_begun(self, event: ObservedEvent) -> ReadEvidence:
+        """The evidence with the read or request that begins with ``event``, if one does."""
+        if isinstance(event, ReadRequest) and all(each.id != event.id for each in self.pending):
+            read = PendingRead(
+                event.id, self.sent, self.commit_index, last_request=self.last_request
+            )
+            return changed(self, pending=(*self.pending, read))
+        request = event.message if isinstance(event, Receive) else None
+        if isinstance(request, ReadIndex) and not self.requested(request.source, request.id):
+            asked = PendingRequest(
+                request.source, PendingRead(request.id, self.sent, self.commit_index)
+            )
+            return changed(self, asked=(*self.asked, asked))
+        return self
+
+    def requested(self, follower: NodeId, number: RequestId) -> PendingRead | None:
+        """The read that stands for a request of a follower; None if no such request has arrived."""
+        own = (each.read for each in self.asked if each.follower == follower)
+        return next((each for each in own if each.id >= number), None)
 
     def includes(self, other: ReadEvidence) -> bool:
         """Whether it allows a server at least what ``other`` allows, now and later."""
@@ -185,6 +256,10 @@ class ReadEvidence:
         for message in step.sent:
             if isinstance(message, AppendEntries) and message.round > evidence.sent:
                 evidence = changed(evidence, sent=message.round)
+            elif isinstance(message, ReadIndex) and message.id > evidence.last_request:
+                evidence = changed(evidence, last_request=message.id)
+        if evidence.asked:
+            evidence = evidence._with_asked(step, lease)
         if not evidence.pending:
             return evidence
         ended = {each.id for each in step.outputs if isinstance(each, ReadReady | ReadLost)}
@@ -210,14 +285,42 @@ class ReadEvidence:
         event = step.event
         if isinstance(event, Receive):
             return self._with_message(event.message, step)
-        if isinstance(event, ReadRequest) and all(each.id != event.id for each in self.pending):
-            read = PendingRead(event.id, self.sent, self.commit_index)
-            return changed(self, pending=(*self.pending, read))
-        return changed(self, pending=()) if isinstance(event, Restart) else self
+        if isinstance(event, UnknownMessage) and not isinstance(step.after.role, Leader):
+            pending = (
+                changed(each, unknown_messages=each.unknown_messages | {event})
+                for each in self.pending
+            )
+            return changed(self, pending=tuple(pending))
+        if isinstance(event, Restart):
+            return changed(self, pending=(), asked=())
+        return self.with_begun(event)
+
+    def _with_asked(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
+        asked = [changed(each, read=self._advanced(each.read, step, lease)) for each in self.asked]
+        if len(asked) > MOST_PASSED:
+            replies = (each for each in step.sent if isinstance(each, ReadIndexReply))
+            replied = sorted(((each.destination, each.id) for each in replies), reverse=True)
+            for follower, first in dict(replied).items():
+                passed = [it for it in asked if it.follower == follower and it.read.id < first]
+                for each in passed[:-MOST_PASSED]:
+                    asked.remove(each)
+        return changed(self, asked=tuple(asked))
+
+    def _with_reply(self, reply: ReadIndexReply) -> ReadEvidence:
+        def noted(read: PendingRead) -> PendingRead:
+            is_lower = read.given_index is None or reply.index < read.given_index
+            is_new = reply.id > read.last_request
+            return changed(read, given_index=reply.index) if is_new and is_lower else read
+
+        return changed(self, pending=tuple(map(noted, self.pending)))
 
     def _with_message(self, message: Message, step: ReadStep) -> ReadEvidence:
         if not isinstance(message, (AppendEntries, AppendEntriesReply)):
-            return self
+            return (
+                self._with_reply(message)
+                if isinstance(message, ReadIndexReply)
+                else self.with_begun(step.event)
+            )
         if not message.round or message.term != step.after.current_term:
             return self
         if isinstance(message, AppendEntries):

@@ -30,4 +30,12 @@ OF_READS: tuple[Milestone[NodeState, Event, Output], ...] = (
 )
 
 
-BY_FEATURE = {"read_index": OF_READS}
+def _follower_read(step: RaftStep) -> bool:
+    roles = step.before.role, step.after.role
+    return answers_read(step) and not any(isinstance(each, Leader) for each in roles)
+
+
+BY_FEATURE = {
+    "read_index": OF_READS,
+    "follower_reads": (Milestone("follower_read", "a follower answered a read", _follower_read),),
+}

@@ -2,14 +2,18 @@
 
 A read *begins* with its `ReadRequest`. The index in its answer says which entries the answer
 reflects. A *round* is a number in an AppendEntries, which the reply repeats.
+
+A server may also ask a leader for the index (`ReadIndex`). The leader then owes all that it owes
+for a read of its own, except to apply the entries. The server that asked must only reach that
+index.
 """
 
 from __future__ import annotations
 
 from raft_ref import role_name
 from raft_ref.events import ReadReady
-from raft_ref.extensions import reads
-from raft_ref.messages import AppendEntriesReply
+from raft_ref.extensions import follower_reads, reads
+from raft_ref.messages import AppendEntriesReply, ReadIndexReply
 from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
@@ -24,18 +28,25 @@ _ANY_READS = "read_index|lease_reads"
     features=_ANY_READS,
     observes="current_term role read",
     concerns="ReadReady",
-    allowed_by="reads unknown_messages",
+    allowed_by="reads unknown_messages unknown_replies",
     exercised_by="read",
     implemented_by=reads.handle_read_request,
 )
 def read_leader(step: ObservedStep) -> Mismatch | None:
-    """A server answers a read only if it has been the leader at some time since the read began."""
-    # A follower may ask the leader for an index. Those messages are unknown, so its answer is not
-    # decidable here; LinearizableReads still judges it.
+    """A server answers a read only if it has been the leader at some time since the read began, or
+    has a leader's reply to a request for an index that it first sent after the read began."""
+    # If it asks in messages of unknown kinds, its answer is not decidable here; LinearizableReads
+    # still judges it.
     for _, read in step.answered_reads:
-        if read.inherited_index is None:
-            role = role_name(step.after.state.role)
-            return Mismatch(f"the role of the server that answers read {read.id}", "leader", role)
+        if read.inherited_index is None and read.given_index is None:
+            where, role = (
+                f"the role of the server that answers read {read.id}",
+                step.after.state.role,
+            )
+            if not read_evidence(step).last_request:
+                return Mismatch(where, "leader", role_name(role))
+            expected = f"leader, or one with a reply to a request after request {read.last_request}"
+            return Mismatch(where, expected, f"{role_name(role)} without one")
     return None
 
 
@@ -45,15 +56,15 @@ def read_leader(step: ObservedStep) -> Mismatch | None:
     features=_ANY_READS,
     observes="current_term role log read",
     concerns="ReadReady",
-    allowed_by="reads",
+    allowed_by="reads unknown_replies",
     exercised_by="read_at_new_leader",
     implemented_by=reads.has_committed_in_term,
 )
 def read_own_term(step: ObservedStep) -> Mismatch | None:
-    """The answer to a read reflects all entries that precede the leader's own term in its log."""
+    """A leader's answer to a read reflects all entries that precede its own term in its log."""
     # Any of them may be committed. A leader finds out by committing an entry of its own term.
     for answer, read in step.answered_reads:
-        if answer.index < (read.inherited_index or 0):
+        if answer.index < (read.inherited_index or 0) and not read.is_forwarded(answer):
             least = f"at least {read.inherited_index}, the leader's last entry of an earlier term"
             return Mismatch(f"the index of read {read.id}", least, str(answer.index))
     return None
@@ -70,8 +81,12 @@ def read_own_term(step: ObservedStep) -> Mismatch | None:
     implemented_by=reads.read_index,
 )
 def read_index(step: ObservedStep) -> Mismatch | None:
-    """The answer to a read reflects all entries that the leader had committed when it began."""
+    """The answer to a read reflects all entries that the leader had committed when it began;
+    at a server that has asked the leader, all entries up to the index in the reply."""
     for answer, read in step.answered_reads:
+        if read.given_index and answer.index < read.given_index and not read.is_confirmed:
+            least = f"at least {read.given_index}, the index that the leader has given"
+            return Mismatch(f"the index of read {read.id}", least, str(answer.index))
         if answer.index < read.commit_index:
             least = f"at least {read.commit_index}, the commit index when it began"
             return Mismatch(f"the index of read {read.id}", least, str(answer.index))
@@ -84,7 +99,7 @@ def read_index(step: ObservedStep) -> Mismatch | None:
     features="read_index",
     observes="current_term role outputs read",
     concerns="ReadReady",
-    allowed_by="reads unknown_messages",
+    allowed_by="reads unknown_messages unknown_replies",
     exercised_by="read",
     implemented_by=reads.count_answers,
 )
@@ -141,6 +156,37 @@ def read_applied(step: ObservedStep) -> Mismatch | None:
     return None
 
 
+@rule(
+    "read",
+    cites="dissertation §6.4: followers ask the leader for a current readIndex",
+    features="follower_reads",
+    observes="current_term role log commit_index outputs",
+    concerns="sends_ReadIndexReply",
+    allowed_by="reads unknown_messages",
+    exercised_by="follower_read",
+    implemented_by=follower_reads.may_reply,
+)
+def read_reply(step: ObservedStep) -> Mismatch | None:
+    """A server gives another a read index only if, as the leader, it could answer a read at that
+    index which began when the request first arrived; it need not have applied the entries."""
+    for reply in step.sent(ReadIndexReply):
+        read = read_evidence(step).requested(reply.destination, reply.id)
+        request = f"request {reply.id} of S{reply.destination}"
+        if read is None:
+            return Mismatch("the request replied to", "one that has arrived", request)
+        if read.inherited_index is None:
+            role = role_name(step.after.state.role)
+            return Mismatch(f"the role of the server that replies to {request}", "leader", role)
+        if not read.is_confirmed:
+            return _early_round(step, request, f"after round {read.round}")
+        if reply.index < max(read.commit_index, read.inherited_index):
+            why = "the leader's last entry of an earlier term"
+            least = max((read.inherited_index, why), (read.commit_index, "the commit index then"))
+            where = f"the index in the reply to {request}"
+            return Mismatch(where, "at least {}, {}".format(*least), str(reply.index))
+    return None
+
+
 def read_evidence(step: ObservedStep) -> ReadEvidence:
     """The evidence about reads after the step."""
     return step.after.evidence.reads or ReadEvidence()
@@ -149,11 +195,15 @@ def read_evidence(step: ObservedStep) -> ReadEvidence:
 def unconfirmed(step: ObservedStep) -> PendingRead | None:
     """A read that a leader answers although it may have been deposed before the read began."""
     led = (read for _, read in step.answered_reads if read.inherited_index is not None)
-    return next((read for read in led if not read.is_confirmed), None)
+    return next((read for read in led if not read.is_confirmed and read.given_index is None), None)
 
 
 def early_round(step: ObservedStep, read: PendingRead, needed: str) -> Mismatch:
     """The diagnosis of a read that was answered before the round ``needed``."""
+    return _early_round(step, f"read {read.id}", needed)
+
+
+def _early_round(step: ObservedStep, waiting: str, needed: str) -> Mismatch:
     confirmed = read_evidence(step).confirmed
-    where = f"the round that a majority has answered for read {read.id}"
+    where = f"the round that a majority has answered for {waiting}"
     return Mismatch(where, f"one {needed}", f"round {confirmed}" if confirmed else "none")

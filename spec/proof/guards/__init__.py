@@ -6,6 +6,7 @@ steps within bounds, and on random ones, of servers that have a vote. The guards
 server without a vote never stands for election nor leads: the proof does not need it. Nor do they
 allow messages about an initial entry of term 0: in the proof, all logs begin empty.
 A guard equals its rule only while the members are fixed: all servers count the same majorities.
+Those of reads equal their rules only where no `ReadIndexReply` has arrived.
 
 Rules without a guard are not assumed by the proof: see `WITHOUT_GUARD`.
 """
@@ -118,6 +119,8 @@ WITHOUT_GUARD = {
     "CANDIDATE-NEW-TERM": _SYNCHRONOUS,
     "SNAPSHOT-APPLIED": "the proof has no state machines: its servers may compact any entry that "
     "they know to be committed. Only StateMachineOrder, which is not proved, needs more",
+    "READ-REPLY": "the proof has no follower reads: LinearizableReads is proved of runs in which "
+    "no server sends a ReadIndexReply. Follower reads are only explored, within bounds",
     "LEASE-GRANT": _NO_CLOCKS,
     "LEASE-KEPT": _NO_CLOCKS,
     "LEASE-TRANSFER": _NO_CLOCKS,

@@ -11,7 +11,7 @@ They were made for validation against a TLA+ model, and each line shows less tha
   snapshot's last entry gives it.
 - Messages of a server to itself are logged, too.
 - A crash shows as a second ``InitState``. The steps since the last ``Ready`` were not durable by
-  then, and their messages had not been sent.
+  then, and their messages had not been sent. Nor need those before it be; see `crashes`.
 - Snapshots are append requests of type ``MsgSnap``, with their last index as the number of entries.
   The term of that entry is taken from the sender's log. Compactions have no lines.
 - Pre-votes show only in the role; their messages and ``MsgTimeoutNow`` have no lines. The election
@@ -30,6 +30,7 @@ from model_check.oracle.traces.claims import ALL_CLAIMS
 from model_check.oracle.traces.etcd.applying import AppliedConfigurations
 from model_check.oracle.traces.etcd.changes import with_explicit_changes
 from model_check.oracle.traces.etcd.configurations import Configurations
+from model_check.oracle.traces.etcd.crashes import LostWrites
 from model_check.oracle.traces.etcd.lines import MAX_DIGITS, EtcdEvent, PlacedEvent, number_of
 from model_check.oracle.traces.etcd.steps import StepAssembler
 from model_check.oracle.traces.etcd.variants import EtcdWords, event_in
@@ -93,13 +94,16 @@ def read_records(records: Iterable[tuple[Place, EtcdEvent | Loose]]) -> Trace:
 
 
 def _steps(found: SpillingList[PlacedEvent]) -> Iterator[TraceStep]:
+    lost = LostWrites(found)
+    if lost.void:
+        found = SpillingList(each for each in found if each[0] not in lost.void)
     term_at, configurations = _snapshot_terms(event for _, event in found), Configurations(found)
     assemblers: dict[NodeId, StepAssembler] = {}
     for place, event in found:
         server = number_of(place, event.nid)
         if server not in assemblers:
             applied = AppliedConfigurations(configurations)
-            assemblers[server] = StepAssembler(server, applied, term_at)
+            assemblers[server] = StepAssembler(server, applied, term_at, lost)
         assembler = assemblers[server]
         assembler.add(place, event)
         yield from assembler.take_steps()

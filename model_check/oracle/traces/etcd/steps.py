@@ -10,6 +10,7 @@ from msgspec import UNSET
 from model_check.oracle.traces.etcd.applying import AppliedConfigurations
 from model_check.oracle.traces.etcd.changes import CHANGE_IN_BATCH
 from model_check.oracle.traces.etcd.configurations import NO_MEMBERS
+from model_check.oracle.traces.etcd.crashes import LostWrites
 from model_check.oracle.traces.etcd.lines import (
     ROLES,
     STARTING,
@@ -20,6 +21,7 @@ from model_check.oracle.traces.etcd.lines import (
     vote_in,
 )
 from model_check.oracle.traces.steps import (
+    NOTHING_OBSERVED,
     Cause,
     LogBase,
     LogChange,
@@ -68,6 +70,7 @@ class StepAssembler:
     applied: AppliedConfigurations
     term_at: Callable[[str, Index], Term]
     """Gives the term of a snapshot's last entry, by server and index."""
+    lost: LostWrites
     steps: list[_EtcdStepDraft] = field(default_factory=list)
     """The steps that have not been taken out yet."""
     is_open: bool = False
@@ -196,6 +199,7 @@ class StepAssembler:
             state = replace(state, base=LogBase(0, 0, NO_MEMBERS), log=log)
         else:
             term = self.term_at(event.nid, event.log) if event.log else 0
+            term = min(term, event.state.term or term)  # it may be that of another server's entry
             state = replace(state, base=LogBase(event.log, term, members))
         yield TraceStep(draft.place, self.server, draft.cause, state)
         if draft.next is not None:
@@ -205,7 +209,7 @@ class StepAssembler:
         sent = [
             MessageSent(place, message_of(place, event), _digest(event))
             for place, event in draft.lines
-            if event.name.startswith("Send")
+            if event.name.startswith("Send") and place not in self.lost.unsent
         ]
         state = _state_after(draft)
         if isinstance(draft.cause, ChangeRequest):
@@ -217,6 +221,7 @@ class StepAssembler:
             draft.cause,
             state,
             tuple(sent),
+            stored=state if draft.place in self.lost.torn else NOTHING_OBSERVED,
             intermediate=tuple(_states_within(draft)),
             last_line=draft.lines[-1][0],
         )

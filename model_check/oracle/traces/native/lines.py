@@ -52,6 +52,8 @@ class Header(ProtocolPart, frozen=True, kw_only=True):
     synchronous: bool = False
     """Whether each line shows the state after a whole step, whose messages leave in that step and
     promise nothing that is not durable."""
+    requires: tuple[Literal["unique_ids"], ...] = ()
+    """``unique_ids``: the servers require that one which was removed is never added again."""
     chronological: bool = False
     """Whether all lines before a ``read`` in its file, of any server, show what happened before
     the server got that read."""
@@ -152,6 +154,10 @@ class CompactLine(StepLine, frozen=True, kw_only=True, tag="compact"):
     """The server replaces entries of its log by a snapshot of its own."""
 
 
+class ShutdownLine(StepLine, frozen=True, kw_only=True, tag="shutdown"):
+    """The server stops, such as when it is removed. Until it restarts, it owes no answer."""
+
+
 class UnmodelledLine(StepLine, frozen=True, kw_only=True, tag="beyond"):
     """The server does something that the rules do not cover."""
 
@@ -179,6 +185,13 @@ class ApplyLine(TraceLine, frozen=True, kw_only=True, tag="apply"):
     entry: NamedEntry | UnsetType = UNSET
 
 
+class RestoreLine(TraceLine, frozen=True, kw_only=True, tag="restore"):
+    """The server replaces its state machine by a snapshot that ends with this entry."""
+
+    index: Annotated[int, Meta(ge=1, le=MOST)]
+    term: Natural | UnsetType = UNSET
+
+
 class RedirectLine(TraceLine, frozen=True, kw_only=True, tag="redirect"):
     """The last step of the server names a leader to a client."""
 
@@ -199,7 +212,9 @@ class ReadLostLine(TraceLine, frozen=True, kw_only=True, tag="read_lost"):
     read: Natural
 
 
-OutputLine: TypeAlias = SendLine | ApplyLine | RedirectLine | ReadReadyLine | ReadLostLine
+OutputLine: TypeAlias = (
+    SendLine | ApplyLine | RestoreLine | RedirectLine | ReadReadyLine | ReadLostLine
+)
 """A line that belongs to the last step of the server."""
 
 _FORMAT = Format(
@@ -219,7 +234,7 @@ EVENT_LINES: Mapping[type[StepLine], EventKind] = {
 if TYPE_CHECKING:
     AnyStepLine: TypeAlias = StepLine
 else:
-    AnyStepLine = union_of(StartLine, *EVENT_LINES, ReceiveLine, UnmodelledLine)
+    AnyStepLine = union_of(StartLine, *EVENT_LINES, ReceiveLine, ShutdownLine, UnmodelledLine)
 AnyTraceLine: TypeAlias = AnyStepLine | PersistLine | OutputLine
 
 

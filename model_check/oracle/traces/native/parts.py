@@ -26,6 +26,7 @@ from model_check.oracle.traces.native.lines import (
     ObservedMessagePart,
     ReceiveLine,
     SendLine,
+    ShutdownLine,
     StartLine,
     UnmodelledLine,
 )
@@ -40,6 +41,7 @@ from model_check.oracle.traces.steps import (
     ObservedMessage,
     OpaqueMessage,
     Place,
+    Shutdown,
     Start,
     TraceError,
     UnmodelledEvent,
@@ -55,7 +57,6 @@ from raft_ref import (
     AppendEntries,
     Compact,
     Entry,
-    HeartbeatTimeout,
     InstallSnapshot,
     NodeId,
     RequestVote,
@@ -161,6 +162,8 @@ class Parts:
         match line:
             case StartLine():
                 return Start()
+            case ShutdownLine():
+                return Shutdown()
             case UnmodelledLine(feature=feature):
                 return UnmodelledEvent(feature)
             case ReceiveLine(message=message):
@@ -186,7 +189,7 @@ class Parts:
                 f"{place}: a message to server {part.destination!r} arrives at another server"
             )
         if source_of(message) == server:
-            return HeartbeatTimeout()  # a message to itself is no message: it acts spontaneously
+            return MessageArrival(message)  # whatever its kind, it is taken for a timer
         if isinstance(message, OpaqueMessage) and _kind(part.kind) in UNMODELLED_KINDS:
             return UnmodelledEvent(UNMODELLED_KINDS[_kind(part.kind)])
         return MessageArrival(message)

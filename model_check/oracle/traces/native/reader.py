@@ -23,12 +23,14 @@ from model_check.oracle.traces.native.lines import (
     ReadLostLine,
     ReadReadyLine,
     RedirectLine,
+    RestoreLine,
     SendLine,
     UnknownLine,
     VersionOfHeader,
 )
 from model_check.oracle.traces.native.parts import Parts
 from model_check.oracle.traces.native.plain import PlainLines, shows_everything
+from model_check.oracle.traces.native.read_requests import ReadRequests
 from model_check.oracle.traces.native.variants import LINE, Variants, is_header
 from model_check.oracle.traces.reading import Reading
 from model_check.oracle.traces.routine.steps import PlainSteps
@@ -43,6 +45,7 @@ from model_check.oracle.traces.steps import (
     Place,
     PlacedLines,
     ReadEnded,
+    SnapshotLoaded,
     Start,
     Trace,
     TraceError,
@@ -52,11 +55,12 @@ from model_check.oracle.traces.steps import (
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.spelling import UnknownWord
-from raft_ref import HeartbeatTimeout, Index, NodeId, ReadLost, ReadReady
+from raft_ref import HeartbeatTimeout, Index, NodeId, ReadIndexReply, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
-from raft_ref.features import FEATURES, MEMBERSHIP
+from raft_ref.features import FEATURES, MEMBERSHIP, supported
 from raft_ref.files.limits import MAX_SERVERS
 from raft_ref.files.records import Loose, as_json
+from raft_ref.tracing import kind_name
 
 T = TypeVar("T")
 
@@ -171,15 +175,19 @@ class _StepDraft:
     redirected: list[ClientRedirected] = field(default_factory=list)
     answered: list[ReadEnded] = field(default_factory=list)
     is_stored: bool = False
+    restored: list[SnapshotLoaded] = field(default_factory=list)
 
     @property
     def step(self) -> TraceStep:
         """The step with all its outputs."""
-        outputs: list[MessageSent | EntryApplied | ClientRedirected | ReadEnded] = [
+        outputs: list[
+            MessageSent | EntryApplied | ClientRedirected | ReadEnded | SnapshotLoaded
+        ] = [
             *self.sent,
             *self.applied,
             *self.redirected,
             *self.answered,
+            *self.restored,
         ]
         return replace(
             self.beginning,
@@ -187,6 +195,7 @@ class _StepDraft:
             applied=tuple(self.applied),
             redirected=tuple(self.redirected),
             answered=tuple(self.answered),
+            restored=tuple(self.restored),
             last_line=max((each.place for each in outputs), default=None),
         )
 
@@ -198,6 +207,7 @@ class _Reader:
     header: Header
     variants: Variants
     _parts: Parts = field(init=False)
+    _requests: ReadRequests = field(init=False)
     _claims: dict[NodeId, Claims] = field(init=False)
     _unknown: UnmodelledEvent | None = field(init=False)
     """The event of a line that cannot be read, if the trace uses features that are not known."""
@@ -229,11 +239,15 @@ class _Reader:
             number: Claims(_complete(self.header, name), self.header.synchronous)
             for name, number in self._parts.numbers.items()
         }
+        self._requests = ReadRequests(self._parts, self._has_all_sends)
         unknown = [name for name in self.header.features if name not in FEATURES]
         self._unknown = None
         if unknown:
             lacking = ", ".join(unknown)
             self._unknown = UnmodelledEvent(f"unknown to this version, which lacks {lacking}")
+
+    def _has_all_sends(self, server: NodeId) -> bool:
+        return server in self._claims and self._claims[server].has_all_sends
 
     def add_header(self, place: Place, header: Header, *, is_repeated: bool) -> None:
         """Add a first line; ``is_repeated`` if its log has had one."""
@@ -282,6 +296,11 @@ class _Reader:
         notes = list(self._parts.notes)[:1]
         if self.header.chronological and self._is_joined:
             notes.append('a file has the first line twice, so "chronological" was left out')
+        features = frozenset(self.header.features).intersection(FEATURES)
+        if kind_name(ReadIndexReply) in kinds.understood and "follower_reads" in supported(
+            features | {"follower_reads"}
+        ):
+            features |= {"follower_reads"}
         return Trace(
             servers=frozenset(numbers[name] for name in self.header.servers),
             learners=frozenset(numbers[name] for name in self.header.learners),
@@ -290,10 +309,12 @@ class _Reader:
             lines=self._lines,
             names={number: str(name) for name, number in numbers.items()},
             claims={server: self._with_shown(each) for server, each in self._claims.items()},
-            features=frozenset(self.header.features).intersection(FEATURES),
+            features=features,
             is_chronological=self.header.chronological and not self._is_joined,
             notes=tuple(notes),
             reading=Reading((), kinds.counts, tuple(self.variants.ignored), kinds.doubt),
+            has_unique_ids=bool(self.header.requires),
+            copies=self._requests.copies(),
         )
 
     def _with_shown(self, claims: Claims) -> Claims:
@@ -304,7 +325,7 @@ class _Reader:
         return replace(claims, shows_commits="commit_index" not in self._hidden)
 
     def _add_step(self, place: Place, server: NodeId, line: AnyStepLine) -> None:
-        cause = self._parts.cause(place, server, line)
+        cause = self._requests.cause(place, server, line)
         if self._unknown is not None and _is_opaque(cause):
             cause = self._unknown
         if server not in self._last and not isinstance(cause, Start):
@@ -403,9 +424,13 @@ class _Reader:
             # Nothing need happen before a server applies what it knows to be committed.
             self._begin(TraceStep(place, server, HeartbeatTimeout()))
             draft = self._last[server]
+        self._add_to(draft, place, line)
+
+    def _add_to(self, draft: _StepDraft, place: Place, line: OutputLine) -> None:
+        server = draft.beginning.server
         match line:
             case SendLine():
-                draft.sent += self._parts.sent(place, server, line, draft.beginning.cause)
+                draft.sent += self._requests.sent(place, server, line, draft.beginning.cause)
             case ApplyLine():
                 entry = (
                     UNSET
@@ -413,6 +438,8 @@ class _Reader:
                     else self._parts.entry(place, line.entry)
                 )
                 draft.applied.append(EntryApplied(place, line.index, entry))
+            case RestoreLine():
+                draft.restored.append(SnapshotLoaded(place, line.index, line.term))
             case RedirectLine() if self._parts.is_nobody(line.leader):
                 pass  # it knows no leader
             case RedirectLine():
@@ -420,7 +447,9 @@ class _Reader:
                 draft.redirected.append(ClientRedirected(place, leader))
             case ReadReadyLine():
                 draft.answered.append(ReadEnded(place, ReadReady(line.read, line.index)))
+                self._requests.end(server, line.read)
             case ReadLostLine():
+                self._requests.end(server, line.read)
                 draft.answered.append(ReadEnded(place, ReadLost(line.read)))
 
 
