@@ -59,6 +59,8 @@ type cluster struct {
 	early       string
 	// These say whether the environment may ask for transfers, compactions and reads.
 	transfers, compacts, hasReads bool
+	// followersRead says whether the messages of reads at followers get the protocol's kinds.
+	followersRead bool
 	// These say whether the members change, and by which kinds of entries.
 	changes, autoLeaves, usesV1 bool
 	// defersCampaign prevents the elections that later versions refuse; see README.md.
@@ -101,9 +103,15 @@ func (c *cluster) do(s *server, r request, out *outputs) error {
 		return err
 	}
 	before, made := s.node.BasicStatus(), len(s.unsent())
+	if c.followersRead && received.Type == raftpb.MsgReadIndex && s.leads() {
+		s.round++
+	}
 	err = c.step(s, r, received)
 	s.followLeader(before)
 	s.stampRounds(s.unsent()[made:], received)
+	if c.followersRead {
+		s.stampReadIndexes(s.unsent()[made:])
+	}
 	return err
 }
 
@@ -223,6 +231,9 @@ func (c *cluster) init(r request) (interface{}, error) {
 	if c.hasReads {
 		features, reports = append(features, "read_index"), append(reports, "read")
 	}
+	if c.followersRead {
+		features = append(features, "follower_reads")
+	}
 	if c.changes {
 		features = append(features, "single_server_changes", "joint_consensus", "members_on_apply")
 		reports = append(reports, "change", "members")
@@ -237,7 +248,7 @@ func (c *cluster) init(r request) (interface{}, error) {
 var allFeatures = map[string]string{
 	"pre_vote": "true", "check_quorum": "true", "transfer": "true", "snapshots": "true",
 	"read_index": "true", "forwarding": "true", "membership": "true", "auto_leave": "true",
-	"async_disk": "true",
+	"follower_reads": "true", "async_disk": "true",
 }
 
 // configure reads the options, which README.md lists.
@@ -269,6 +280,8 @@ func (c *cluster) configure(options map[string]string) error {
 			c.compacts, err = strconv.ParseBool(value)
 		case "read_index":
 			c.hasReads, err = strconv.ParseBool(value)
+		case "follower_reads":
+			c.followersRead, err = strconv.ParseBool(value)
 		case "membership":
 			c.changes, err = strconv.ParseBool(value)
 		case "auto_leave":
@@ -291,7 +304,7 @@ func (c *cluster) configure(options map[string]string) error {
 				err = fmt.Errorf("early: no type of message %s; try MsgAppResp", value)
 			}
 		default:
-			err = fmt.Errorf("no option %s; there are basic, pre_vote, check_quorum, transfer, snapshots, read_index, membership, auto_leave, conf_change_v1, forwarding, max_size_per_msg, async_disk, defer_campaign, early", name)
+			err = fmt.Errorf("no option %s; there are basic, pre_vote, check_quorum, transfer, snapshots, read_index, follower_reads, membership, auto_leave, conf_change_v1, forwarding, max_size_per_msg, async_disk, defer_campaign, early", name)
 		}
 		if err != nil {
 			return unsupported{err.Error()}

@@ -183,6 +183,14 @@ func describe(m raftpb.Message) (string, map[string]interface{}) {
 		}
 	case raftpb.MsgPreVoteResp:
 		return "raft.PreVoteReply", fields{"term": m.Term, "vote_granted": !m.Reject}
+	case raftpb.MsgReadIndex:
+		if m.RejectHint > 0 {
+			return "raft.ReadIndex", fields{"term": m.LogTerm, "id": m.RejectHint}
+		}
+	case raftpb.MsgReadIndexResp:
+		if m.RejectHint > 0 {
+			return "raft.ReadIndexReply", fields{"term": m.Term, "id": m.RejectHint, "index": m.Index}
+		}
 	case raftpb.MsgTimeoutNow:
 		return "raft.TimeoutNow", fields{"term": m.Term}
 	case raftpb.MsgSnap:

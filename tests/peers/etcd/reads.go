@@ -30,7 +30,7 @@ type reads struct {
 }
 
 func (c *cluster) read(s *server, id uint64) {
-	forwards := !c.config.DisableProposalForwarding && s.knownLeader() != raft.None
+	forwards := (c.followersRead || !c.config.DisableProposalForwarding) && s.knownLeader() != raft.None
 	if !s.leads() && !forwards {
 		return
 	}
@@ -49,6 +49,21 @@ func (s *server) stampRounds(made []raftpb.Message, received raftpb.Message) {
 			made[i].Index = s.round
 		case m.Type == raftpb.MsgHeartbeatResp && m.Term == received.Term:
 			made[i].Index = received.Index
+		}
+	}
+}
+
+// stampReadIndexes puts id and term into fields that these messages do not use. A request that a
+// server passes on for another one keeps the library's kind.
+func (s *server) stampReadIndexes(made []raftpb.Message) {
+	for i, m := range made {
+		if m.Type == raftpb.MsgReadIndex || m.Type == raftpb.MsgReadIndexResp {
+			var asker, id uint64
+			fmt.Sscanf(string(m.Entries[0].Data), "%d.%d", &asker, &id)
+			if m.Type == raftpb.MsgReadIndex && asker != s.id {
+				id = 0
+			}
+			made[i].RejectHint, made[i].LogTerm = id, s.node.BasicStatus().Term
 		}
 	}
 }

@@ -11,7 +11,7 @@ from tests.support.peers import Build
 ELECTIONS = "pre_vote sticky check_quorum transfer"
 FEATURES = {
     "etcd": f"noop {ELECTIONS} snapshots read_index single_server_changes joint_consensus "
-    "members_on_apply auto_leave",
+    "members_on_apply auto_leave follower_reads",
     "canonical_raft": f"{ELECTIONS} snapshots single_server_changes",
     "ra": "noop pre_vote transfer snapshots read_index single_server_changes",
     "pysyncobj": "check_quorum transfer snapshots single_server_changes",
