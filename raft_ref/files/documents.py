@@ -33,7 +33,10 @@ def read_text(path: Path, most: int = MAX_TEXT) -> str:
             raise _too_large(source, most)
     if source.is_truncated:
         raise source.error("the compressed file is cut off", "copy or compress it again")
-    return decoded(b"".join(chunks)).removesuffix("\x1a")
+    text = decoded(b"".join(chunks)).removesuffix("\x1a")
+    if text.startswith("```") and text.rstrip().endswith("\n```"):  # as copied from Markdown
+        return text[text.index("\n") :].rstrip().removesuffix("```")
+    return text
 
 
 def read_json(path: Path, most: int = MAX_DOCUMENT) -> bytes:
@@ -91,10 +94,10 @@ def read_toml(path: Path) -> dict[str, Any]:
         found = _TOML_PLACE.fullmatch(str(error))
         cause, number, column = (found[1], int(found[2]), int(found[3])) if found else (error, 0, 0)
         line = text.split("\n")[number - 1].encode() if number else b""
-        remedy = 'write " for typographic quotes' if re.search("[“”„]", line.decode()) else ""
+        is_typeset = re.search("[“”„‘’\xa0]", line.decode())
         raise InputError(
             f"it is not valid TOML: {cause}",
-            remedy or "correct it",
+            "replace its typographic quotes or no-break spaces" if is_typeset else "correct it",
             file=file,
             number=number,
             line=line,

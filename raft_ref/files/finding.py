@@ -73,8 +73,8 @@ def logs_of(
 ) -> list[list[Path]]:
     """The files, grouped into logs. A log that was rotated has several, with the oldest first.
 
-    Most loggers give the oldest file the highest number. Log4j gives it the lowest, which is known
-    by the time of the file, and since ``begins_log`` holds of it and not of the highest.
+    A file of which ``begins_log`` holds begins a new one. Most loggers give the oldest file the
+    highest number. Log4j gives it the lowest, which shows in that and in the times of the files.
 
     >>> names = "a.log a.log.1 a.log.10.gz b.log b-2024-01-31.log".split()
     >>> [[each.name for each in log] for log in logs_of([*map(Path, names)])]
@@ -93,17 +93,28 @@ def logs_of(
     for name, file in names.items():
         log, order = _rotation(name, names)
         logs.setdefault(log, []).append((order, file))
-    return [_in_order(sorted(parts), begins_log) for parts in logs.values()]
+    return [log for parts in logs.values() for log in _in_order(sorted(parts), begins_log)]
 
 
-def _in_order(parts: list[tuple[_Order, Path]], begins_log: Callable[[Path], bool]) -> list[Path]:
+def _in_order(
+    parts: list[tuple[_Order, Path]], begins_log: Callable[[Path], bool]
+) -> list[list[Path]]:
     dated, numbered, present = ([file for order, file in parts if order[0] == n] for n in range(3))
-    if len(numbered) > 1 and _WITHIN.fullmatch(numbered[0].name.removesuffix(".gz")):
+    beginnings = {file for _, file in parts if len(parts) > 1 and begins_log(file)}
+    if len(numbered) > 1 and numbered[-1] in beginnings:
         highest, lowest = numbered[0], numbered[-1]
-        is_older = lowest.exists() and lowest.stat().st_mtime <= highest.stat().st_mtime
-        if is_older and begins_log(lowest) and not begins_log(highest):
-            numbered.reverse()
-    return dated + numbered + present
+        if highest in beginnings:  # without trace.log, trace.1.log is that of server 1
+            is_rising = not present and beginnings.issuperset(numbered)
+        else:
+            is_older = lowest.stat().st_mtime <= highest.stat().st_mtime
+            is_rising = is_older and bool(_WITHIN.fullmatch(highest.name.removesuffix(".gz")))
+        numbered = numbered[::-1] if is_rising else numbered
+    logs: list[list[Path]] = []
+    for file in dated + numbered + present:
+        if file in beginnings or not logs:
+            logs.append([])
+        logs[-1].append(file)
+    return logs
 
 
 def _rotation(file: Path, files: Container[Path]) -> tuple[Path, _Order]:

@@ -33,14 +33,20 @@ def size(count: int) -> str:
     return f"{count >> 20} MiB"
 
 
-def brackets(json: bytes) -> bytes:
+def _brackets(json: bytes) -> bytes:
     """The brackets and braces of a JSON text that are outside its strings."""
     unescaped = json.replace(b"\\\\", b"").replace(b'\\"', b"") if b"\\" in json else json
     return b"".join(unescaped.translate(None, _OTHERS).replace(b'""', b"").split(b'"')[::2])
+
+
+def open_objects(json: bytes) -> int:
+    """The number of objects that a text opens and does not close."""
+    outside = _brackets(json)
+    return outside.count(b"{") - outside.count(b"}")
 
 
 def is_too_deep(json: bytes) -> bool:
     """Whether a JSON text, which may be incomplete, is nested deeper than `MAX_NESTING`."""
     if json.count(b"[") + json.count(b"{") <= MAX_NESTING:
         return False
-    return any(map(MAX_NESTING.__lt__, accumulate(map(_DEPTH.__getitem__, brackets(json)))))
+    return any(map(MAX_NESTING.__lt__, accumulate(map(_DEPTH.__getitem__, _brackets(json)))))

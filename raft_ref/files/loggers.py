@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple
 
+from raft_ref.files.limits import open_objects
 from raft_ref.files.sources import decoded
 
 # fmt: off
@@ -58,6 +59,8 @@ class Piece(NamedTuple):
     stream: str
     text: bytes
     is_last: bool
+    may_be_whole: bool = False
+    """Whether it counts as a whole line if no other piece has begun one."""
 
 
 def piece_of_line(line: bytes) -> Piece | None:
@@ -70,9 +73,10 @@ def piece_of_object(value: Mapping[str, Any]) -> Piece | None:
     """The piece in an object of Docker's json-file driver or of journalctl, if it is one."""
     match value:
         case {"log": str(text), "stream": str(stream)}:
+            data = _bytes(text.rstrip("\r\n"))
             # Collectors that pass Docker's objects on may drop the line end.
-            is_last = text.endswith("\n") or len(text) < 4000 or value.get("logtag") == "F"
-            return Piece(stream, _bytes(text.rstrip("\r\n")), is_last)
+            is_last = text.endswith("\n")
+            return Piece(stream, data, is_last, may_be_whole=is_last or _is_balanced(data))
         case {"MESSAGE": str() | list() as message}:
             is_split = value.get("_LINE_BREAK") == "line-max"
             is_partial = value.get("CONTAINER_PARTIAL_MESSAGE") == "true"
@@ -81,6 +85,11 @@ def piece_of_object(value: Mapping[str, Any]) -> Piece | None:
             return Piece(str(writer), _bytes(message), is_last)
         case _:
             return None
+
+
+def _is_balanced(text: bytes) -> bool:
+    quotes = text.replace(b"\\\\", b"").replace(b'\\"', b"").count(b'"')
+    return quotes % 2 == 0 and open_objects(text) <= 0
 
 
 def _bytes(message: str | list[Any]) -> bytes:

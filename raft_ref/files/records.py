@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 
 from raft_ref.files.errors import TOO_DEEP, InputError
-from raft_ref.files.limits import MAX_LINE, MAX_NESTING, brackets, is_too_deep, size
+from raft_ref.files.limits import MAX_LINE, MAX_NESTING, is_too_deep, open_objects, size
 from raft_ref.files.loggers import Piece, cleaned, is_logger_field, piece_of_line, piece_of_object
 from raft_ref.files.sources import InputFile
 from raft_ref.files.syntax import NotJson, parse_at, syntax_problem
@@ -121,9 +121,9 @@ class _Search:
         """The records that end in the next line."""
         if None in self.unfinished and not _GOES_ON.match(line):
             yield from self._release(None)
-        if None in self.unfinished or (_BEGINS.match(line) and _depth(line) > 0):
+        if None in self.unfinished or (_BEGINS.match(line) and open_objects(line) > 0):
             begun = self._hold(None, number, line + b"\n")
-            begun.depth += _depth(line)
+            begun.depth += open_objects(line)
             if begun.depth <= 0 or begun.depth > MAX_NESTING:
                 yield from self._release(None)
         elif piece := piece_of_line(line):
@@ -156,7 +156,7 @@ class _Search:
 
     def _add_piece(self, number: int, piece: Piece) -> _Found:
         line = piece.text
-        if not piece.is_last or piece.stream in self.unfinished:
+        if piece.stream in self.unfinished or not (piece.is_last or piece.may_be_whole):
             begun = self._hold(piece.stream, number, line)
             if not piece.is_last:
                 return
@@ -239,12 +239,6 @@ class _Search:
     def _not_json(self, number: int, error: NotJson) -> InputError:
         more, line, column = error.place
         return self._source.error(error.cause, error.remedy, number + more, line, column)
-
-
-def _depth(line: bytes) -> int:
-    """The number of objects that a line opens and does not close."""
-    outside = brackets(line)
-    return outside.count(b"{") - outside.count(b"}")
 
 
 def _is_strange(text: str) -> bool:

@@ -73,6 +73,7 @@ def _explained(text: str, start: int, error: json.JSONDecodeError) -> NotJson:
         return NotJson(cause, remedy, text, len(text.rstrip()), is_cut=True)
     if "trailing comma" in error.msg or (before.endswith(",") and rest[0] in "]}"):
         cause, remedy = "JSON allows no trailing comma", "remove it"
+        index = text.rfind(",", start, index + 1)
     elif rest[0] == "'" or rest.startswith(("None", "True", "False")):
         cause, remedy = "it is a value as Python prints it", "write it with json.dumps"
     elif rest[0] in "“”„":

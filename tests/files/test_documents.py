@@ -106,7 +106,7 @@ def with_bound(text, **bounds):
     [
         ("check replay", lambda: with_bound(report(), servers=100_000), "too many servers"),
         ("check replay", lambda: with_bound(report(), values=10**15), "too many values"),
-        ("check replay", lambda: '{\n"a": 1,\n}', "file, line 3: JSON allows no trailing comma"),
+        ("check replay", lambda: '{\n"a": 1,\n}', "file, line 2: JSON allows no trailing comma"),
         ("check replay", lambda: "", "file: it is empty"),
         ("schedule", lambda: '{"a":' * 200, "nested more than 100 levels"),
         ("schedule", lambda: "deliver 1 -> 2 a=" + "[" * 100_000, "nested more than 100 levels"),

@@ -207,15 +207,16 @@ def test_a_file_beside_its_compressed_copy_is_refused():
     ("text", "complaint"),
     [
         ("a = 1\nb = = 2\n", r"f, line 2: it is not valid TOML: .* The line: b = = 2"),
+        ("a =\xa01", "typographic quotes or no-break spaces"),
         ("a = " + "[" * 101 + "]" * 101, "nested more than 100"),
         ("a = " + "[" * 5000, "nested more than 100"),
         ("a." * 100_000 + "a = 1", "nested more than 100"),
         ("#" * (4 << 20) + "\n", "longer than 4 MiB"),
     ],
-    ids=range(5),
+    ids=range(6),
 )
 def test_toml_that_cannot_be_read_says_why(text, complaint, tmp_path):
-    (tmp_path / "f").write_text(text)
+    (tmp_path / "f").write_text(text, "utf-8")
     with pytest.raises(InputError, match=complaint):
         documents.read_toml(tmp_path / "f")
 
@@ -223,6 +224,11 @@ def test_toml_that_cannot_be_read_says_why(text, complaint, tmp_path):
 def test_a_text_in_the_code_page_of_windows_is_read(tmp_path):
     (tmp_path / "f").write_bytes('a = "café €"'.encode("cp1252"))
     assert documents.read_toml(tmp_path / "f") == {"a": "café €"}
+
+
+def test_a_text_may_be_copied_from_markdown(tmp_path):
+    (tmp_path / "f").write_text("```toml\na = 1\n```\n")
+    assert documents.read_text(tmp_path / "f") == "\na = 1\n"
 
 
 @given(st.lists(st.sampled_from(["::", "error", " ", "\n", "##", "[", "\x1b", "\x85", "é"])))

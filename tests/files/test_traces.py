@@ -212,6 +212,19 @@ def test_a_rotated_log_is_read_in_its_order(judge, form, names):
     assert result(judge(files, "--format", form)) == result(judge(lines, "--format", form))
 
 
+def test_numbered_files_that_each_begin_a_trace_are_those_of_servers(judge):
+    head = SPARSE | {"chronological": True}
+    files = {
+        f"trace.{server}.log": text_of(map(json.dumps, [head, START | {"server": server}])).encode()
+        + json.dumps(TIMEOUT | {"server": server}).encode()
+        + b'\n{"eve'
+        for server in (1, 2)
+    }
+    report, _ = judge(files)
+    assert (report["verdict"], report["notes"], len(report["torn"])) == ("conforms", [], 2)
+    assert [each["name"] for each in report["read"]["files"]] == [*files]
+
+
 def test_a_stale_read_is_found_across_the_files_of_a_log_and_within_a_line(judge):
     head = {"format": "raft-ref", "version": 1, "servers": [1, 2], "chronological": True}
     before = [head, START, START | {"server": 2}, showing(BEAT, commit_index=1)]
@@ -232,10 +245,11 @@ def test_a_stale_read_is_found_across_the_files_of_a_log_and_within_a_line(judge
         (BEAT | {"ts": 1, "after": {"role": "leader"}}, "unknown field `after`"),
         (BEAT | {"ts": 1, "current_term": 1}, "unknown field `current_term`"),
         ({"evnet": "restart", "server": 1, "ts": 1}, "missing required field `event`"),
+        ({"event": "restrat", "server": 1, "level": "info"}, "'restrat' is not known as event"),
         ("level=INFO event=restart server=1", "log each record as JSON"),
         (json.dumps(BEAT)[:-1] + ",}", "no trailing comma"),
     ],
-    ids=range(7),
+    ids=range(8),
 )
 def test_a_line_that_may_be_mistyped_is_shown(judge, line, complaint):
     line = line if isinstance(line, str) else json.dumps(line)

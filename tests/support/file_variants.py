@@ -34,7 +34,7 @@ def _each(form, other=None):
 
 def _merged(fields):
     """A logger that adds its fields to the object."""
-    other = json.dumps(fields | {"event": "listening"})
+    other = json.dumps(fields | {"level": "info", "event": "started", "server": 1})
     return _each(lambda line: json.dumps(fields | json.loads(line)), other)
 
 
@@ -89,7 +89,9 @@ LOGGERS = {
     "python": _each(lambda line: f"INFO:raft.trace:{line}", "INFO:raft:peers {'a': 1}"),
     "docker": _each(lambda line: _docker("stdout", line, True)),
     "docker-slog": _each(lambda line: _docker("stdout", _slog_text(line), True)),
-    "docker-split": lambda lines: _split((" " * 4000 + each for each in lines), _docker, 4020),
+    "docker-split": lambda lines: _split((f"{TIME} {each}" for each in lines), _docker, 60),
+    "docker-slog-split": lambda lines: _split(map(_slog_text, lines), _docker, 90),
+    "fluentd": _each(lambda line: _docker("stdout", line, False)),
     "cri": lambda lines: _split(lines, _cri, 50),
     "kubectl": _each(lambda line: f"[pod/raft-0/raft] {TIME} {line}"),
     "compose": _each(lambda line: f"\x1b[36mraft-1  |\x1b[0m {line}"),

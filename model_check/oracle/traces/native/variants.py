@@ -29,6 +29,9 @@ _TYPES: dict[str, type[Struct]] = {
 }
 """The type of a line, by its event."""
 _EVENTS = tuple(_TYPES)
+_PLAIN_EVENTS = frozenset(map(plain, _EVENTS))
+_LEVELS = ("level", "lvl", "levelname", "severity", "log.level", "loglevel")
+"""With one of these fields, an unknown event is a logger's text."""
 
 
 def _names(*types: type[Struct]) -> frozenset[str]:
@@ -60,18 +63,21 @@ def _is_record(value: dict[str, Any]) -> bool:
     """Whether an object is meant as a line of a trace. Some loggers call their text "event"."""
     found = value if "event" in value else {plain(key): each for key, each in value.items()}
     event = found.get("event")
+    has_part = any(isinstance(found.get(each), dict) for each in ("state", "message"))
     if isinstance(event, str):
-        return "server" in found or word_among(event, _EVENTS) is not None
+        if word_among(event, _EVENTS):
+            return True
+        is_logged = not has_part and not found.keys().isdisjoint(_LEVELS)
+        return "server" in found and (not is_logged or _is_like(event, _PLAIN_EVENTS, 0.85))
     if "server" in found:
-        has_part = any(isinstance(found.get(each), dict) for each in ("state", "message"))
         return has_part or any(_is_like(key, frozenset({"event"})) for key in found)
     is_etcd = "nid" in found and "state" in found
     return is_etcd or found.get("format") == "raft-ref" or found.keys() >= {"format", "servers"}
 
 
 @lru_cache(maxsize=1024)
-def _is_like(name: str, names: frozenset[str]) -> bool:
-    return bool(get_close_matches(plain(name)[:100], names, 1, 0.78))
+def _is_like(name: str, names: frozenset[str], least: float = 0.78) -> bool:
+    return bool(get_close_matches(plain(name)[:100], names, 1, least))
 
 
 class Variants:
