@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from itertools import groupby
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 import msgspec
 from msgspec import UNSET, UnsetType
 
 from model_check.oracle.traces.claims import Claims
+from model_check.oracle.traces.native.drafts import StepDraft
+from model_check.oracle.traces.native.header import decoded_line, header_in, malformed_line
 from model_check.oracle.traces.native.lines import (
     AnyStepLine,
     AnyTraceLine,
@@ -26,7 +28,6 @@ from model_check.oracle.traces.native.lines import (
     RestoreLine,
     SendLine,
     UnknownLine,
-    VersionOfHeader,
 )
 from model_check.oracle.traces.native.parts import Parts
 from model_check.oracle.traces.native.plain import PlainLines, shows_everything
@@ -39,7 +40,6 @@ from model_check.oracle.traces.steps import (
     EmptyTrace,
     EntryApplied,
     MessageArrival,
-    MessageSent,
     ObservedFields,
     OpaqueMessage,
     Place,
@@ -58,14 +58,9 @@ from model_check.oracle.wire.spelling import UnknownWord
 from raft_ref import HeartbeatTimeout, Index, NodeId, ReadIndexReply, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import FEATURES, MEMBERSHIP, supported
-from raft_ref.files.limits import MAX_SERVERS
 from raft_ref.files.records import Loose, as_json
 from raft_ref.tracing import kind_name
 
-T = TypeVar("T")
-
-_VERSION = msgspec.json.Decoder(VersionOfHeader)
-_HEADER = msgspec.json.Decoder(Header)
 _OBJECT = msgspec.json.Decoder(dict[str, Any])
 _UNKNOWN_LINE = msgspec.json.Decoder(UnknownLine)
 _FIRST_LINE = '{"format": "raft-ref", "version": 1, "servers": [...]}'
@@ -91,7 +86,7 @@ def _record(place: Place, line: bytes) -> AnyTraceLine | Loose:
     try:
         record: AnyTraceLine = decode_strictly(line, LINE)
     except AdapterProtocolError:
-        return Loose(_decoded(place, line, _OBJECT), line)
+        return Loose(decoded_line(place, line, _OBJECT), line)
     return record
 
 
@@ -106,7 +101,7 @@ def read_records(logs: Iterable[PlacedRecords], variants: Variants) -> Trace:
         has_begun = False
         for place, record in log:
             if isinstance(record, Loose) and is_header(record.value):
-                header = _header(place, as_json(variants.header(record.value)))
+                header = header_in(place, as_json(variants.header(record.value)))
                 reader = reader or _Reader(header, variants)
                 reader.add_header(place, header, is_repeated=has_begun)
                 has_begun = True
@@ -128,78 +123,6 @@ def read_records(logs: Iterable[PlacedRecords], variants: Variants) -> Trace:
     return trace
 
 
-def _header(place: Place, line: bytes) -> Header:
-    version = _decoded(place, line, _VERSION).version
-    if version != 1:
-        raise TraceError(f"{place}: version {version} of the format is not known, only version 1")
-    header = _decoded(place, line, _HEADER)
-    names = [str(name) for name in (*header.servers, *header.learners, *header.joining)]
-    if len(names) > MAX_SERVERS:
-        raise TraceError(
-            f"{place}: it names {len(names):,} servers, and the limit is {MAX_SERVERS:,}; name "
-            "only those of one Raft group"
-        )
-    if len(set(names)) < len(names):
-        twice = next(name for name in names if names.count(name) > 1)
-        raise TraceError(
-            f"{place}: server {twice} is named twice among the servers and learners "
-            '(1 and "1" are the same name)'
-        )
-    unknown = [] if isinstance(header.complete, tuple) else sorted({*header.complete} - {*names})
-    if unknown:
-        raise TraceError(
-            f'{place}: "complete" names {unknown[0]!r}, which is neither a server nor a learner'
-        )
-    return header
-
-
-def _decoded(place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) -> T:
-    try:
-        return decode_strictly(line, decoder)
-    except AdapterProtocolError as error:
-        raise _malformed(place, error) from None
-
-
-def _malformed(place: Place, error: Exception) -> TraceError:
-    return TraceError(f"{place}: {error}; see spec/formats/trace_format.md")
-
-
-@dataclass(slots=True)
-class _StepDraft:
-    """A step to which more lines may belong."""
-
-    beginning: TraceStep
-    """The step as its first line shows it."""
-    sent: list[MessageSent] = field(default_factory=list)
-    applied: list[EntryApplied] = field(default_factory=list)
-    redirected: list[ClientRedirected] = field(default_factory=list)
-    answered: list[ReadEnded] = field(default_factory=list)
-    is_stored: bool = False
-    restored: list[SnapshotLoaded] = field(default_factory=list)
-
-    @property
-    def step(self) -> TraceStep:
-        """The step with all its outputs."""
-        outputs: list[
-            MessageSent | EntryApplied | ClientRedirected | ReadEnded | SnapshotLoaded
-        ] = [
-            *self.sent,
-            *self.applied,
-            *self.redirected,
-            *self.answered,
-            *self.restored,
-        ]
-        return replace(
-            self.beginning,
-            sent=tuple(self.sent),
-            applied=tuple(self.applied),
-            redirected=tuple(self.redirected),
-            answered=tuple(self.answered),
-            restored=tuple(self.restored),
-            last_line=max((each.place for each in outputs), default=None),
-        )
-
-
 @dataclass(slots=True)
 class _Reader:
     """Collects the lines of a trace into steps."""
@@ -213,7 +136,7 @@ class _Reader:
     """The event of a line that cannot be read, if the trace uses features that are not known."""
     _steps: TraceSteps = field(default_factory=TraceSteps)
     """The steps to which no more lines can belong."""
-    _last: dict[NodeId, _StepDraft] = field(default_factory=dict)
+    _last: dict[NodeId, StepDraft] = field(default_factory=dict)
     """By server: its last step."""
     _plain: dict[NodeId | None, PlainLines] = field(default_factory=dict)
     """By server: its steps after that one, which may be routine."""
@@ -276,9 +199,9 @@ class _Reader:
                 self._add_step(place, server, line)
         except (AdapterProtocolError, UnknownWord) as error:
             if self._unknown is None:
-                raise _malformed(place, error) from None
+                raise malformed_line(place, error) from None
             text = as_json(record.value) if isinstance(record, Loose) else _identity(record)
-            server = self._parts.number(place, _decoded(place, text, _UNKNOWN_LINE).server)
+            server = self._parts.number(place, decoded_line(place, text, _UNKNOWN_LINE).server)
             self._log_ends[server] = None
             self._begin(TraceStep(place, server, self._unknown))
 
@@ -365,7 +288,7 @@ class _Reader:
 
     def _begin(self, step: TraceStep) -> None:
         self._store(step.server)
-        self._last[step.server] = _StepDraft(step, [*step.sent], [*step.applied])
+        self._last[step.server] = StepDraft(step, [*step.sent], [*step.applied])
 
     def _store(self, server: NodeId) -> None:
         draft = self._last.get(server)
@@ -426,7 +349,7 @@ class _Reader:
             draft = self._last[server]
         self._add_to(draft, place, line)
 
-    def _add_to(self, draft: _StepDraft, place: Place, line: OutputLine) -> None:
+    def _add_to(self, draft: StepDraft, place: Place, line: OutputLine) -> None:
         server = draft.beginning.server
         match line:
             case SendLine():

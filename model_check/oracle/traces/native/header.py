@@ -1,0 +1,66 @@
+"""Reads the first line of a trace, and says what is wrong with a line."""
+
+from __future__ import annotations
+
+from typing import TypeVar
+
+import msgspec
+
+from model_check.oracle.traces.native.lines import (
+    Header,
+    VersionOfHeader,
+)
+from model_check.oracle.traces.steps import (
+    Place,
+    TraceError,
+)
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
+from raft_ref.files.limits import MAX_SERVERS
+
+T = TypeVar("T")
+
+_VERSION = msgspec.json.Decoder(VersionOfHeader)
+_HEADER = msgspec.json.Decoder(Header)
+
+
+def header_in(place: Place, line: bytes) -> Header:
+    """The first line of a trace.
+
+    Raises:
+        TraceError: if it is not valid.
+    """
+    version = decoded_line(place, line, _VERSION).version
+    if version != 1:
+        raise TraceError(f"{place}: version {version} of the format is not known, only version 1")
+    header = decoded_line(place, line, _HEADER)
+    names = [str(name) for name in (*header.servers, *header.learners, *header.joining)]
+    if len(names) > MAX_SERVERS:
+        raise TraceError(
+            f"{place}: it names {len(names):,} servers, and the limit is {MAX_SERVERS:,}; name "
+            "only those of one Raft group"
+        )
+    if len(set(names)) < len(names):
+        twice = next(name for name in names if names.count(name) > 1)
+        raise TraceError(
+            f"{place}: server {twice} is named twice among the servers and learners "
+            '(1 and "1" are the same name)'
+        )
+    unknown = [] if isinstance(header.complete, tuple) else sorted({*header.complete} - {*names})
+    if unknown:
+        raise TraceError(
+            f'{place}: "complete" names {unknown[0]!r}, which is neither a server nor a learner'
+        )
+    return header
+
+
+def decoded_line(place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) -> T:
+    """As `decode_strictly`, but the error is a `TraceError`."""
+    try:
+        return decode_strictly(line, decoder)
+    except AdapterProtocolError as error:
+        raise malformed_line(place, error) from None
+
+
+def malformed_line(place: Place, error: Exception) -> TraceError:
+    """The error of a line that does not have its type."""
+    return TraceError(f"{place}: {error}; see spec/formats/trace_format.md")
