@@ -37,6 +37,19 @@ def test_the_verdict_and_the_first_wrong_answer_are_those_of_the_definition(mode
     assert 0.01 < compare(model, range(200), 10, monkeypatch) < 0.6
 
 
+def accept(model, seeds, most, monkeypatch):
+    """Every order that the search leaves out is a chance to accuse a correct store."""
+    for seed in seeds:
+        monkeypatch.setattr(search, "PATIENCE", seed % 2 * 1000)
+        lines = decoded(random_history(model, seed, most, is_correct=True))
+        assert not isinstance(check_lines(lines, None, SearchBudget(20_000)), RefutedLines), seed
+
+
+@pytest.mark.parametrize("model", MODELS)
+def test_a_correct_store_is_never_accused(model, monkeypatch):
+    accept(model, range(40), 30, monkeypatch)
+
+
 def lines_of(shape, count):
     return decoded(served(shape, count))
 

@@ -70,7 +70,7 @@ def is_linearizable(lines, until=None):
     return search(frozenset(range(len(lines))), None)
 
 
-def random_history(model, seed, most=10):
+def random_history(model, seed, most=10, *, is_correct=False):
     """The answers of a correct store, or of one that now and then acts at the wrong time."""
     chance = random.Random(f"{model} {seed}")  # noqa: S311
     count = chance.randint(2, most)
@@ -82,7 +82,7 @@ def random_history(model, seed, most=10):
         invoked = chance.randint(0, span)
         responded = invoked + chance.randint(0, length * chance.choice((1, 1, 1, 4)))
         moment = chance.uniform(invoked, responded)
-        moment += chance.uniform(-8, 8) if chance.random() < wrong else 0
+        moment += chance.uniform(-8, 8) if chance.random() < wrong and not is_correct else 0
         line = {"client": number, "key": "k", "invoked": invoked, "responded": responded}
         if chance.random() < lost:
             del line["responded"]

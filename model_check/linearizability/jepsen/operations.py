@@ -71,7 +71,11 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool:
         if key is not None:
             return False
         name = _function(f)
-        if not _is_pair(value) or _is_transaction(value):
+        if (
+            type(value) is not tuple
+            or len(value) != 2
+            or (type(value[0]) is tuple and _is_transaction(value))
+        ):
             if name != "read" or value is not None:
                 return False
             has_keyless_read = True
@@ -88,8 +92,9 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
     Raises:
         InputError: if one is of no known model.
     """
-    functions = {each for call in calls if type(each := call[0][2]) is str}
-    has_appends = "append" in map(_function, functions)
+    functions = {f for call in calls if type(f := call[0][2]) is str}
+    names = {each: _function(each) for each in functions}
+    has_appends = "append" in names.values()
     has_lists = has_appends and any(
         type(ok[4][1] if is_independent and _is_pair(ok[4]) else ok[4]) is tuple
         for _, _, ok, _ in calls
@@ -98,7 +103,7 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
     lines = []
     for invocation, invoked, ok, responded in calls:
         client, _, f, key, value, _, _, _ = invocation
-        name, answer = _function(f), ok and ok[4]
+        name, answer = names[f] if type(f) is str else None, ok and ok[4]
         try:
             if is_independent:
                 key, value, answer = _without_key(name, value, answer)
@@ -160,12 +165,18 @@ def _line(
         return SetLine(
             client=client, key=key, invoked=invoked, responded=responded, result=result, value=value
         )
+    if name == "cas" and _is_pair(value):
+        return CompareAndSetLine(
+            client=client,
+            key=key,
+            invoked=invoked,
+            responded=responded,
+            result=UNSET if responded is None else 1,
+            expected=_plain(value[0]),
+            value=_plain(value[1]),
+        )
     common = {"client": client, "key": key, "invoked": invoked, "responded": responded}
     match name:
-        case "cas" if _is_pair(value):
-            result = UNSET if responded is None else 1
-            expected, value = _plain(value[0]), _plain(value[1])
-            return CompareAndSetLine(**common, result=result, expected=expected, value=value)
         case "append" if value is not None:
             return AppendLine(**common, result=result, value=_plain(value))
         case "delete":

@@ -31,6 +31,7 @@ from model_check.linearizability.stores.steps import (
     UNSEEN,
     Code,
     Suffix,
+    Transaction,
     Unequal,
     state_after,
 )
@@ -66,6 +67,13 @@ def can_hide(need: Code) -> bool:
     return need is ANY or type(need) is Suffix
 
 
+def _distance(state: Code, need: Code) -> int:
+    """A measure of how far a state is from one that is needed."""
+    if type(need) is Transaction:
+        return int((state & need.read ^ need.expected).bit_count())
+    return int(state != need)
+
+
 class MoveChooser:
     """Chooses the moves for one problem."""
 
@@ -95,6 +103,8 @@ class MoveChooser:
         after = REFUSED
         if put is not KEEP and not (at.trail and need is ANY):
             after = state_after(need, put, state)
+        if at.trail[1:] and self._is_superfluous(at, need, put, after):
+            after = REFUSED
         skips = []
         if self._problem.invoked[first] <= at.overwritten and can_hide(need) and not at.trail:
             skips = [] if ahead and ahead.must_be_seen(put) else [(~first, state)]
@@ -130,13 +140,13 @@ class MoveChooser:
         moves = self._required(at, changers, None if is_vague else wanted)
         goal = needs[at.first]
         if len(moves) > 1:
-            moves.sort(key=lambda move: move[1] != goal)
+            moves.sort(key=lambda move: _distance(move[1], goal))
         yield from moves
         if at.state in self._by_need:
             optional = self._by_need[at.state] + optional
         if optional and (len(wanted) > 1 or ANY not in wanted):
             moves = self._optional(at, optional, None if is_vague else wanted)
-            moves.sort(key=lambda move: (move[1] != goal, move[1] not in wanted))
+            moves.sort(key=lambda move: (_distance(move[1], goal), move[1] not in wanted))
             yield from moves
 
     def _required(
@@ -150,6 +160,8 @@ class MoveChooser:
                 continue
             tried.add((need, put, is_excused))
             after = REFUSED if each == at.first else state_after(need, put, at.state)
+            if at.trail[1:] and self._is_superfluous(at, need, put, after):
+                continue
             if after is not REFUSED and (not can_hide(need) or self._may_help(after, wanted)):
                 moves.append((each, after))
         return moves
@@ -165,6 +177,8 @@ class MoveChooser:
             after = state_after(need, put, at.state)
             if after is REFUSED or after in at.trail or not self._may_help(after, wanted):
                 continue
+            if at.trail[1:] and self._is_superfluous(at, need, put, after):
+                continue
             if after == at.state and not (need is ANY and self._would_excuse(at)):
                 continue
             count = (at.used & mask).bit_count()
@@ -173,6 +187,11 @@ class MoveChooser:
             else:
                 self.lacked |= at.used & mask
         return moves
+
+    @staticmethod
+    def _is_superfluous(at: ChoicePoint, need: Code, put: Code, after: Code) -> bool:
+        """Whether a step has the same effect without the optional operations placed last."""
+        return any(state_after(need, put, each) == after for each in at.trail[:-1])
 
     def _may_help(self, state: Code, wanted: set[Code] | None) -> bool:
         """Whether an operation may depend on ``state``; ``wanted`` is None if any state may do."""

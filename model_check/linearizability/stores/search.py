@@ -26,10 +26,21 @@ from model_check.linearizability.stores.moves import (
     can_hide,
 )
 from model_check.linearizability.stores.problem import KeyProblem
-from model_check.linearizability.stores.steps import ANY, KEEP, REFUSED, Code, Unequal, state_after
+from model_check.linearizability.stores.steps import (
+    ANY,
+    COMPUTED,
+    KEEP,
+    REFUSED,
+    UNSEEN,
+    Code,
+    state_after,
+)
 
-PATIENCE = 1 / 32
-"""Dead ends for each operation, after which it pays to build the tables of the lookahead."""
+PATIENCE = 1 / 128
+"""Dead ends for each operation, after which it pays to build the tables of the lookahead. They help
+less, and so are built later, if each value is written many times."""
+_STRIDE = 256
+"""The most points that are passed between two checks of the budget."""
 
 
 class DeadEnd(NamedTuple):
@@ -50,10 +61,12 @@ class StoreSearch:
         self._problem = problem
         self._needs, self._puts = problem.steps.needs, problem.steps.puts
         self._chooser = MoveChooser(problem)
-        self._stack: list[tuple[ChoicePoint, Iterator[Placement], int]] = []
+        self._stack: list[tuple[ChoicePoint, Iterator[Placement] | None, int]] = []
+        """Each point, its other moves once they are chosen, and ``lacked`` before it."""
         self._failed: dict[int, dict[object, list[int]]] = {}
         self._furthest: tuple[int, Placed] = 0, None
-        self._patience = int(PATIENCE * problem.required)
+        repeats = min(len(self._puts) / len(set(self._puts)), 256)
+        self._patience, self._dead_ends = int(PATIENCE * problem.required * repeats), 0
         self._order: Placed = None
         self.configurations = 1
         """The points with a choice that were visited. One with many operations in progress counts
@@ -74,15 +87,22 @@ class StoreSearch:
             if at.first not in self._failed or not self._has_failed(at):
                 stack.append((at, chooser.moves(at), chooser.lacked))
                 chooser.lacked = 0
-            while (move := next(stack[-1][1], None)) is None:
+            while (move := self._next_move()) is None:
                 if not self._retreat():
                     return self._dead_end()
             at = self._place(stack[-1][0], *move)
         return self._unrolled(self._order)
 
+    def _next_move(self) -> Placement | None:
+        at, moves, lacked = self._stack[-1]
+        if moves is None:
+            moves = (each for each in self._chooser.moves(at) if each[0] != at.first)
+            self._stack[-1] = at, moves, lacked
+        return next(moves, None)
+
     def _advance(  # noqa: C901 - the innermost loop, where a call costs as much as a step
         self,
-        first: int,
+        begun: int,
         early: int,
         state: Code,
         used: int,
@@ -90,43 +110,64 @@ class StoreSearch:
         trail: tuple[Code, ...],
         order: Placed,
     ) -> ChoicePoint | None:
-        """Place operations until there is a choice; None if all required ones are placed."""
-        problem, needs, puts, begun = self._problem, self._needs, self._puts, first
+        """Place each operation at its response, until that is impossible or may be a bad choice.
+
+        Returns None if all required operations are placed.
+        """
+        problem, chooser, needs, puts = self._problem, self._chooser, self._needs, self._puts
         begins, invoked, responded = problem.begins, problem.invoked, problem.responded
+        stride = 0 if chooser.lookahead else _STRIDE
         for first in range(begun, problem.required):
-            if not early & 1:
-                need, put = needs[first], puts[first]
-                if put is not KEEP and (
-                    begins[first + 1] <= responded[first] or invoked[first] <= overwritten
-                ):
-                    break
-                if need == state or need is ANY:
-                    if put is not KEEP:
-                        state = put
-                elif (after := state_after(need, put, state)) is REFUSED:
-                    break
-                elif put is KEEP or type(need) is Unequal or problem.required == len(needs):
-                    state = after
-                else:  # its effect depends on the optional operations before it
-                    break
-                order = first, order
-            early >>= 1
-        else:
-            self._order = order
-            return None
-        if first != begun:
-            trail = ()
-        reads, changers = ([first], []) if puts[first] is KEEP else ([], [first])
-        for each in problem.open_at(first):
-            if early and early >> (each - first) & 1:
+            if early and early & 1:
+                early >>= 1
                 continue
-            if puts[each] is not KEEP:
-                changers.append(each)
-            elif state_after(needs[each], KEEP, state) is REFUSED:
-                reads.append(each)
+            need, put = needs[first], puts[first]
+            if need == state or need is ANY:
+                after = state if put is KEEP else put
             else:
-                early, order, trail = early | 1 << (each - first), (each, order), ()
-        return ChoicePoint(first, early, state, used, overwritten, trail, order, reads, changers)
+                after = state_after(need, put, state)
+            if after is REFUSED or (
+                put is not KEEP
+                and (
+                    begins[first + 1] <= responded[first]
+                    or invoked[first] <= overwritten
+                    or (put is COMPUTED and problem.required < len(needs))
+                )
+            ):
+                if first != begun:
+                    trail = ()
+                reads, changers = ([first], []) if put is KEEP else ([], [first])
+                for each in problem.open_at(first):
+                    if early and early >> (each - first) & 1:
+                        continue
+                    if puts[each] is not KEEP:
+                        changers.append(each)
+                    elif state_after(needs[each], KEEP, state) is REFUSED:
+                        reads.append(each)
+                    else:
+                        early, order, trail = early | 1 << (each - first), (each, order), ()
+                at = ChoicePoint(
+                    first, early, state, used, overwritten, trail, order, reads, changers
+                )
+                if (
+                    after is REFUSED
+                    or after is UNSEEN
+                    or trail
+                    or stride <= 0
+                    or first in self._failed
+                ):
+                    return at
+                weight = 1 + (len(reads) + len(changers) >> 4)
+                stride -= weight
+                self.configurations += weight
+                self._stack.append((at, None, chooser.lacked))
+                chooser.lacked = 0
+                if need is ANY:
+                    overwritten = responded[first]
+            state, order = after, (first, order)
+            early >>= 1
+        self._order = order
+        return None
 
     def _place(self, at: ChoicePoint, number: int, state: Code) -> ChoicePoint | None:
         """Make a move, and go on to the next choice."""
@@ -186,8 +227,8 @@ class StoreSearch:
         chooser.lacked |= lacked_before
         if at.first >= self._furthest[0]:
             self._furthest = at.first, at.order
-        self._patience -= 1
-        if self._patience == -1 and self._problem.steps.kind == "register":
+        self._dead_ends += 1
+        if self._dead_ends == self._patience + 1 and self._problem.steps.kind == "register":
             chooser.lookahead = RegisterLookahead(self._problem)
             if chooser.lookahead.has_unwritten_value():
                 return False

@@ -117,6 +117,8 @@ def state_after(need: Code, put: Code, state: Code) -> Code:
     if need == state or need is ANY:
         return state if put is KEEP else put
     kind = type(need)
+    if kind is int or kind is str:
+        return REFUSED
     if kind is Unequal:
         return REFUSED if need.state == state else state if put is KEEP else put
     return need.after(state) if kind is Suffix or kind is Transaction else REFUSED
