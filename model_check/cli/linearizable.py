@@ -113,7 +113,12 @@ def linearizable_command(
                 require_one_run(found, budget)
         except InputError as error:
             return UnreadHistory([str(each.path) for each in files], str(error))
-        return found
+        except MemoryError:  # answered below, when the memory is free again
+            pass
+        else:
+            return found
+        reason = "the memory did not suffice; give it more, or lower --max-states"
+        return UnreadHistory([str(each.path) for each in files], reason, "inconclusive")
 
     outcomes: list[HistoryOutcome] = []
     runs: list[list[HistoryFile]] = []

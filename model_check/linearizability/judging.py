@@ -34,7 +34,7 @@ class JudgedHistory(NamedTuple):
 
 
 class UnreadHistory(NamedTuple):
-    """A history that cannot be read, or that the time did not suffice for."""
+    """A history that cannot be read, or that time or memory did not suffice for."""
 
     names: Sequence[str]
     reason: str

@@ -13,6 +13,7 @@ import sys
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.cli import linearizable
 from model_check.cli.main import run
 from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.jepsen.edn import as_text, first_form
@@ -246,6 +247,15 @@ def test_a_line_that_is_cut_off_is_refused_with_a_remedy(judge):
     code, said = judge(CLEAN[:-20])
     assert code == 2
     assert "line 2: the file is cut off; complete the operation, without `responded`" in said
+
+
+def test_a_lack_of_memory_is_no_verdict(judge, monkeypatch):
+    def exhausted(*_):
+        raise MemoryError
+
+    monkeypatch.setattr(linearizable, "judge_history", exhausted)
+    code, said = judge(CLEAN)
+    assert (code, said.startswith("inconclusive: the memory did not suffice")) == (4, True)
 
 
 def test_standard_input(monkeypatch):

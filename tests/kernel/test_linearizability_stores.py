@@ -6,7 +6,7 @@ import pytest
 
 from model_check.bench.histories import HistoryShape, served
 from model_check.linearizability.check import SearchBudget, WitnessError
-from model_check.linearizability.format import GetLine, SetLine
+from model_check.linearizability.format import AppendLine, GetLine, SetLine
 from model_check.linearizability.search import Exhausted
 from model_check.linearizability.stores import search
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines, check_lines
@@ -79,7 +79,13 @@ def read(value, invoked, responded):
 
 def test_the_first_of_many_concurrent_writes_may_come_last():
     lines = [*(write(each, 1, 2) for each in range(2000)), read(0, 3, 4)]
-    assert isinstance(check_lines(lines, budget=SearchBudget(200_000)), OrderedLines)
+    assert isinstance(check_lines(lines, budget=SearchBudget(2000)), OrderedLines)
+
+
+def test_many_concurrent_operations_in_their_own_order_need_no_search():
+    common = {"client": 0, "key": "x", "invoked": 1, "responded": 2, "result": "OK"}
+    lines = [AppendLine(**common, value=f"{each},") for each in range(2000)]
+    assert isinstance(check_lines(lines, budget=SearchBudget(10)), OrderedLines)
 
 
 @pytest.mark.parametrize(

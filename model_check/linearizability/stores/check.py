@@ -152,7 +152,19 @@ class _LinesOfKey:
         """Search for an order that explains the first ``count`` responses; by default, all."""
         if not self._responded:
             return []
-        search = StoreSearch(self._problem.prefix(count or len(self._responded)))
+        if self._problem.is_crowded and count is None:
+            answered = range(len(self._responded))
+            for order in (list(answered), sorted(answered, key=self._problem.invoked.__getitem__)):
+                if order_error(self._lines, len(order), order, self._initial) is None:
+                    return order
+        problem = self._problem.prefix(count or len(self._responded))
+        if problem.steps.kind == "transactions" and len(problem.invoked) > problem.required + 1:
+            found = self._run(StoreSearch(problem, is_hasty=True), deadline)
+            if not isinstance(found, DeadEnd):
+                return found
+        return self._run(StoreSearch(problem), deadline)
+
+    def _run(self, search: StoreSearch, deadline: float | None) -> list[int] | DeadEnd | Exhausted:
         found = search.run(self._max_states, deadline)
         self.configurations += search.configurations
         return found

@@ -16,6 +16,7 @@ tried, with the same results.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from typing import Any, TypeAlias
 
@@ -69,6 +70,8 @@ def can_hide(need: Code) -> bool:
 
 def _distance(state: Code, need: Code) -> int:
     """A measure of how far a state is from one that is needed."""
+    if state is REFUSED:
+        return sys.maxsize
     if type(need) is Transaction:
         return int((state & need.read ^ need.expected).bit_count())
     return int(state != need)
@@ -77,8 +80,10 @@ def _distance(state: Code, need: Code) -> int:
 class MoveChooser:
     """Chooses the moves for one problem."""
 
-    def __init__(self, problem: KeyProblem) -> None:
-        self._problem = problem
+    def __init__(self, problem: KeyProblem, *, is_hasty: bool = False) -> None:
+        """If it ``is_hasty``, an optional transaction follows another only if it brings the state
+        closer to what the first one needs. That may miss an order."""
+        self._problem, self._is_hasty = problem, is_hasty
         self._needs, self._puts, _, self._kind, self._has_unequal = problem.steps
         self._general: list[EqualSteps] = []
         """The optional operations that are possible in many states."""
@@ -144,6 +149,11 @@ class MoveChooser:
         yield from moves
         if at.state in self._by_need:
             optional = self._by_need[at.state] + optional
+        if self._is_hasty and at.trail:
+            now = _distance(at.state, goal)
+            optional = [
+                each for each in optional if _distance(each.need.after(at.state), goal) < now
+            ]
         if optional and (len(wanted) > 1 or ANY not in wanted):
             moves = self._optional(at, optional, None if is_vague else wanted)
             moves.sort(key=lambda move: (_distance(move[1], goal), move[1] not in wanted))

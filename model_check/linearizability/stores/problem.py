@@ -6,10 +6,13 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Sequence
 from itertools import islice
+from operator import le
 from typing import NamedTuple
 
 from model_check.linearizability.history import Time
 from model_check.linearizability.stores.steps import KEEP, UNSEEN, Code, KeySteps
+
+CROWD = 256
 
 
 class EqualSteps(NamedTuple):
@@ -35,6 +38,8 @@ class KeyProblem:
         self.required = len(responded)
         self.begins = [*sorted(invoked[: self.required]), float("inf")]
         """The invocations of the required operations, sorted."""
+        self.is_crowded = any(map(le, self.begins[CROWD:], responded))
+        """Whether so many operations overlap that it takes long to go through them at each step."""
         self._distant: list[int] = []
         self._open: dict[int, list[int]] = {}
 

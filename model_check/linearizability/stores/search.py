@@ -55,12 +55,15 @@ class DeadEnd(NamedTuple):
 
 
 class StoreSearch:
-    """The search for one problem. Orders are lists of its ``origins``."""
+    """The search for one problem. Orders are lists of its ``origins``.
 
-    def __init__(self, problem: KeyProblem) -> None:
+    The dead end of one that ``is_hasty`` proves nothing; see `MoveChooser`.
+    """
+
+    def __init__(self, problem: KeyProblem, *, is_hasty: bool = False) -> None:
         self._problem = problem
         self._needs, self._puts = problem.steps.needs, problem.steps.puts
-        self._chooser = MoveChooser(problem)
+        self._chooser = MoveChooser(problem, is_hasty=is_hasty)
         self._stack: list[tuple[ChoicePoint, Iterator[Placement] | None, int]] = []
         """Each point, its other moves once they are chosen, and ``lacked`` before it."""
         self._failed: dict[int, dict[object, list[int]]] = {}
@@ -77,9 +80,11 @@ class StoreSearch:
     ) -> list[int] | DeadEnd | Exhausted:
         """Search until there is a result, or for ``max_states``, or until ``deadline``."""
         stack, chooser = self._stack, self._chooser
+        if self._problem.is_crowded and self._problem.steps.kind == "register":
+            chooser.lookahead = RegisterLookahead(self._problem)
         at = self._advance(0, 0, self._problem.steps.start, 0, float("-inf"), (), None)
         while at is not None:
-            self.configurations += 1 + (len(at.reads) + len(at.changers) >> 4)
+            self.configurations += 1 + (len(at.reads) + len(at.changers) >> 2)
             if max_states is not None and self.configurations > max_states:
                 return Exhausted("states")
             if deadline is not None and time.monotonic() > deadline:
@@ -157,7 +162,7 @@ class StoreSearch:
                     or first in self._failed
                 ):
                     return at
-                weight = 1 + (len(reads) + len(changers) >> 4)
+                weight = 1 + (len(reads) + len(changers) >> 2)
                 stride -= weight
                 self.configurations += weight
                 self._stack.append((at, None, chooser.lacked))

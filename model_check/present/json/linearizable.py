@@ -67,7 +67,7 @@ class HistoryReport(Report, frozen=True, kw_only=True):
 
 
 class MalformedHistoryReport(HistoryReport, frozen=True, kw_only=True):
-    """The history cannot be read; if `inconclusive`, other histories have used up the time."""
+    """The history cannot be read; if `inconclusive`, time or memory did not suffice for it."""
 
     verdict: Literal["malformed", "inconclusive"] = "malformed"
     reason: str
