@@ -70,6 +70,7 @@ from model_check.present.text.summary import (
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup, check
+from model_check.raft.fallbacks import check_with_fallbacks
 from model_check.raft.json_actions import ReportError
 from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
@@ -79,6 +80,7 @@ from raft_ref.features import NEEDS
 from raft_ref.files.documents import read_json, require_json
 from raft_ref.files.sources import InputFile
 from raft_ref.files.text import printable
+from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
 
@@ -256,9 +258,14 @@ def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
     if options.graph_path is not None:
         _write_graph(setup, options.graph_path, budget)
     CALLED.clear()
+    # Within its own bounds, such a mutant is there to show the rule that it breaks.
+    shows_rule = any(each.breaks for each in ALL_MUTANTS.values() if each.id == setup.mutant)
+    fallbacks = () if shows_rule else fallbacks_for(options.profile)
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
         try:
-            result = check(setup, budget, means, on_progress)
+            result = check_with_fallbacks(
+                lambda each: check(each, budget, means, on_progress), setup, fallbacks
+            )
         except AsymmetryError as error:
             raise click.UsageError(f"--symmetry is not possible: {error}") from None
         except UnsoundReductionError as error:

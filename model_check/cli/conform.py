@@ -51,6 +51,7 @@ from model_check.ladder.report import foreign_ladder_report
 from model_check.ladder.text import text_of_foreign_ladder
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import write_schedule
+from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.table_file import TableError
@@ -72,6 +73,7 @@ from model_check.present.text.verdict_text import (
 )
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
+from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
 
 _Result = TypeVar("_Result", Conformance, Campaign)
@@ -289,7 +291,7 @@ def _judge(
     """Judge the implementation, write the results, and return the exit code."""
     setup, sinks = _prepared(options), options.sinks
     try:
-        result = judge(setup)
+        result = with_fallbacks(judge, setup, fallbacks_for(options.profile), lambda each: each)
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks, github=options.github)
     text = text_of(result)

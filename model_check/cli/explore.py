@@ -48,6 +48,7 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.finding import files_in
+from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, PROFILES, Profile
 
 _MODES = {
@@ -237,6 +238,7 @@ def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, R
         trace = read_trace(files_in(subject.trace), subject.format)
     except OSError as error:
         raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
-    run = traced_run(trace, subject.profile or PROFILES[PROFILE_OF[subject.format]])
+    profile = subject.profile or PROFILES[PROFILE_OF[subject.format]]
+    run = traced_run(trace, profile, fallbacks_for(subject.profile))
     pages = ExplorerPages(given={"trace": run}, arguments=arguments)
     return pages, pages.address_of(ClusterAddress(of="trace"), ())

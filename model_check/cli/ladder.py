@@ -41,6 +41,7 @@ from model_check.oracle.cost import FailOn
 from model_check.oracle.play.plan import Plan
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
+from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 
 MOST_WORKERS = 16
@@ -109,8 +110,7 @@ def run_ladder(
 
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
     """
-    if profile is not None:
-        subject.fallbacks = ()
+    subject.fallbacks = fallbacks_for(profile)
     run = partial(
         climb,
         subject,

@@ -30,6 +30,7 @@ from model_check.cli.options.groups import (
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
+from model_check.oracle.foreign.fallbacks import accusation_in
 from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.plan import DEFAULT_KINDS, named_runs
 from model_check.oracle.play.player import Player
@@ -37,6 +38,7 @@ from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_features
 from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.campaign import coverage_rows
+from model_check.present.text.departures import notes_on_departures
 from model_check.present.text.runs import as_mermaid
 from model_check.present.text.summary import as_rows, describe_vacuous, reached_rows
 from model_check.present.text.verdict_text import (
@@ -47,7 +49,8 @@ from model_check.present.text.verdict_text import (
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
-from spec.monitor.profiles import ProfileError
+from spec.monitor.fallbacks import FallbackChoice, fallbacks_for
+from spec.monitor.profiles import PAPER, ProfileError, profile_named
 
 # --- requests and answers --------------------------------------------------------------------
 
@@ -92,6 +95,7 @@ class SummaryRequest(PluginRequest, frozen=True, kw_only=True, tag="sum"):
     covered: list[Coverage]
     hidden: list[str]
     features: list[str] = []
+    profiles: list[str] = []
 
 
 class Summary(Struct, frozen=True, kw_only=True):
@@ -123,6 +127,7 @@ class RunResult(Struct, frozen=True, kw_only=True):
     """The fields of the state that the adapter does not show."""
     features: list[str] = []
     """The features that it declares."""
+    profile: str = PAPER.name
 
 
 # --- the work --------------------------------------------------------------------------------
@@ -179,6 +184,7 @@ class _PlayedRuns:
     def __init__(self, options: PluginOptions) -> None:
         chosen, self.notice = _parsed(options)
         self._setup = chosen.setup_within(chosen.bounds)
+        self._choice = FallbackChoice(self._setup.profile, fallbacks_for(chosen.profile))
         self._player: Player | None = None
         with suppress(AdapterFailed):  # each run reports it
             self._setup = self._setup.declaring(self._started().reader.init.features)
@@ -219,7 +225,13 @@ class _PlayedRuns:
                 covered=played.coverage,
                 hidden=sorted(player.reader.hidden),
                 features=sorted(setup.features),
+                profile=setup.profile.name,
             )
+        self._choice.clears(accusation_in(played.finding, setup, player.reader.hidden))
+        if self._choice.profile != setup.profile:
+            self.close()
+            self._setup, self._player = replace(setup, profile=self._choice.profile), None
+            return self._played(run, is_known=is_known)
         finding = confirmed_finding(player, run, is_known=is_known)
         profile = setup.profile.name
         return RunResult(
@@ -239,7 +251,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
     coverage, hidden = Coverage(), frozenset(asked.hidden)
     for each in asked.covered:
         coverage.add(each)
-    lacking = shortfalls(coverage, hidden)
+    lacking, profiles = shortfalls(coverage, hidden), map(profile_named, asked.profiles)
     space = Setup(bounds=with_features(Bounds(), asked.features), rules=True)
     vacuous = judged_vacuously(space, hidden, coverage.reached)
     reached = reached_rows(
@@ -250,6 +262,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
             [
                 *as_rows((*coverage_rows(coverage), *reached)),
                 *(f"note: {each}" for each in lacking),
+                *dict.fromkeys(note for each in profiles for note in notes_on_departures(each)),
                 *describe_vacuous(vacuous, "these runs"),
             ]
         ),

@@ -20,6 +20,8 @@ from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
+from model_check.oracle.foreign.fallbacks import with_fallbacks
+from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.guided.replay import replay_healed_schedule
 from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
@@ -35,6 +37,7 @@ from model_check.present.text.verdict_text import show_replay, text_of_replay
 from model_check.raft.bounds import Bounds
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile
+from spec.monitor.fallbacks import fallbacks_for
 
 _file_argument = click.argument(
     "path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path)
@@ -62,7 +65,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     schedule, setup = read_schedule(path), judged.setup_within(Bounds(), mutant)
     if setup.adapter.command:
         refuse(given("mutant"), "changes the core: leave it out, or the adapter")
-        return _play(judged.sinks, schedule, setup)
+        return _play(judged, schedule, setup)
     if isinstance(schedule, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
     options = schedule.core | dict(setup.adapter.options) | ({"mutant": mutant} if mutant else {})
@@ -71,7 +74,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
     core = replace(setup.adapter, command=mutant_adapter.COMMAND)
-    return _play(judged.sinks, replace(schedule, options=options), replace(setup, adapter=core))
+    return _play(judged, replace(schedule, options=options), replace(setup, adapter=core))
 
 
 (_adapter,) = (each for each in schedule_command.params if each.name == "command")
@@ -90,16 +93,19 @@ def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
     """
-    return _play(judged.sinks, read_schedule(path), judged.setup_within(Bounds()))
+    return _play(judged, read_schedule(path), judged.setup_within(Bounds()))
 
 
-def _play(sinks: Sinks, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
+def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
+    sinks, fallbacks = judged.sinks, fallbacks_for(judged.profile)
     sinks.require_usable()
     setup = scheduled_setup(schedule, named)
     try:
         if isinstance(schedule, Schedule):
-            return _replay_exactly(schedule, setup, sinks)
-        played = play_schedule(setup, schedule)
+            replay = partial(replay_healed_schedule, schedule=schedule)
+            return _show_replay(with_fallbacks(replay, setup, fallbacks, lambda each: each), sinks)
+        play = partial(play_schedule, schedule=schedule)
+        played = with_fallbacks(play, setup, fallbacks, lambda each: each.replay)
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
     sinks.show(partial(played_schedule_report, played), text_of_schedule(played))
@@ -112,8 +118,7 @@ def _play(sinks: Sinks, schedule: Schedule | TextSchedule, named: ForeignSetup) 
     return EXIT_CODES[played.verdict]
 
 
-def _replay_exactly(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> int:
-    redone = replay_healed_schedule(setup, schedule)
+def _show_replay(redone: ReplayResult, sinks: Sinks) -> int:
     text = text_of_replay(redone)
     sinks.write(partial(conform_replay_report, redone), text)
     if not sinks.has_report_on_stdout:

@@ -17,11 +17,12 @@ from model_check.cli.options.profile import profile_option
 from model_check.cli.output import live_bar, require_writable, write_json
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
+from model_check.oracle.traces.fallbacks import judge_with_fallbacks
 from model_check.oracle.traces.files import TraceFormat, read_trace
-from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.present.json.trace import malformed_report, trace_report
 from model_check.present.text.trace import trace_lines
+from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
 
 PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
@@ -87,7 +88,9 @@ def trace_command(
     chosen = profile or PROFILES[PROFILE_OF[trace_format]]
     steps = len(trace.steps)
     with _temporary_files(), live_bar(f"checking {steps:,} steps") as update, enforced(deadline):
-        verdict = judge_trace(trace, chosen, deadline, lambda done: update(done, steps))
+        verdict = judge_with_fallbacks(
+            trace, chosen, fallbacks_for(profile), deadline, lambda done: update(done, steps)
+        )
         if not incomplete:
             verdict = with_note_on_claims(verdict, deadline)
     if write_json(trace_report(verdict, paths, trace_format), json_path):

@@ -18,7 +18,7 @@ from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.traces.describe import describe_step
-from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.fallbacks import judge_with_fallbacks
 from model_check.oracle.traces.order import in_order
 from model_check.oracle.traces.steps import (
     ElidedEntries,
@@ -45,6 +45,7 @@ from raft_ref import (
     Send,
     role_name,
 )
+from spec.monitor.fallbacks import Fallbacks
 from spec.monitor.profiles import Profile
 from spec.observation.observed_step import BARE_ROLES
 
@@ -66,9 +67,9 @@ class TracedRun:
     """The position of the violation; 0 if there is none."""
 
 
-def traced_run(trace: Trace, profile: Profile) -> TracedRun:
+def traced_run(trace: Trace, profile: Profile, fallbacks: Fallbacks = ()) -> TracedRun:
     """Judge ``trace``, and put its steps into an order in which they may have happened."""
-    verdict = judge_trace(trace, profile)
+    verdict = judge_with_fallbacks(trace, profile, fallbacks)
     found = (*verdict.potential_violations, *filter(None, [verdict.violation]))
     by_place = {each.step.place: each for each in found}
     states = [NodeState()] * max(trace.listed)

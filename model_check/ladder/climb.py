@@ -14,7 +14,7 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from threading import Thread
-from typing import Any, Generic, cast
+from typing import Any, Generic
 
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
@@ -63,7 +63,7 @@ def climb(
             queue.compiler = compiler
             while len(so_far.results) < len(rungs):
                 profile, result = subject.profile, queue.next_result(_known(so_far))
-                if subject.profile is not profile and not so_far.faults:
+                if not subject.profile.extends(profile) and not so_far.faults:
                     # The other rungs have not checked the promises of the new profile.
                     others = [each for each in rungs if each != result.rung]
                     so_far = replace(so_far, planned=(result.rung, *others), results=())
@@ -161,10 +161,9 @@ class _Queue(Generic[F]):
 
     def _received(self, pickled: bytes) -> RungResult[F]:
         result, copy, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
-        self._subject.learn_from(copy)
         if ended is not None:
             self._deadline.interrupted(OutOfTime(ended))
-        return cast("RungResult[F]", result)
+        return self._subject.adopted(result, copy)
 
     def _run_here(self, rung: Rung, known: frozenset[str]) -> RungResult[F]:
         stop = self._stop_at_first

@@ -21,6 +21,7 @@ from model_check.oracle.guided.run import Run
 from model_check.oracle.setup import foreign_milestones
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check
+from model_check.raft.fallbacks import is_cleared
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import CALLED, mutant_named, never_called
@@ -29,8 +30,7 @@ from raft_ref import Message, disk
 from raft_ref.features import MEMBERSHIP, WAYS_TO_SEND, supported
 from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone
-from spec.monitor.profiles import ON_APPLY, PAPER, VARIANT_FEATURES, Profile
-from spec.monitor.run import rule_violations
+from spec.monitor.profiles import ON_APPLY, PAPER, PROFILES, VARIANT_FEATURES, Profile
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
@@ -78,14 +78,24 @@ class CoreSubject(Subject[CheckResult]):
             changed = (each.original.__module__ for each in mutant_named(self.mutant).substitutions)
             on |= {ASYNC_DISK} if disk.__name__ in changed else set()
             on |= set() if self.mutant in ALL_MUTANTS else ALL_FEATURES - {ASYNC_DISK}
-        if self.profile.membership is not None and self.profile.covers(self._own):
-            on -= VARIANT_FEATURES - self.profile.membership
+        if self._variant is not None:
+            on -= VARIANT_FEATURES - self._variant
         return supported(on - self.excluded)
+
+    @property
+    def _variant(self) -> frozenset[str] | None:
+        """The variant of membership to which the profile limits it, if there is one."""
+        profile = self.profile
+        if profile.membership is None or all(map(profile.covers, (MEMBERSHIP, VARIANT_FEATURES))):
+            return None
+        variants = profile.membership, *profile.other_variants
+        alone = (replace(profile, membership=each, other_variants=()) for each in variants)
+        return next((each.membership for each in alone if each.covers(self._own)), None)
 
     @property
     def _swarm(self) -> Swarm:
         required = set() if self.is_reference else self._own & {ON_APPLY, ASYNC_DISK}
-        required |= (self.profile.membership or set()) & {ON_APPLY}
+        required |= (self._variant or set()) & {ON_APPLY}
         stressed = self._own - WAYS_TO_SEND
         features = self.features
         return Swarm(features=features, stressed=stressed, required=features & required)
@@ -121,11 +131,13 @@ class CoreSubject(Subject[CheckResult]):
     ) -> RungResult[CheckResult]:
         """A fallback may tolerate a guided run only once shortening has turned features off."""
         result = super().run(rung, ignored, deadline)
-        for fault in result.faults if rung.steps and self.profile == PAPER else ():
+        for fault in result.faults if rung.steps else ():
             features = fault.finding.setup.bounds.features
             if not fault.is_shortened and any(
-                each.weakened.issuperset(fault.names) and not each.covers(features)
-                for each in self.fallbacks
+                each.weakened.issuperset(fault.names)
+                and {*each.departures} <= {*self.fallbacks}
+                and not each.covers(features)
+                for each in PROFILES.values()
             ):
                 why = f"no time to find out whether a departure from {fault.names[0]} is harmless"
                 return replace(result, faults=(), incomplete=why)
@@ -179,12 +191,7 @@ class CoreSubject(Subject[CheckResult]):
 
     def obeys(self, finding: CheckResult, profile: Profile) -> bool:
         """Everything of a core is observed."""
-        run, checker = finding.counterexample, finding.setup.bounds.checker
-        assert run is not None
-        if not profile.covers(self._own) or not profile.covers(checker.features):
-            return False
-        steps = core_steps(run.moments)
-        return not any(rule_violations(run.initial, steps, replace(checker, profile=profile)))
+        return profile.covers(self._own) and is_cleared(finding, profile)
 
     def observed(self, finding: CheckResult) -> ObservedRun:
         """With the features of the finding."""

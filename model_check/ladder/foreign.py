@@ -20,6 +20,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.consequences.guides import Shape, shape_of
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
+from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
@@ -37,7 +38,6 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from raft_ref import ClientRequest, ContactLost, Leader
 from raft_ref.features import MEMBERSHIP
 from spec.milestones import RaftMilestone
-from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.properties import PROPERTY_NAMES
 
@@ -100,13 +100,19 @@ class ForeignSubject(Subject[Finding]):
 
     def obeys(self, finding: Finding, profile: Profile) -> bool:
         """Not if the adapter hides something that a condition of ``profile`` reads."""
-        hidden = self.tested.hidden
-        if not profile.covers(self.features):
-            return False
-        if any(each.observes & hidden for each in profile.departures):
-            return False
-        checker = RuleChecker(profile, hidden, features=self.features)
-        return first_rule_violation(finding.run, checker) is None
+        return is_cleared(finding, self.given, self.tested.hidden, profile)
+
+    def uncleared(self, fault: RungFault[Finding]) -> RungFault[Finding] | None:
+        """A run may violate a property long after a harmless departure, which is no diagnosis."""
+        finding = fault.finding
+        while (first := first_breach(finding)) and self.clears(_fault(first)):
+            checker = self.setup.checker(self.tested.hidden)
+            if finding.violation.property in self.profile.weakened:
+                return None
+            finding = Finding(finding.run, first_rule_violation(finding.run, checker))
+        if finding is fault.finding:
+            return fault
+        return replace(fault, names=_fault(finding).names, finding=finding)
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline

@@ -25,7 +25,8 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
-from spec.monitor.profiles import FALLBACKS, PAPER, Profile
+from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
+from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.run import MonitoredStep
 
 F = TypeVar("F")
@@ -100,9 +101,11 @@ class Subject(ABC, Generic[F]):
     """The features that it is checked with; ``async_disk`` counts as one."""
     seed: int = 0
     network: NetworkName = "replayable"
-    fallbacks: Sequence[Profile] = FALLBACKS
-    tolerated: RungFault[F] | None = None
-    """The fault because of which `profile` is one of the fallbacks."""
+    fallbacks: Fallbacks = FALLBACKS
+    tolerated: tuple[RungFault[F], ...] = ()
+    """The faults because of which `profile` has some of the fallbacks."""
+    _start: Profile | None = None
+    """The profile without those, once it has some."""
 
     @abstractmethod
     def search(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
@@ -110,7 +113,7 @@ class Subject(ABC, Generic[F]):
 
     @abstractmethod
     def obeys(self, finding: F, profile: Profile) -> bool:
-        """Whether the run of ``finding`` is known to obey the rules as ``profile`` weakens them."""
+        """Whether ``profile`` fits the subject, and tolerates what ``finding`` violates."""
 
     def shortest(self, fault: RungFault[F], deadline: Deadline) -> RungFault[F]:
         """``fault`` of an exploration, with the shortest run that a small search finds."""
@@ -118,8 +121,15 @@ class Subject(ABC, Generic[F]):
 
     def learn_from(self, other: Self) -> None:
         """Take over what a copy has found out about the subject while it ran a rung."""
-        if self.tolerated is None and other.tolerated is not None:
-            self.profile, self.tolerated = other.profile, other.tolerated
+        for fault in other.tolerated:
+            self.clears(fault)
+
+    def adopted(self, result: RungResult[F], other: Self) -> RungResult[F]:
+        """The ``result`` of a copy, after `learn_from`. A fault that the copy has cleared counts
+        after all if its fallback was not explored together with those in force here."""
+        self.learn_from(other)
+        faults = (each for each in other.tolerated if not self.clears(each))
+        return replace(result, faults=(*faults, *result.faults))
 
     # --- what a verdict needs ------------------------------------------------------------------
 
@@ -175,23 +185,28 @@ class Subject(ABC, Generic[F]):
     # --- running a rung ------------------------------------------------------------------------
 
     def run(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
-        """`search`, without the faults that a fallback tolerates. If there are no others, that
-        fallback is in force from now on, and the search is repeated."""
-        result = self.search(rung, ignored, deadline)
-        for profile in self.fallbacks if self.profile == PAPER else ():
-            others = tuple(
-                each
-                for each in result.faults
-                if not (
-                    profile.weakened.issuperset(each.names) and self.obeys(each.finding, profile)
-                )
-            )
-            if result.faults and not others:
-                self.profile, self.tolerated = profile, result.faults[0]
-                return self.search(rung, ignored, deadline)
-            if len(others) < len(result.faults):
-                return replace(result, faults=others)
-        return result
+        """`search`, without the faults that fallbacks clear. These are in force from now on, and if
+        there are no other faults, the search is repeated."""
+        while True:
+            profile, result = self.profile, self.search(rung, ignored, deadline)
+            faults = tuple(filter(None, map(self.uncleared, result.faults)))
+            if self.profile == profile:
+                return result
+            if faults:
+                return replace(result, faults=faults)
+
+    def uncleared(self, fault: RungFault[F]) -> RungFault[F] | None:
+        """What is left of ``fault`` once the fallbacks that it needs are in force."""
+        return None if self.clears(fault) else fault
+
+    def clears(self, fault: RungFault[F]) -> bool:
+        """Put a profile in force that tolerates ``fault`` as well, if the fallbacks give one."""
+        start, faults = self._start or self.profile, (*self.tolerated, fault)
+        accusations = [Accusation(it.names[0], partial(self.obeys, it.finding)) for it in faults]
+        found = clearing(start, self.fallbacks, accusations)
+        if found is not None and found != self.profile:
+            self._start, self.profile, self.tolerated = start, found, faults
+        return found is not None
 
     def complete(
         self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool

@@ -58,7 +58,7 @@ def describe_last_rung(so_far: Climb[F]) -> str:
     """One line of progress, with an estimate of the time that is left."""
     last = so_far.results[-1]
     line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
-    if so_far.subject.tolerated is not None:
+    if so_far.subject.tolerated:
         line += f"; with the profile {so_far.subject.profile.name}"
     if last.is_done and len(so_far.results) < len(so_far.planned):
         line += f"; about {duration_text(so_far.seconds_left)} left"
@@ -159,14 +159,12 @@ def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
 
 def notes_on_profile(result: Climb[F]) -> Iterator[str]:
     """The tolerated departures, and why, if the user has not asked for them."""
-    profile, fault = result.subject.profile, result.subject.tolerated
-    if fault is not None:
+    for fault in result.subject.tolerated:
         yield (
             f"note: a run of {count(fault.actions, 'action')} breaks {fault.names[-1]} in a way "
-            f"that exploration has shown to be safe, so the profile {profile.name} was used; "
-            "--profile paper shows that run as a finding"
+            "that is known to be safe; --profile paper shows that run as a finding"
         )
-    yield from notes_on_departures(profile)
+    yield from notes_on_departures(result.subject.profile)
 
 
 def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> VerdictText:

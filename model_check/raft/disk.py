@@ -70,7 +70,10 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         if isinstance(event, WriteCompleted):
             with self._node.in_force():
                 own, leaving = disk.complete(own)
-            server = self._node.after_write(node, server, own.durable)
+                if taken := self._node.after_write(node, server, own.durable):
+                    written = filter(None, [self._written(own, taken[0])])
+                    leaving += taken[1]
+                    return tuple(replace(it, messages=leaving + it.messages) for it in written)
             return (Outcome(with_disk(server, self._ordered(own)), messages=leaving),)
         if isinstance(event, Restart):
             # The core restarts with this alone. A mutant may also keep volatile state.

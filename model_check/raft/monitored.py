@@ -235,7 +235,7 @@ def monitored_system(
     judged_node = MonitoredNode(
         with_disks(node, network),
         lambda event: event,
-        (MESSAGE_EVIDENCE | APPLY_EVIDENCE | checker.evidence) - unused,
+        (MESSAGE_EVIDENCE | APPLY_EVIDENCE) - unused | checker.evidence,
     )
     return System(judged_node, network, monitor_of(node.bounds, properties))
 

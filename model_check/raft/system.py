@@ -203,13 +203,16 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         )
         return Outcome(transition.state, transition.outputs, messages)
 
+    def after_write(
+        self, node: NodeId, state: NodeState, durable: PersistentState
+    ) -> tuple[RaftOutcome, tuple[Message, ...]] | None:
+        """The step once an asynchronous disk has completed a write, and the further messages that
+        leave at once. There is none: the core is not told."""
+        return None
+
     def in_force(self) -> AbstractContextManager[None]:
         """Put the changes of a mutant in force while the context lasts; here, there are none."""
         return nullcontext()
-
-    def after_write(self, node: NodeId, state: NodeState, durable: PersistentState) -> NodeState:
-        """The state once an asynchronous disk has completed a write. The core is not told."""
-        return state
 
     def arrival(self, message: Message) -> tuple[NodeId, Event]:
         return message.destination, Receive(message)

@@ -47,6 +47,7 @@ _EVEN = (
     SearchScope(servers=2, max_term=4, restarts=False),
     SearchScope(servers=4, restarts=False, candidates=(1, 2)),
 )
+_EVEN_READERS = replace(_EVEN[1], rounds=1, participants=((1, 2, 3), (2, 3, 4)))
 _ONE_CHANGE = SearchScope(values=0, restarts=False, configurations=((1, 2, 3), (1, 2)), joint=True)
 _CHANGING = (
     # The bug of 2015: the leaders of two terms each remove another voter.
@@ -94,19 +95,48 @@ _AFTER_A_CHANGE = (
     ),
 )
 """Elections in which a removed server stands, and a second change that builds on the first."""
+_AFTER_JOINT = (
+    # The leaders of two terms leave one joint configuration in different directions.
+    _changing(
+        max_term=3,
+        values=0,
+        configurations=((1, 2, 3), (2,)),
+        joint=True,
+        candidates=(1, 2, 1),
+        participants=((1, 2), (2, 3), (1, 3)),
+    ),
+    _changing(
+        values=0,
+        configurations=((1,), (2,), (3,)),
+        joint=True,
+        candidates=(1, 2),
+        participants=((1, 2), (2, 3)),
+    ),
+)
+"""For departures in the configuration that follows a joint one."""
 
 
 def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
     """The scopes that show what each departed rule is needed for, those for every profile, and
     those of its variant of membership."""
     of_rules = [
-        scope for each in profile.safety_departures for scope in NECESSITY[each.rule.id].searches
+        scope
+        for each in profile.safety_departures
+        for scope in (
+            _AFTER_JOINT if "joint" in each.keeps.needs else NECESSITY[each.rule.id].searches
+        )
+        if scope.configurations or "configurations" not in each.keeps.needs
     ]
     needs = {name for each in profile.departures for name in each.keeps.needs | each.promises.needs}
     chosen = [*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ())]
-    of_changes = {"configurations" in each.keeps.needs for each in profile.safety_departures}
-    if any(of_changes):  # with fixed members, such a departure tolerates nothing
-        chosen = [*(() if all(of_changes) else chosen), *_AFTER_A_CHANGE]
+    chosen += [_EVEN_READERS] if "even_readers" in needs else []
+    kinds = [each.keeps.needs & {"configurations", "joint"} for each in profile.safety_departures]
+    if kinds and all(kinds):  # with fixed members, such departures tolerate nothing
+        chosen = [*of_rules]
+    if any("configurations" in each for each in kinds):
+        chosen += _AFTER_A_CHANGE
+    if "joint" in needs:  # also if only a promise is about it
+        chosen += _AFTER_JOINT
     if profile.membership:
         chosen += [*_CHANGING, *map(_with_removal, filter(_has_other_feature, of_rules))]
     on_apply = ON_APPLY in (profile.membership or ())

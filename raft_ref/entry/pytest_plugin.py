@@ -190,7 +190,7 @@ class RaftRun(pytest.Item):
             self._judge.ended_by = f"raft-ref had an internal error in {self.name}"
         if answer.get("covered") is not None:
             is_selection = _session(self.config).has_deselected
-            covered = {name: answer[name] for name in ("covered", "hidden", "features")}
+            covered = {name: answer[name] for name in ("covered", "hidden", "features", "profile")}
             self.covered = {**covered, "is_selection": is_selection}
         if verdict != "conforms":
             raise NotConforming(self._described(answer))
@@ -345,6 +345,7 @@ class _PluginSession:
                     "covered": [each["covered"] for each in self._covered],
                     "hidden": self._covered[0]["hidden"],
                     "features": self._covered[0]["features"],
+                    "profiles": sorted({each["profile"] for each in self._covered}),
                 }
             )
         finally:

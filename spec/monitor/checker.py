@@ -84,7 +84,9 @@ class RuleChecker:
                     (DISCARDED,)
                 )
             if self.profile.departures:
-                verdict = self.profile.amended(rule, step, verdict, self.unobserved)
+                verdict = self.profile.amended(
+                    rule, step, verdict, self.unobserved, self.incomplete
+                )
             if isinstance(verdict, Mismatch):
                 return verdict
             if isinstance(verdict, NotDecidable):

@@ -13,219 +13,21 @@ that cannot tell these steps apart:
   arrive in a message of its own.
 - A truth can only be required, not denied.
 - The only number is 0, so no condition names a term or an index beyond the bounds of a search.
+
+Departures from rules of liveness are not explored, so they may read everything.
 """
 
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import product
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-from raft_ref import role_name
-from raft_ref.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    RequestVote,
-    RequestVoteReply,
-)
-from raft_ref.types import NodeState
-from spec.extensions.membership.rules import is_direct_change
-from spec.observation.observed_step import BARE_ROLES, ObservedStep
-
-
-class Quantity(NamedTuple):
-    """Something that a condition can compare."""
-
-    sort: str
-    observes: str
-    """As in `spec.rule_forms.Rule`."""
-    values: Callable[[ObservedStep], Iterable[object]]
-    """One for each message that has it; a quantity of a state has exactly one."""
-    needs: Literal["direct_replies", "commit_claims", "even_servers", "configurations"] | None = (
-        None
-    )
-    """The kind of `spec.most_general.scope.Scope` without which it is not explored."""
-
-
-def _inherited_index(state: NodeState) -> int:
-    own = sum(entry.term >= state.current_term for entry in state.log.entries)
-    return state.log.last_index - own
-
-
-def _of_state(
-    name: str, sort: str, observes: str, read: Callable[[NodeState], object]
-) -> dict[str, Quantity]:
-    return {
-        f"before.{name}": Quantity(sort, observes, lambda step: [read(step.before.state)]),
-        f"after.{name}": Quantity(sort, observes, lambda step: [read(step.after.state)]),
-    }
-
-
-def _of_request(sort: str, read: Callable[[AppendEntries], object]) -> Quantity:
-    def values(step: ObservedStep) -> Iterator[object]:
-        request = step.received(AppendEntries)
-        if request is not None and request.term == step.after.state.current_term:
-            yield read(request)
-
-    return Quantity(sort, "current_term log", values)
-
-
-def _constant(sort: str, value: object) -> Quantity:
-    return Quantity(sort, "", lambda _: [value])
-
-
-def _empty_requests(step: ObservedStep) -> Iterator[int]:
-    for each in step.sent(AppendEntries):
-        if not each.entries and each.term == step.after.state.current_term:
-            yield each.prev_log_index
-
-
-def _acknowledgements(step: ObservedStep) -> Iterator[AppendEntriesReply]:
-    return (each for each in step.sent(AppendEntriesReply) if each.success)
-
-
-def _acks_answer_request(step: ObservedStep) -> Iterator[bool]:
-    request, term = step.received(AppendEntries), step.after.state.current_term
-    for each in _acknowledgements(step):
-        yield request is not None and (request.source, request.term) == (each.destination, term)
-
-
-def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
-    request, state = step.received(RequestVote), step.after.state
-    own = state.log.last_term, state.log.last_index
-    for each in step.sent(RequestVoteReply):
-        if each.vote_granted:
-            yield (
-                request is not None
-                and (request.source, request.term) == (each.destination, state.current_term)
-                and (request.last_log_term, request.last_log_index) >= own
-            )
-
-
-def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
-    members = step.committing_members
-    lacking = (members.voters | members.outgoing) - step.holders(step.after.state.commit_index)
-    yield not members.is_quorum(lacking)
-
-
-def _commit_is_on_old_quorum(step: ObservedStep) -> Iterator[bool]:
-    after, index = step.after, step.after.state.commit_index
-    old, is_on_append = after.members_at(index - 1), after.evidence.effective_index is None
-    is_changing = is_on_append and is_direct_change(old, after.members)
-    yield is_changing and old.is_quorum(step.holders(index))
-
-
-def _commit_term(step: ObservedStep) -> Iterator[int]:
-    yield step.after.state.log.term_at(step.after.state.commit_index) or 0
-
-
-def _is_nonvoter(step: ObservedStep) -> Iterator[bool]:
-    yield not any(each.members.is_voter(each.id) for each in (step.before, step.after))
-
-
-def _candidate_is_nonvoter(step: ObservedStep) -> Iterator[bool]:
-    if request := step.received(RequestVote):
-        yield not step.before.members.is_voter(request.source)
-
-
-_Vote: TypeAlias = RequestVote | RequestVoteReply
-
-
-def _received_votes(step: ObservedStep) -> Iterable[_Vote]:
-    vote = step.received(RequestVote) or step.received(RequestVoteReply)
-    return [vote] if vote is not None and vote.term == step.after.state.current_term else []
-
-
-def _sent_votes(step: ObservedStep) -> Iterable[_Vote]:
-    return [*step.sent(RequestVote), *step.sent(RequestVoteReply)]
-
-
-def _of_claims(
-    group: str, observes: str, votes: Callable[[ObservedStep], Iterable[_Vote]]
-) -> dict[str, Quantity]:
-    def indexes(step: ObservedStep) -> Iterator[int]:
-        return (each.committed.index for each in votes(step) if each.committed)
-
-    def are_in_log(step: ObservedStep) -> Iterator[bool]:
-        claims = (each.committed for each in votes(step) if each.committed)
-        return (step.after.state.log.term_at(each.index) == each.term for each in claims)
-
-    return {
-        f"{group}.commit_index": Quantity("index", observes, indexes, "commit_claims"),
-        f"{group}.commit_is_in_log": Quantity(
-            "truth", f"{observes} log", are_in_log, "commit_claims"
-        ),
-    }
-
-
-QUANTITIES: Mapping[str, Quantity] = {
-    **_of_state("term", "term", "current_term", lambda state: state.current_term),
-    **_of_state("vote", "server", "voted_for", lambda state: state.voted_for),
-    **_of_state("role", "role", "role", lambda state: role_name(state.role)),
-    **_of_state("last_index", "index", "log", lambda state: state.log.last_index),
-    **_of_state("last_term", "term", "log", lambda state: state.log.last_term),
-    **_of_state("inherited_index", "index", "current_term log", _inherited_index),
-    **_of_state("commit_index", "index", "commit_index", lambda state: state.commit_index),
-    "request.source": _of_request("server", lambda each: each.source),
-    "request.prev_log_index": _of_request("index", lambda each: each.prev_log_index),
-    "request.prev_log_term": _of_request("term", lambda each: each.prev_log_term),
-    "request.last_index": _of_request(
-        "index", lambda each: each.prev_log_index + len(each.entries)
-    ),
-    "evidence.confirmed_index": Quantity(
-        "index", "current_term log", lambda step: [step.after.evidence.confirmed_index]
-    ),
-    "evidence.highest_commit": Quantity(
-        "index", "current_term", lambda step: [step.after.evidence.highest_commit or 0]
-    ),
-    "commit.term": Quantity("term", "log commit_index", _commit_term),
-    "commit.is_on_half": Quantity(
-        "truth", "current_term log commit_index", _commit_is_on_half, "even_servers"
-    ),
-    "commit.is_on_old_quorum": Quantity(
-        "truth", "current_term log commit_index", _commit_is_on_old_quorum, "configurations"
-    ),
-    "sent.match_index": Quantity(
-        "index",
-        "outputs",
-        lambda step: (each.match_index for each in _acknowledgements(step)),
-    ),
-    "sent.ack_term": Quantity(
-        "term", "outputs", lambda step: (each.term for each in _acknowledgements(step))
-    ),
-    "sent.ack_answers_request": Quantity(
-        "truth", "current_term outputs", _acks_answer_request, "direct_replies"
-    ),
-    "sent.grant_is_due": Quantity(
-        "truth", "current_term log outputs", _grants_are_due, "direct_replies"
-    ),
-    "sent.candidate": Quantity(
-        "server", "outputs", lambda step: (each.source for each in step.sent(RequestVote))
-    ),
-    "sent.leader_commit": Quantity(
-        "index", "outputs", lambda step: (each.leader_commit for each in step.sent(AppendEntries))
-    ),
-    "sent.empty_request_index": Quantity("index", "current_term outputs", _empty_requests),
-    **_of_claims("vote", "current_term", _received_votes),
-    **_of_claims("sent", "outputs", _sent_votes),
-    "sent.commit_message_term": Quantity(
-        "term",
-        "outputs",
-        lambda step: (each.term for each in _sent_votes(step) if each.committed),
-        "commit_claims",
-    ),
-    "nonvoter.self": Quantity("truth", "log", _is_nonvoter, "configurations"),
-    "nonvoter.candidate": Quantity("truth", "log", _candidate_is_nonvoter),
-    "self": Quantity("server", "", lambda step: [step.after.id]),
-    "none": _constant("server", None),
-    "true": _constant("truth", True),
-    "0": _constant("number", 0),
-    **{role: _constant("role", role) for role in BARE_ROLES},
-}
-"""By name; ``spec/formats/departures.md`` says what each means."""
+from spec.monitor.quantities import QUANTITIES
+from spec.observation.observed_step import ObservedStep
 
 _OPERATORS: Mapping[str, Callable[[Any, Any], bool]] = {
     "==": operator.eq,
@@ -276,8 +78,7 @@ class StepConditions:
     @cached_property
     def evidence(self) -> frozenset[str]:
         """The variables of the evidence that it reads."""
-        named = (name.partition(".") for name in self._names)
-        return frozenset(name for group, _, name in named if group == "evidence")
+        return frozenset(filter(None, (QUANTITIES[name].evidence for name in self._names)))
 
     @property
     def needs(self) -> frozenset[str]:

@@ -12,9 +12,10 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import shlex
 import tomllib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -23,7 +24,7 @@ from typing import Any
 from raft_ref.features import MEMBERSHIP
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
-from spec.monitor.conditions import StepConditions, parse_condition
+from spec.monitor.conditions import StepCondition, StepConditions, parse_condition
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import RULES_BY_ID
@@ -50,7 +51,7 @@ class Departure:
     tolerates: Callable[[ObservedStep], bool]
     """Whether a step that breaks the rule does no more than that."""
     promises: StepConditions = field(default_factory=StepConditions)
-    """Conditions on all messages that are sent, without which the departure would not be safe."""
+    """Conditions on all steps, without which the departure would not be safe."""
 
     @property
     def keeps(self) -> StepConditions:
@@ -63,7 +64,7 @@ class Departure:
         return self.keeps.observes | self.promises.observes
 
     def broken_promise(self, step: ObservedStep) -> Mismatch | None:
-        """How a message of ``step`` breaks a promise."""
+        """How ``step`` breaks a promise."""
         for promise in self.promises.parts:
             for left, right in promise.pairs(step):
                 if not promise.accepts((left, right)):
@@ -81,13 +82,29 @@ class Profile:
     departures: tuple[Departure, ...] = ()
     membership: frozenset[str] | None = None
     """Its variant, as some of `VARIANT_FEATURES`. Empty: only fixed members. None: any variant."""
+    other_variants: tuple[frozenset[str], ...] = ()
+    """Those with which its departures were explored as part of another built-in profile."""
 
     def covers(self, features: frozenset[str]) -> bool:
         """Whether it may be used for servers with these features."""
         if self.membership is None or not features & MEMBERSHIP:
             return True
-        is_same_protocol = (ON_APPLY in features) == (ON_APPLY in self.membership)
-        return is_same_protocol and features & MEMBERSHIP <= self.membership
+        return any(
+            (ON_APPLY in features) == (ON_APPLY in each) and features & MEMBERSHIP <= each
+            for each in (self.membership, *self.other_variants)
+        )
+
+    def includes(self, departures: Iterable[Departure]) -> bool:
+        """Whether its exploration also shows these to be safe: they tolerate no more, and promise
+        no less."""
+        theirs = {each for each in departures if not each.rule.serves_liveness}
+        own = {*self.safety_departures}
+        return theirs <= own and _promises(own) <= _promises(theirs)
+
+    def extends(self, other: Profile) -> bool:
+        """Whether every run that obeys ``other`` also obeys this profile."""
+        own, theirs = self.departures, other.departures
+        return {*own} >= {*theirs} and _promises(own) <= _promises(theirs)
 
     def require(self, features: frozenset[str]) -> None:
         """Raise `ProfileError` unless it `covers` these features."""
@@ -110,6 +127,7 @@ class Profile:
         step: ObservedStep,
         verdict: Mismatch | NotDecidable | None,
         unobserved: frozenset[str],
+        incomplete: frozenset[str] = frozenset(),
     ) -> Mismatch | NotDecidable | None:
         """The ``verdict`` of ``rule`` on a step, with the departures and their promises."""
         for each in self.departing_from(rule):
@@ -120,6 +138,8 @@ class Profile:
                 return broken
             elif isinstance(verdict, Mismatch) and each.tolerates(step):
                 verdict = None
+            elif isinstance(verdict, Mismatch) and (missed := each.keeps.evidence & incomplete):
+                verdict = NotDecidable(tuple(sorted(missed))) if rule.serves_liveness else verdict
         return verdict
 
     def evidence_for(self, rule: Rule) -> frozenset[str]:
@@ -169,6 +189,10 @@ class Profile:
         return hashlib.sha256(repr([*meaning, *variant]).encode()).hexdigest()
 
 
+def _promises(departures: Iterable[Departure]) -> set[StepCondition]:
+    return {promise for each in departures for promise in each.promises.parts}
+
+
 def lock_of(path: Path) -> Path:
     """The file that records the exploration of the profile in ``path``."""
     return path.with_name(f"{path.name}.lock")
@@ -191,20 +215,59 @@ def read_profile(path: Path) -> Profile:
 
 
 def profile_named(name: str) -> Profile:
-    """A built-in profile, or the one in the file ``name``.
+    """A built-in profile or departure, or the profile in the file ``name``; or one of these with
+    further built-in departures, each after a ``+``.
 
     Raises:
         ProfileError: if there is none, or if its departures were not explored as they now are.
     """
     path = BUILT_IN / f"{name}.toml" if name in PROFILES else Path(name)
-    if name not in PROFILES and not path.exists():
-        raise ProfileError(f"{name!r} is not one of {', '.join(PROFILES)}, nor a file")
+    if name not in PROFILES and not os.path.exists(path):  # which allows a name of any length
+        first, _, last = name.rpartition("+")
+        if last not in DEPARTURES:
+            raise ProfileError(
+                f"{last!r} is not one of {', '.join(PROFILES)}, nor their departures, nor a file"
+            )
+        added = [DEPARTURES[last]]
+        while (parts := first.rpartition("+"))[2] in DEPARTURES:
+            first, added = parts[0], [DEPARTURES[parts[2]], *added]
+        if combined := extended(profile_named(first) if first else PAPER, added):
+            return combined
+        raise ProfileError(
+            f"the departures of {name} were not explored together: list them in a file, as "
+            "includes = [...], and run raft-ref rules sufficient --departure on it"
+        )
     profile = PROFILES.get(name) or read_profile(path)
     with suppress(OSError, InputError):
         if not profile.safety_departures or profile.digest in read_text(lock_of(path)):
             return profile
     command = f"raft-ref rules sufficient --departure {shlex.quote(str(path))}"
     raise ProfileError(f"the departures of {name} were not shown to be safe: run {command}")
+
+
+def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:
+    """``profile`` with further built-in departures; None if no exploration shows that to be safe.
+
+    One from a rule of liveness goes with any other. The name is one that `profile_named` knows.
+    """
+    new = tuple(each for each in DEPARTURES.values() if each in {*added} - {*profile.departures})
+    if not new:
+        return profile
+    names = (*(() if profile == PAPER else (profile.name,)), *(each.id for each in new))
+    wider = replace(profile, name="+".join(names), departures=(*profile.departures, *new))
+    if all(each.rule.serves_liveness for each in new):
+        return wider
+    for each in PROFILES.values() if profile == PAPER else ():
+        if {*each.departures} == {*new}:
+            return each
+    variants = _variants_for(wider.departures)
+    return replace(wider, membership=variants[0], other_variants=variants[1:]) if variants else None
+
+
+def _variants_for(departures: tuple[Departure, ...]) -> tuple[frozenset[str], ...]:
+    """The variants of the built-in profiles that include these departures, the widest first."""
+    variants = (each.membership or frozenset() for each in _FILES if each.includes(departures))
+    return tuple(sorted(dict.fromkeys(variants), key=lambda each: -len(each & MEMBERSHIP)))
 
 
 def parse_profile(name: str, text: str) -> Profile:
@@ -218,17 +281,30 @@ def parse_profile(name: str, text: str) -> Profile:
 
 def _profile_in(name: str, data: dict[str, Any]) -> Profile:
     tables, named = data.pop("departure", {}), data.pop("membership", None)
-    if data or not isinstance(tables, dict):
+    included = data.pop("includes", [])
+    if data or not isinstance(tables, dict) or not isinstance(included, list):
         raise ValueError(
-            "it must consist of membership = [...] and tables such as [departure.my-name]"
+            "it must consist of membership = [...], includes = [...] and tables such as "
+            "[departure.my-name]"
         )
-    departures = []
+    departures = [*_departures(tables)]
+    for each in map(str, included):
+        if each not in DEPARTURES:
+            raise ValueError(
+                f"includes: there is no departure {each!r}: see raft-ref rules profiles"
+            )
+        if any(other.id == each for other in departures):
+            raise ValueError(f"includes: the profile already has a departure {each!r}")
+        departures.append(DEPARTURES[each])
+    return Profile(name, tuple(departures), _variant(named, [each.rule for each in departures]))
+
+
+def _departures(tables: dict[str, object]) -> Iterator[Departure]:
     for key, table in tables.items():
         try:
-            departures.append(_departure(key, table))
+            yield _departure(key, table)
         except ValueError as error:
             raise ValueError(f"departure {key}: {error}") from None
-    return Profile(name, tuple(departures), _variant(named, [each.rule for each in departures]))
 
 
 def _variant(named: object, rules: list[Rule]) -> frozenset[str] | None:
@@ -261,9 +337,10 @@ def _departure(key: str, table: object) -> Departure:
                 "before." in str(each) for each in keeps.parts
             ):
                 raise ValueError("conditions on a vote message cannot go with those on before")
-            promises = _conditions(rest.get("promises", []), ("after", "sent"))
-            if not all("sent." in str(each) for each in promises.parts):
-                raise ValueError("a promise must be about a message that is sent")
+            about = "sent.", "change.", *(("election.",) if rule.serves_liveness else ())
+            promises = _conditions(rest.get("promises", []), ("after", *about))
+            if not all(any(it in str(each) for it in about) for each in promises.parts):
+                raise ValueError("a promise must be about a message, or about a change of members")
             return Departure(key, rule, " ".join(reason.split()), keeps, promises)
         case _:
             raise ValueError("it needs a rule and a reason, both as text")
@@ -271,6 +348,8 @@ def _departure(key: str, table: object) -> Departure:
 
 def _readable_by(rule: Rule) -> tuple[str, ...]:
     """The groups of quantities that the most general server varies where it checks ``rule``."""
+    if rule.serves_liveness:
+        return ("",)
     if "outputs" in rule.observes:
         return "after", "sent"
     if rule.observes & {"applied", "redirect"}:
@@ -282,7 +361,7 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         "evidence",
         "commit",
         *(("vote",) if rule.group == "commit" else ()),
-        *(("nonvoter",) if rule.serves_liveness else ()),
+        *(("change",) if rule.group == "membership" else ()),
         *(("nonvoter.self",) if rule.group == "vote" else ()),
     )
 
@@ -295,13 +374,18 @@ def _conditions(texts: object, groups: tuple[str, ...]) -> StepConditions:
 
 BUILT_IN = Path(__file__).parents[1] / "profiles"
 PAPER = Profile("paper")
+_PATHS = sorted(BUILT_IN.glob("*.toml"))
+DEPARTURES = {
+    each.id: each
+    for path in _PATHS
+    for each in _departures(tomllib.loads(path.read_text("utf-8")).get("departure", {}))
+}
+"""The departures of the built-in profiles, by id."""
+_FILES = [replace(read_profile(path), name=path.stem) for path in _PATHS]
 PROFILES = {PAPER.name: PAPER} | {
-    path.stem: replace(read_profile(path), name=path.stem)
-    for path in sorted(BUILT_IN.glob("*.toml"))
+    each.name: replace(each, other_variants=_variants_for(each.departures))
+    if each.safety_departures
+    else each
+    for each in _FILES
 }
 ETCD = PROFILES["etcd"]
-
-FALLBACKS = (PROFILES["harmless"], PROFILES["raft-rs"], PROFILES["even-quorum"])
-"""Profiles that a ladder or a stateful test takes up by itself, where one tolerates a run that
-breaks a rule. Each was explored alone, so they are never combined. None is taken from the start: a
-server that follows the paper need not keep their promises."""

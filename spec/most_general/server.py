@@ -28,10 +28,12 @@ Seven simplifications lose nothing:
   no rule allows anything else because of it. (A configuration that takes effect on apply does, so
   it may be applied later.)
 - *Timers of extensions.* No rule of safety tells `ContactLost`, `QuorumCheck` or the events of a
-  transfer from a `HeartbeatTimeout`, which therefore stands for them.
+  transfer from a `HeartbeatTimeout`, which therefore stands for them. An `ElectionTimeout` stands
+  for every other event on which a server may choose a later term, such as a completed write.
 - *One lost write.* With an asynchronous disk, a write is either completed at once, or lost in the
   next crash with all that follow it. A write that is completed later lets its messages leave later,
-  and those need not arrive at once anyway.
+  and those need not arrive at once anyway. A server that a crash returns to an earlier term has
+  no evidence of that term: the requests that had confirmed its log may arrive again.
 
 With leases, a timeout is not free: the clock assumption delays it. There, a server may enter a
 later term at any step, as a rejection would allow it. See also `spec.most_general.reads`.
@@ -206,6 +208,9 @@ class MostGeneralServer:
         if isinstance(event, ExtensionEvent) and not isinstance(event, Compact | ChangeRequest):
             return ()
         steps = (self._observe(before, event, state, ()) for state in self._states(before, event))
+        if not self.scope.leases and not isinstance(event, ElectionTimeout | Restart):
+            term = before.state.current_term
+            steps = (each for each in steps if each.after.state.current_term <= term)
         asks_non_leaders = self.scope.redirects
         return tuple(
             self._with_outputs(each for each in steps if is_enabled_by(each, asks_non_leaders))

@@ -31,6 +31,7 @@ from raft_ref.types import (
     Log,
     NodeId,
     NodeState,
+    PersistentState,
 )
 from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
@@ -90,6 +91,10 @@ class Evidence:
         ExpiringVariable(frozenset[NodeId](), elections.pre_votes)
     )
     """The servers that have granted it a pre-vote since its last timeout."""
+    late_pre_votes: frozenset[NodeId] | None = _variable(
+        ExpiringVariable(frozenset[NodeId](), elections.late_pre_votes)
+    )
+    """Those, and the servers whose grant was for its current term. Only departures read it."""
     in_contact: bool | None = _variable(ExpiringVariable(False, elections.in_contact))
     """Whether it has heard from its leader within the minimum election timeout."""
     silent_peers: frozenset[NodeId] | None = _variable(
@@ -114,6 +119,8 @@ class Evidence:
     committed; otherwise None. All quorums depend on it, so once recorded it is always kept."""
     replaced_log: Log | None = None
     """The committed part of a log that a snapshot has replaced, while a crash may bring it back."""
+    confirmed_earlier: tuple[PersistentState, ...] = ()
+    """For each earlier term to which a crash may return it: the log that was confirmed then."""
     unknown_messages: frozenset[UnknownMessage] = frozenset()
     """Messages that the monitor could not read: there may be more evidence than this."""
 
@@ -146,6 +153,7 @@ class Evidence:
             lease=self.lease and self.lease.in_next_term(),
             effective_index=self.effective_index,
             replaced_log=self.replaced_log,
+            confirmed_earlier=self.confirmed_earlier,
             **applied,
             **started,
         )
@@ -166,6 +174,8 @@ class Evidence:
     def includes(self, other: Evidence) -> bool:
         """Whether it allows a server at least what ``other`` allows."""
         if (self.lease, self.replaced_log) != (other.lease, other.replaced_log):
+            return False
+        if not {*self.confirmed_earlier} >= {*other.confirmed_earlier}:
             return False
         if self.effective_index != other.effective_index:
             return False

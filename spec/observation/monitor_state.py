@@ -32,6 +32,7 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
+    Term,
 )
 from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
 from spec.extensions.elections import evidence as elections
@@ -110,7 +111,15 @@ class MonitorState:
         evidence = self.evidence if is_same_term else self.evidence.in_next_term()
         if evidence.lease:
             evidence = replace(evidence, lease=evidence.lease.after_crash(self.disk))
-        return replace(self, state=state, evidence=evidence.up_to(kept))
+        evidence = evidence.up_to(kept)
+        if evidence.confirmed_earlier:
+            known = (
+                it for it in evidence.confirmed_earlier if it.current_term == state.current_term
+            )
+            held = (last_common_index(each.log, state.log) for each in known)
+            confirmed = next(held, evidence.confirmed_index)
+            evidence = replace(evidence, confirmed_index=confirmed, confirmed_earlier=())
+        return replace(self, state=state, evidence=evidence)
 
     def possible_sources(self, name: str, reported: frozenset[str]) -> frozenset[UnknownMessage]:
         """The unknown messages that may have changed the variable ``name``.
@@ -184,6 +193,8 @@ def updated_evidence(
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
         evidence = _with_replaced_log(evidence, before, log)
+        if evidence.confirmed_earlier or not is_same_term:
+            evidence = _with_confirmed_earlier(evidence, before, after.current_term)
     if evidence.reads or evidence.lease:
         members = before.members
         keeps_members = log is state.log and evidence.effective_index is None
@@ -193,9 +204,13 @@ def updated_evidence(
         reads = evidence.reads and evidence.reads.updated(read_step, lease)
         if lease is not evidence.lease or reads is not evidence.reads:
             evidence = changed(evidence, lease=lease, reads=reads)
-    if isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
-        event = Receive(as_append_entries(event.message))
     message = event.message if isinstance(event, Receive) else None
+    if isinstance(message, InstallSnapshot):
+        message = as_append_entries(message)
+        event = Receive(message)
+        if evidence.leaders and evidence.leaders.isdisjoint((message.source, before.id)):
+            # A follower has sent its snapshot, as a departure allows. That is no sign of a leader.
+            event, message = Receive(replace(message, source=min(evidence.leaders))), None
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
     election_step = elections.ElectionStep(event, message, after, sent, asked, removes)
@@ -278,6 +293,14 @@ def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> 
         return evidence
     committed = max(before.state.commit_index, before.evidence.highest_applied)
     return replace(evidence, replaced_log=log.truncate_from(committed + 1))
+
+
+def _with_confirmed_earlier(evidence: Evidence, before: MonitorState, term: Term) -> Evidence:
+    known, state = evidence.confirmed_earlier, before.state
+    if confirmed := before.evidence.confirmed_index:
+        known += (PersistentState(state.current_term, log=state.log.truncate_from(confirmed + 1)),)
+    kept = (each for each in known if before.durable.current_term <= each.current_term < term)
+    return changed(evidence, confirmed_earlier=tuple(kept))
 
 
 def _with_expiring(evidence: Evidence, step: elections.ElectionStep) -> Evidence:

@@ -20,6 +20,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 
+from raft_ref.disk import WriteCompleted
 from raft_ref.events import (
     Apply,
     ElectionTimeout,
@@ -146,7 +147,7 @@ def _step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]
         **_server_symbols("before", before, undefined.server, entry),
         **_server_symbols("after", after, undefined.server, other),
         "acting_server": step.after.id,
-        "is_timeout": isinstance(step.event, ElectionTimeout),
+        "is_timeout": isinstance(step.event, ElectionTimeout | WriteCompleted),
         "is_restart": isinstance(step.event, Restart),
         "is_receipt": isinstance(step.event, Receive),
         "received_message": (

@@ -90,7 +90,8 @@ class SymbolicEvent:
     """The event of a step: one of these; if none, any other timeout or request."""
 
     is_timeout: Expr
-    """Whether the election timer has fired."""
+    """Whether the election timer has fired, or a write is completed: either may start an
+    election."""
     is_restart: Expr
     is_receipt: Expr
     message: Expr

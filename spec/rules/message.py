@@ -6,7 +6,14 @@ from dataclasses import replace
 
 from raft_ref import wellformed
 from raft_ref.events import Send
-from raft_ref.messages import AppendEntries, Message, PreVote, PreVoteReply, RequestVote
+from raft_ref.messages import (
+    AppendEntries,
+    Message,
+    PreVote,
+    PreVoteReply,
+    RequestVote,
+    RequestVoteReply,
+)
 from raft_ref.types import Entry, Index, Log, Term
 from raft_ref.wellformed import MalformedEvent, check_contents
 from spec.observation.observed_step import ObservedStep
@@ -33,8 +40,11 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
             return Mismatch("the source of the message", f"S{own}", f"S{message.source}")
         if message.destination == own:
             return Mismatch("the destination of the message", "another server", f"S{own} itself")
-        if isinstance(message, PreVoteReply) and not message.vote_granted and message.term == 0:
-            continue  # a PreVote does not bring its receiver into any term
+        is_refusal = (
+            isinstance(message, PreVoteReply | RequestVoteReply) and not message.vote_granted
+        )
+        if is_refusal and message.term == 0:
+            continue  # a server need not enter the term of a candidate that it refuses
         try:
             check_contents(_without_term_0(message, step.after.state.log))
         except MalformedEvent as error:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from raft_ref import election
+from raft_ref.disk import WriteCompleted
 from raft_ref.events import ElectionTimeout, Receive
 from raft_ref.messages import PreVote, TimeoutNow
 from raft_ref.types import Leader
@@ -35,17 +36,19 @@ def term_monotonic(step: ObservedStep) -> Mismatch | None:
     implemented_by=election.adopt_term,
 )
 def term_adopt(step: ObservedStep) -> Mismatch | None:
-    """A server increases its current term only to start an election, on a timeout or a TimeoutNow,
-    or to a term that it learns from a message that it has just received."""
+    """A server increases its current term only to start an election, on a timeout, a TimeoutNow or
+    a completed write; or to a term that it learns from a message that it has just received. A
+    server that alone is a majority may do so at any time."""
     # A granted pre-vote carries the term of the election that it starts.
     before, after = step.before.state.current_term, step.after.state.current_term
-    if after <= before or isinstance(step.event, ElectionTimeout):
+    if after <= before or isinstance(step.event, ElectionTimeout | WriteCompleted):
+        return None
+    if step.received(TimeoutNow) or step.after.members.is_quorum(frozenset({step.after.id})):
         return None
     if isinstance(step.event, Receive):
         term = step.event.message.term
-        is_transfer = step.received(TimeoutNow) and after == term + 1
         is_senders_term = step.received(PreVote) and after == term - 1
-        if after == term or is_transfer or is_senders_term:
+        if after == term or is_senders_term:
             return None
         allowed = f"at most {before}, or {term}, as in the message received"
         return Mismatch("the term", allowed, str(after))

@@ -71,7 +71,7 @@ class Prepared(Subject[str]):
         return replace(RungResult[str](rung=rung, reached=REACHED), **fields)
 
     def obeys(self, finding: str, profile: Profile) -> bool:
-        return finding == profile.name
+        return any(each.id == finding for each in profile.departures)
 
 
 def climbed(*results: dict[str, Any] | BaseException) -> Climb[str]:
@@ -152,7 +152,12 @@ def test_workers_give_the_same_result_as_one_process(mutant, outcome) -> None:
     def result(workers: Workers | None) -> tuple[object, ...]:
         subject = CoreSubject(mutant=mutant)
         found = climb(subject, rungs, Deadline(), stop_at_first=True, workers=workers)
-        return bool(found.faults), subject.profile.name, found.situations, found.reached
+        return (
+            bool(found.faults),
+            subject.profile.name,
+            found.situations,
+            found.reached,
+        )
 
     alone = result(None)
     assert (alone[:2], result(Workers(Copying(), 2))) == (outcome, alone)
@@ -193,18 +198,20 @@ def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
 
 
 def test_with_a_fallback_the_earlier_rungs_are_run_again() -> None:
-    harmless, promise = (RungFault(("VOTE-SELF",), 3, each) for each in ("harmless", ""))
+    harmless, promise = (
+        RungFault(("VOTE-SELF",), 3, each) for each in ("candidate-that-does-not-ask", "")
+    )
     result = climbed({}, {"faults": (harmless,)}, {}, {"faults": (promise,)})
     assert [each.rung for each in result.results] == [PLAIN[1], PLAIN[0], PLAIN[2]]
-    assert (result.subject.tolerated, result.faults) == (harmless, (promise,))
+    assert (result.subject.tolerated, result.faults) == ((harmless,), (promise,))
 
 
 def test_a_fallback_hides_no_property_and_is_not_combined() -> None:
-    unsafe = RungFault(("ElectionSafety", "VOTE-SELF"), 6, "harmless")
+    unsafe = RungFault(("ElectionSafety", "VOTE-SELF"), 6, "candidate-that-does-not-ask")
     assert climbed({"faults": (unsafe,)}).faults == (unsafe,)
     first, other = (
-        RungFault(("ACK-TERM",), 3, "harmless"),
-        RungFault(("COMMIT-CLAIMED",), 9, "raft-rs"),
+        RungFault(("ACK-TERM",), 3, "acknowledges-in-an-old-term"),
+        RungFault(("COMMIT-CLAIMED",), 9, "vote-claims-a-commit"),
     )
     assert climbed({"faults": (first,)}, {}, {"faults": (other,)}).faults == (other,)
     assert climbed({"faults": (first, unsafe)}, OutOfTime("time")).faults == (unsafe,)

@@ -24,7 +24,7 @@ from raft_ref import (
 )
 from raft_ref.types import Members
 from spec.monitor.checker import STRICT, RuleChecker, atomic_steps
-from spec.monitor.profiles import PROFILES, Profile
+from spec.monitor.profiles import DEPARTURES, PROFILES, Profile
 from spec.monitor.run import RunMonitor
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, Evidence
@@ -34,6 +34,7 @@ from spec.property_forms import Renaming, Step
 from spec.renaming import rename
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import RULES, RULES_BY_ID
+from tests.support.departing_steps import STEPS
 from tests.support.observed_steps import (
     BREACHES,
     CANDIDATE,
@@ -410,7 +411,7 @@ TOLERATED = {
         step(server(vote=2), append(), server()),
     ),
     "keeps-an-old-vote": tuple(
-        step(server(vote=3), append(term=2), server(2, vote=vote)) for vote in (3, 2)
+        step(server(vote=vote), append(term=2), server(2, vote=3)) for vote in (3, 2)
     ),
     "keeps-an-old-vote-while-refusing": tuple(
         step(server(vote=vote, log=(A,)), request_vote(term=2), server(2, vote=2, log=(A,)))
@@ -440,9 +441,9 @@ TOLERATED = {
 
 
 def test_every_departure_is_tried() -> None:
-    """Those from rules of membership are in test_profile_variants.py."""
-    departures = (each for profile in PROFILES.values() for each in profile.departures)
-    assert {each.id for each in departures if each.rule.group != "membership"} == set(TOLERATED)
+    """These three are in test_profile_variants.py."""
+    others = {"removed-leader-stays", "refuses-strangers", "non-voter-does-not-vote"}
+    assert {*DEPARTURES} == {*TOLERATED, *STEPS, *others}
 
 
 @pytest.mark.parametrize("profile", PROFILES.values(), ids=PROFILES)
@@ -455,7 +456,7 @@ def test_a_profile_tolerates_its_departures_and_nothing_else(profile: Profile) -
         lenient = replace(strict, profile=profile)
         assert isinstance(strict.check(rule, [tolerated]), Mismatch), name
         is_broken = isinstance(lenient.check(rule, [tolerated]), Mismatch)
-        is_shared = name.startswith("loser-") and rule in own.values()
+        is_shared = name.startswith("loser-") and any(it.startswith("loser-") for it in own)
         assert is_broken == (name not in own and not is_shared), name
         assert isinstance(lenient.check(rule, [forbidden]), Mismatch), name
 

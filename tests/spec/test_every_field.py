@@ -161,6 +161,7 @@ EVIDENCE_OF_ALL = Evidence(
     applied_unseen=3,
     snapshot_at_start=4,
     pre_votes=frozenset({1}),
+    late_pre_votes=frozenset({1}),
     in_contact=True,
     silent_peers=frozenset({1}),
     sent_timeout_now=True,
@@ -170,6 +171,7 @@ EVIDENCE_OF_ALL = Evidence(
     reads=ReadEvidence(answered=IndexMap(((1, 2),))),
     lease=LeaseEvidence(expired=1),
     replaced_log=PERSISTENT.log,
+    confirmed_earlier=(PERSISTENT,),
     unknown_messages=frozenset({UnknownMessage(1, "PreVote")}),
 )
 
@@ -178,9 +180,8 @@ def test_all_evidence_that_names_servers_is_renamed() -> None:
     renamed = rename(EVIDENCE_OF_ALL, SWAPPED)
     for field in fields(Evidence):
         is_renamed = getattr(renamed, field.name) != getattr(EVIDENCE_OF_ALL, field.name)
-        assert is_renamed == any(
-            word in str(field.type) for word in (*SERVERS, "UnknownMessage", "ReadEvidence", "Log")
-        )
+        words = *SERVERS, "UnknownMessage", "ReadEvidence", "Log", "PersistentState"
+        assert is_renamed == any(word in str(field.type) for word in words)
 
 
 def test_evidence_is_kept_by_name() -> None:
@@ -195,7 +196,7 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
-            | {"highest_commit", "effective_index"}
+            | {"highest_commit", "effective_index", "confirmed_earlier"}
         )
         == EVIDENCE_OF_ALL
     )

@@ -144,6 +144,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         "highest_commit",
         "effective_index",
         "replaced_log",
+        "confirmed_earlier",
         "unknown_messages",
     } == {field.name for field in fields(Evidence)}
 

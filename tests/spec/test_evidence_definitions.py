@@ -28,6 +28,13 @@ def from_leader(s: ObservedFacts) -> bool:
     return s.on_current("AppendEntries") or s.on_current("InstallSnapshot")
 
 
+def shows_leader(s: ObservedFacts) -> bool:
+    """A snapshot of another server than the known leader does not."""
+    known = (s.known.leaders if s.keeps_term else NOBODY) | ({1} if s.new.leads else NOBODY)
+    is_relayed = s.on == "InstallSnapshot" and known and not known & {1, s.message.source}
+    return from_leader(s) and not is_relayed
+
+
 def applied(s: ObservedFacts) -> list[int]:
     return [each.index for each in s.step.outputs if type(each).__name__ in ("Apply", "Restore")]
 
@@ -57,11 +64,18 @@ def _(s, old):
 @defines("leaders", NOBODY)
 def _(s, old):
     return (
-        old | ({1} if s.new.leads else NOBODY) | ({s.message.source} if from_leader(s) else NOBODY)
+        old | ({1} if s.new.leads else NOBODY) | ({s.message.source} if shows_leader(s) else NOBODY)
     )
 
 
 @defines("pre_votes", NOBODY)
+def _(s, old):
+    if s.on == "PreVoteReply" and s.message.vote_granted and s.message.term > s.new.term:
+        return old | {s.message.source}
+    return NOBODY if s.on in ("ElectionTimeout", "Restart") else old
+
+
+@defines("late_pre_votes", NOBODY)
 def _(s, old):
     if s.on == "PreVoteReply" and s.message.vote_granted and s.message.term >= s.new.term:
         return old | {s.message.source}
@@ -71,7 +85,7 @@ def _(s, old):
 @defines("in_contact", False)
 def _(s, old):
     lasts = old and s.on not in ("ContactLost", "ElectionTimeout", "Restart")
-    return s.new.role == "follower" and (lasts or from_leader(s))
+    return s.new.role == "follower" and (lasts or shows_leader(s))
 
 
 @defines("silent_peers", NOBODY)

@@ -30,6 +30,7 @@ from raft_ref import (
     PreVoteReply,
     QuorumCheck,
     Receive,
+    RequestVoteReply,
     Restart,
     Send,
     TimeoutNow,
@@ -146,7 +147,11 @@ LEGAL: dict[str, History] = {
     "stands at the timeout after its quorum": (ASKING, GRANTED, ElectionTimeout(), STANDING),
     "stands on TimeoutNow": (server(), ORDERED, STANDING),
     "learns the term from TimeoutNow": (server(0), ORDERED, STANDING),
-    "follows its leader into an election": (server(), append(), request_vote(2), server(2, 2)),
+    "refuses a vote in term 0": (
+        server(0),
+        request_vote(1),
+        [RequestVoteReply(source=1, destination=2, term=0, vote_granted=False)],
+    ),
     "answers a stale leader with a heartbeat": (
         server(2, 1, LEADER),
         append(),
@@ -244,7 +249,7 @@ def test_pre_votes_of_an_earlier_attempt_do_not_count() -> None:
 
 def test_a_stale_timeout_now_allows_no_election() -> None:
     found = violations((server(2), ORDERED, server(3, 1, CANDIDATE)))
-    assert [each.rule.id for each in found] == ["TERM-ADOPT", "TRANSFER-STANDS"]
+    assert [each.rule.id for each in found] == ["TRANSFER-STANDS"]
 
 
 def test_a_feature_brings_its_rules() -> None:

@@ -94,7 +94,8 @@ def test_a_departure_must_be_used_among_changing_members() -> None:
         ("paper-single --membership both", 2),
         ("paper-joint --membership joint --effective apply", 2),
         ("etcd --membership joint --effective apply", 0),
-        ("etcd --membership joint", 2),
+        ("etcd --membership joint", 0),  # its departure was explored as part of common
+        ("hashicorp --membership joint --effective apply", 2),
         ("even-quorum --membership single", 2),
     ],
 )

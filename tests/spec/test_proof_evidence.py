@@ -59,6 +59,7 @@ NOT_IN_PROOF = {
     "lease",
     "effective_index",
     "replaced_log",
+    "confirmed_earlier",
     "applied_unseen",
     "snapshot_at_start",
 }

@@ -54,8 +54,7 @@ PRE_VOTES = "PreVote", "PreVoteReply PreVoteReply PreVote AppendEntries AppendEn
 
 @breaks("CONTACT-VOTE", "RequestVote")
 def _(s):
-    is_excused = s.message.by_transfer or s.message.source in s.known.leaders
-    return has_leader(s) and not (s.keeps_term or is_excused)
+    return has_leader(s) and not (s.keeps_term or s.message.by_transfer)
 
 
 @breaks("QUORUM-CHECK", "QuorumCheck QuorumCheck HeartbeatTimeout")
@@ -108,7 +107,7 @@ def _(s):
 def _(s):
     grants = s.on == "PreVoteReply" and s.message.vote_granted and s.message.term - s.old.term == 1
     granted = s.known.pre_votes | {1, s.message.source if grants else 1}
-    is_excused = s.on == "TimeoutNow" or s.old.role == "candidate"
+    is_excused = s.on == "TimeoutNow"
     return s.observed.starts_election and not (is_excused or s.new.in_force.is_quorum(granted))
 
 
@@ -180,6 +179,12 @@ def appended(s: ObservedFacts) -> list:
     return [(index, s.new.members(index - 1) or EVERYONE, members) for index, members in new]
 
 
+def of_voters(state) -> set[int]:
+    """The indexes of the configurations that change more than learners."""
+    changes = state.changes.items()
+    return {at for at, new in changes if new.halves != (state.members(at - 1) or EVERYONE).halves}
+
+
 @breaks("MEMBERS-ADJACENT")
 def _(s):
     def follows(old, new) -> bool:
@@ -192,8 +197,8 @@ def _(s):
 
 @breaks("MEMBERS-ONE")
 def _(s):
-    earlier = [s.new.base, *s.new.changes]
-    return any(s.old.settled < at < index for index, _, _ in appended(s) for at in earlier)
+    earlier, new = [s.new.base, *of_voters(s.new)], {index for index, _, _ in appended(s)}
+    return any(s.old.settled < at < index for index in new & of_voters(s.new) for at in earlier)
 
 
 @breaks("MEMBERS-OWN-TERM")
@@ -211,7 +216,7 @@ def _(s):
 
 @breaks("MEMBERS-KNOWN-COMMITTED")
 def _(s):
-    return stands(s) and sum(index > s.new.commit for index in s.new.changes) > 1
+    return stands(s) and sum(index > s.new.commit for index in of_voters(s.new)) > 1
 
 
 @breaks("CAMPAIGN-APPLIED")
@@ -289,6 +294,9 @@ def _(s):
 
 @breaks("VOTE-REQUEST-DURABLE", *DISKS)
 def _(s):
+    last, durable = s.new.members(s.new.last), s.observed.after.disk.durable
+    if last and not last.is_voter(1) and s.new.vote != 1:
+        return any(durable.current_term < each.term for each in leaving(s, "RequestVote"))
     return any(would_forget(s, each.term, 1) for each in leaving(s, "RequestVote"))
 
 

@@ -13,7 +13,7 @@ from spec.monitor.profiles import Profile, ProfileError, profile_named
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 OWN_FILE = "raft-ref.toml"
-PAPER_OR_HARMLESS = "paper, which allows nothing; but a ladder notes known harmless departures"
+PAPER_OR_HARMLESS = "the built-in departures that a run needs, each with a note; paper allows none"
 
 
 class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only in later versions

@@ -73,6 +73,7 @@ def monitored_node(
     """The servers behind an adapter, with the evidence that ``rules`` need in their states."""
     evidence = frozenset(name for rule in rules for name in checker.profile.evidence_for(rule))
     evidence |= checker.evidence & {"effective_index"}  # it decides the members, for every rule
+    evidence |= {"confirmed_earlier"} if "confirmed_index" in evidence else set()
     server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
     return MonitoredForeignNode(server, observed_event, evidence)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, NamedTuple, cast
 
 from model_check.oracle.adapter.configurations import change_towards, last_members
@@ -15,7 +16,8 @@ from model_check.raft.strategies.cluster import CheckedCluster, NumberedMessage
 from raft_ref import ChangeRequest, Leader, Members, NodeId, NodeState
 from raft_ref.disk import ServerEvent
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.monitor.profiles import Profile
+from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
+from spec.monitor.profiles import Profile, profile_named
 from spec.properties import RaftStep
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
@@ -29,8 +31,8 @@ class Source(NamedTuple):
     repeated: Callable[[Run[Any]], AnyReplay]
     """Takes a run with a violation again."""
     profile: str
-    fallbacks: Sequence[Profile]
-    """A run is not accused as long as it obeys one of these."""
+    fallbacks: Fallbacks
+    """A run is not accused as long as these clear it."""
 
 
 class _NumberedRun:
@@ -65,7 +67,8 @@ class RunCluster(CheckedCluster):
     """A `CheckedCluster` of the servers that ``source`` gives. Call `close` at the end."""
 
     def __init__(self, source: Source) -> None:
-        self._source, self._untried = source, [*source.fallbacks]
+        self._source = source
+        self._choice = FallbackChoice(profile_named(source.profile), source.fallbacks)
         self._started = [source.servers(source.profile)]
         self._now = _NumberedRun(self._started[0])
         run = self._now.run
@@ -133,20 +136,25 @@ class RunCluster(CheckedCluster):
             raise
 
     def _falls_back(self) -> bool:
-        """Go on with a fallback that the whole run obeys, if there is one."""
-        failed = self._now
-        for profile in [*self._untried]:
-            if failed.run.violated in profile.weakened and self._may_use(profile):
-                self._untried.remove(profile)
-                self._started.append(self._source.servers(profile.name))
-                other = _NumberedRun(self._started[-1])
-                other.follow(failed)
-                if other.run.violated in (None, failed.run.violated):
-                    self._now = other  # shortening must not turn the fault into a harmless one
-                if other.run.violated is None:
-                    return True
-        return False
+        """Go on with fallbacks that the whole run obeys, if there are any."""
+        while (name := self._now.run.violated) is not None:
+            profile, tried = self._choice.profile, {self._choice.profile: self._now}
+            self._choice.clears(Accusation(name, partial(self._is_cleared, self._now, tried)))
+            if self._choice.profile == profile:
+                # Shortening must not turn the fault into a harmless one.
+                wider = (each for each in [*tried.values()][1:] if each.run.violated == name)
+                self._now = next(wider, self._now)
+                return False
+            self._now = tried[self._choice.profile]
+        return True
 
-    def _may_use(self, profile: Profile) -> bool:
-        is_observed = not any(each.observes & self.unobserved for each in profile.departures)
-        return is_observed and profile.covers(self._features)
+    def _is_cleared(
+        self, failed: _NumberedRun, tried: dict[Profile, _NumberedRun], profile: Profile
+    ) -> bool:
+        if not fits(profile, self._features, self.unobserved):
+            return False
+        if profile not in tried:
+            self._started.append(self._source.servers(profile.name))
+            tried[profile] = _NumberedRun(self._started[-1])
+            tried[profile].follow(failed)
+        return tried[profile].run.violated not in rules_behind(failed.run.violated or "", profile)

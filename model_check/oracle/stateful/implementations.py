@@ -29,7 +29,8 @@ from model_check.raft.strategies.machines import RaftMachine
 from model_check.raft.system import RaftNode, StepFunction
 from raft_ref import Config, Event, Message, NodeState, Transition
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP
-from spec.monitor.profiles import FALLBACKS, profile_named
+from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.profiles import profile_named
 from spec.properties import FIGURE_3, PROPERTY_NAMES, properties_of
 from spec.rules import RULES_BY_ID, rules_of
 
@@ -42,7 +43,7 @@ class _Implementation(ABC):
     """The network, and what to check."""
     sizes: tuple[int, ...]
     is_tolerant: bool
-    """Whether a run may obey one of the `FALLBACKS` instead of the profile of ``setup``."""
+    """Whether the user has named no profile; see `fallbacks_for`."""
 
     def __post_init__(self) -> None:
         self._is_tried = False
@@ -77,7 +78,7 @@ class _Implementation(ABC):
             setup = replace(self.setup, bounds=shape, profile=profile)
             return self._servers(setup, frozenset(features))
 
-        fallbacks = FALLBACKS if self.is_tolerant else ()
+        fallbacks = fallbacks_for(None if self.is_tolerant else profile_named(self.setup.profile))
         return RunCluster(Source(servers, self._repeated, self.setup.profile, fallbacks))
 
     def _try_out(self) -> None:

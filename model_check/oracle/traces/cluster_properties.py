@@ -101,6 +101,8 @@ class ClusterProperties:
 
     changes_members: bool = False
     """Whether the members can change. Then a candidate may have no vote to give itself."""
+    checks_votes: bool = True
+    """Whether to check VoteOncePerTerm, which a profile may replace by rules."""
     _leaders: SpillingDict[Term, NodeId] = field(default_factory=SpillingDict)
     _votes: SpillingDict[tuple[Term, NodeId], NodeId] = field(default_factory=SpillingDict)
     _positions: NumberedDict[tuple[Index, Term], LogPosition] = field(default_factory=NumberedDict)
@@ -326,7 +328,7 @@ class ClusterProperties:
         if candidate is None:
             return
         first = self._votes.setdefault((term, server), candidate)
-        if first != candidate:
+        if first != candidate and self.checks_votes:
             yield PropertyViolation(
                 VoteOncePerTerm().name,
                 f"S{server} voted for S{first} and for S{candidate} in term {term}",

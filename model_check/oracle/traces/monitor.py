@@ -99,7 +99,9 @@ class TraceMonitor:
     """If ids must be unique: the servers that a leader has removed."""
 
     def __post_init__(self) -> None:
-        cluster = ClusterProperties(self.trace.changes_members)
+        cluster = ClusterProperties(
+            self.trace.changes_members, checks_votes=not self.profile.replaced_properties
+        )
         self.properties = PropertyChecks(
             self.trace, self.profile, self.delivery, self.servers, cluster
         )

@@ -17,7 +17,8 @@ def describe_departures(profile: Profile) -> str:
 def notes_on_departures(profile: Profile) -> Iterator[str]:
     """Each departure with its reason, whether or not a step has used it."""
     for each in profile.departures:
-        note = f"note: tolerates {each.id}, a departure from {each.rule.id}: {each.statement}"
+        rule = each.rule.id + (", which serves only liveness" if each.rule.serves_liveness else "")
+        note = f"note: tolerates {each.id}, a departure from {rule}: {each.statement}"
         yield abridged(note, 2000)
     for name in profile.replaced_properties:
         yield f"note: {name} is checked as RESTART-VOTE and the weakened VOTE-ONCE"

@@ -14,7 +14,7 @@ from model_check.oracle.traces.describe import (
 )
 from model_check.oracle.traces.steps import Place, Trace
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
-from model_check.present.text.departures import describe_departures
+from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows
 from raft_ref import NodeId
@@ -51,6 +51,7 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
         yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
     yield from (f"note: {each}" for each in _notes_on_files(verdict))
     yield from (f"note: {each}" for each in trace.notes)
+    yield from notes_on_departures(verdict.profile)
     if verdict.potential_violations:
         claims = trace.claims_of(verdict.potential_violations[0].step.server)
         yield f"note: {_how_to_settle(trace, claims)}; see spec/formats/trace_format.md"

@@ -20,6 +20,7 @@ from model_check.raft.mutants import (
     habits,
     leaders,
     leases,
+    libraries,
     liveness,
     log_controls,
     membership_liveness,
@@ -61,6 +62,7 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
             changes,
             quorums,
             stale_members,
+            libraries,
             habits,
         )
         for value in vars(module).values()

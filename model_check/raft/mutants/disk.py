@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants.mutant import mutant
+from model_check.raft.mutants.mutant import WriteStep, mutant
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -19,11 +19,11 @@ from raft_ref import (
     Index,
     Leader,
     Message,
-    NodeId,
     NodeState,
     PersistentState,
     RequestVote,
     RequestVoteReply,
+    Transition,
     commit,
     disk,
     node,
@@ -264,12 +264,12 @@ def leader_counts_what_it_has_not_written(
     return _submit_but(AppendEntries, disk, persistent, messages)
 
 
-def _acknowledge_own_write(server: NodeId, state: NodeState, durable: PersistentState) -> NodeState:
+def _acknowledge_own_write(config: Config, state: NodeState, durable: PersistentState) -> WriteStep:
     leader = state.role
     if not isinstance(leader, Leader) or durable.log.last_term != state.current_term:
-        return state
-    match_index = leader.match_index.raised(server, durable.log.last_index)
-    return replace(state, role=replace(leader, match_index=match_index))
+        return Transition(state), ()
+    match_index = leader.match_index.raised(config.id, durable.log.last_index)
+    return Transition(replace(state, role=replace(leader, match_index=match_index))), ()
 
 
 def _has_durable_majority(config: Config, state: NodeState, leader: Leader, index: Index) -> bool:

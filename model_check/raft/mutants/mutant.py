@@ -22,7 +22,7 @@ from typing import Any, Literal, ParamSpec, Required, TypeAlias, TypedDict, Type
 
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
-from raft_ref import Event, Message, NodeId, NodeState, PersistentState, Send, Transition
+from raft_ref import Config, Event, Message, NodeState, PersistentState, Send, Transition
 from spec.properties import FIGURE_3, LinearizableReads, properties_of
 from spec.rule_forms import CoreFunction
 
@@ -34,8 +34,11 @@ CrashLeaves: TypeAlias = Callable[[Event, PersistentState, PersistentState], Per
 """The state on disk after a crash, given the event that caused a write and the states before and
 after it."""
 
-AfterWrite: TypeAlias = Callable[[NodeId, NodeState, PersistentState], NodeState]
-"""The state of a server that learns what its asynchronous disk has made durable."""
+WriteStep: TypeAlias = tuple[Transition, tuple[Message, ...]]
+"""A step on a completed write, and those of its messages that do not wait for the next write."""
+
+AfterWrite: TypeAlias = Callable[[Config, NodeState, PersistentState], WriteStep]
+"""The step of a server that learns what its asynchronous disk has made durable."""
 
 MutantKind: TypeAlias = Literal["bug", "equivalent", "control"]
 """`bug`: it breaks Raft. `equivalent`: it is still Raft. `control`: it is not, but remains safe."""
@@ -140,7 +143,8 @@ class Mutant:
         """A diff for each replaced function; for a mutant with `crash_leaves`, that function."""
         if self.crash_leaves is not None:
             return (_definition(self.crash_leaves, "crash_leaves"),)
-        return tuple(each.diff() for each in self.substitutions)
+        added = [Substitution(no_step, self.after_write)] if self.after_write else []
+        return tuple(each.diff() for each in (*self.substitutions, *added))
 
 
 class _Declared(TypedDict, total=False):
@@ -185,6 +189,11 @@ control = partial(mutant, kind="control", eager=True)
 def written_late(**declared: Unpack[_Declared]) -> Callable[[CrashLeaves], Mutant]:
     """A decorator that makes a mutant from its `Mutant.crash_leaves`, as `mutant` does."""
     return lambda crash_leaves: _made_from(crash_leaves, declared, crash_leaves=crash_leaves)
+
+
+def no_step(config: Config, state: NodeState, durable: PersistentState) -> WriteStep:
+    """The core's `AfterWrite`: it does not learn of completed writes."""
+    return Transition(state), ()
 
 
 def with_messages(transition: Transition, kind: type[M], change: Callable[[M], M]) -> Transition:

@@ -10,7 +10,7 @@ from model_check.kernel.node import Outcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.system import RaftNode, RaftOutcome
-from raft_ref import Event, Follower, Message, NodeId, NodeState, PersistentState
+from raft_ref import Event, Follower, Message, NodeId, NodeState, PersistentState, Send
 
 _NOTHING_WRITTEN = PersistentState()
 
@@ -42,12 +42,18 @@ class MutantNode(RaftNode):
         with self.mutant.in_force():
             return super().step(node, state, event)
 
+    def after_write(
+        self, node: NodeId, state: NodeState, durable: PersistentState
+    ) -> tuple[RaftOutcome, tuple[Message, ...]] | None:
+        if self.mutant.after_write is None:
+            return None
+        taken, early = self.mutant.after_write(self._configs[node], state, durable)
+        sent = (each.message for each in taken.outputs if isinstance(each, Send))
+        waiting = tuple(each for each in sent if each not in early)
+        return Outcome(taken.state, taken.outputs, waiting), early
+
     def in_force(self) -> AbstractContextManager[None]:
         return self.mutant.in_force()
-
-    def after_write(self, node: NodeId, state: NodeState, durable: PersistentState) -> NodeState:
-        learn = self.mutant.after_write
-        return state if learn is None else learn(node, state, durable)
 
     def is_dead_message(self, state: NodeState, message: Message) -> bool:
         """Always False: a message that has no effect in Raft may have one in a mutant."""

@@ -45,11 +45,17 @@ def vote_durable(step: ObservedStep) -> Mismatch | None:
     implemented_by=disk.submit,
 )
 def vote_request_durable(step: ObservedStep) -> Mismatch | None:
-    """A RequestVote leaves a server only once its term and the candidate's own vote are durable."""
+    """A RequestVote leaves a server only once its term and the candidate's own vote, if it has
+    one, are durable."""
     # The log need not be: a server that restarts can only be elected in a later term, with the log
     # that it then has. And a leader does not count itself for entries that it has not written.
-    for request, _ in step.leaving(RequestVote):
-        mismatch = _forgotten_vote(step.after.durable, request.term, request.source)
+    durable, own = step.after.durable, step.after.id
+    for request, made_in in step.leaving(RequestVote):
+        members = made_in.log.members_at(made_in.log.last_index)
+        abstains = made_in.voted_for != own and members is not None and not members.is_voter(own)
+        if abstains and durable.current_term >= request.term:
+            continue
+        mismatch = _forgotten_vote(durable, request.term, request.source)
         if mismatch is not None:
             return mismatch
     return None
@@ -64,11 +70,13 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
     implemented_by=disk.submit,
 )
 def ack_durable(step: ObservedStep) -> Mismatch | None:
-    """An acknowledgement leaves a server only once its term and the acknowledged entries are
+    """An acknowledgement of entries leaves a server only once its term and these entries are
     durable."""
+    # An answer to a heartbeat may confirm a read. It says that the server has not voted in a later
+    # term, and no crash makes that false.
     durable = step.after.durable
     for reply, made_in in step.leaving(AppendEntriesReply):
-        if not reply.success:
+        if not reply.success or not reply.match_index:
             continue
         if durable.current_term < reply.term:
             return _forgotten_term(durable, reply.term)

@@ -26,17 +26,15 @@ from spec.rule_text import contact_text, majority_text, voters_text
     features="sticky",
     observes="current_term role contact_lost quorum_check",
     concerns="current_term",
-    allowed_by="in_contact leaders",
+    allowed_by="in_contact",
     exercised_by="vote_ignored",
     implemented_by=contact.ignores,
 )
 def contact_vote(step: ObservedStep) -> Mismatch | None:
     """A leader, and a follower in contact with its leader, do not adopt the term of a RequestVote,
-    unless it belongs to a leadership transfer or comes from that leader."""
+    unless it belongs to a leadership transfer."""
     request = step.received(RequestVote)
     if request is None or request.by_transfer or step.keeps_term or not step.has_leader:
-        return None
-    if request.source in step.before.evidence.leaders:  # so it no longer leads, as hashicorp infers
         return None
     before, after = step.before.state.current_term, step.after.state.current_term
     return Mismatch(f"the term of {contact_text(step.before)}", str(before), str(after))

@@ -18,7 +18,7 @@ from raft_ref.events import (
     TransferTimeout,
 )
 from raft_ref.messages import AppendEntries, Message, PreVoteReply, TimeoutNow
-from raft_ref.types import Follower, Leader, NodeId, NodeState
+from raft_ref.types import Follower, Leader, NodeId, NodeState, Term
 from spec.observation.events import ObservedEvent, UnknownMessage
 
 
@@ -36,11 +36,20 @@ class ElectionStep(NamedTuple):
 
 
 def pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
-    """A timeout begins a new attempt. A grant counts unless it is stale: etcd and canonical raft
-    also count a late one for the term that the server has entered since."""
+    """A grant counts if it is for a later term."""
+    return _granted_since(value, step, step.after.current_term + 1)
+
+
+def late_pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
+    """A grant also counts if it is for the term that the server has entered since it asked."""
+    return _granted_since(value, step, step.after.current_term)
+
+
+def _granted_since(value: frozenset[NodeId], step: ElectionStep, term: Term) -> frozenset[NodeId]:
+    """A timeout begins a new attempt."""
     reply = step.received
     if isinstance(reply, PreVoteReply) and reply.vote_granted:
-        return value | {reply.source} if reply.term >= step.after.current_term else value
+        return value | {reply.source} if reply.term >= term else value
     return frozenset() if isinstance(step.event, (ElectionTimeout, Restart)) else value
 
 

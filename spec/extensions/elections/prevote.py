@@ -89,9 +89,7 @@ def prevote_truthful(step: ObservedStep) -> Mismatch | None:
 def prevote_quorum(step: ObservedStep) -> Mismatch | None:
     """A server becomes a candidate only on a TimeoutNow, or once a majority has granted it
     pre-votes since its last election timeout."""
-    # In ra and canonical raft, a candidate that times out tries again without a pre-vote.
-    is_retry = isinstance(step.before.state.role, Candidate)
-    if not step.starts_election or is_retry or step.received(TimeoutNow):
+    if not step.starts_election or step.received(TimeoutNow):
         return None
     granted = (step.before.evidence.pre_votes or frozenset()) | {step.after.id}
     reply = step.received(PreVoteReply)

@@ -11,7 +11,7 @@ from raft_ref import election, members, replication, role_name
 from raft_ref.events import HeartbeatTimeout
 from raft_ref.extensions import membership, snapshots
 from raft_ref.messages import AppendEntries, InstallSnapshot, RequestVote
-from raft_ref.types import Candidate, Members
+from raft_ref.types import Candidate, Index, Members
 from spec.describe import members_text, position_text, term_text
 from spec.extensions.disk.evidence import reported_members
 from spec.observation.monitor_state import MonitorState
@@ -54,10 +54,11 @@ def members_adjacent(step: ObservedStep) -> Mismatch | None:
     implemented_by=membership.is_change_pending,
 )
 def members_one(step: ObservedStep) -> Mismatch | None:
-    """A leader appends a configuration only once the one before it is committed and in effect."""
+    """A leader appends a change of the voters only once the one before it is committed and in
+    effect."""
     for index in step.new_configurations:
-        previous = step.after.state.log.configuration_index(index - 1)
-        if previous > step.before.settled_index:
+        previous = _last_change(step.after, index - 1)
+        if _last_change(step.after, index) == index and previous > step.before.settled_index:
             lacking = "committed" if previous > step.before.state.commit_index else "applied"
             where = f"the configuration in entry {previous}, before the new one in entry {index}"
             return Mismatch(where, lacking, f"not {lacking}")
@@ -129,12 +130,12 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
     implemented_by=membership.recover_commit_index,
 )
 def members_known_committed(step: ObservedStep) -> Mismatch | None:
-    """A candidate knows that all configurations in its log but the last are committed, even after a
-    restart."""
+    """A candidate knows that all changes of the voters in its log but the last are committed, even
+    after a restart."""
     if not _stands(step):
         return None
     state, log = step.after.state, step.after.state.log
-    previous = log.configuration_index(log.configuration_index(log.last_index) - 1)
+    previous = _last_change(step.after, _last_change(step.after, log.last_index) - 1)
     if previous <= max(state.commit_index, log.snapshot_index):
         return None
     least = f"at least {previous}, its second to last configuration"
@@ -311,6 +312,17 @@ def _are_adjacent(old: Members, new: Members) -> bool:
     if old.outgoing:
         return new.voters == old.voters and new.outgoing in (old.outgoing, frozenset())
     return new.outgoing == old.voters if new.outgoing else len(old.voters ^ new.voters) <= 1
+
+
+def _last_change(server: MonitorState, index: Index) -> Index:
+    """The last entry up to ``index`` that changes the voters, or else the log's base. One that
+    changes only learners changes no quorum, and so is like a command."""
+    log = server.state.log
+    while (index := log.configuration_index(index)) > log.snapshot_index:
+        if server.members_at(index).halves != server.members_at(index - 1).halves:
+            break
+        index -= 1
+    return index
 
 
 def _stands(step: ObservedStep) -> bool:

@@ -11,6 +11,7 @@ from spec.proof.vocabulary import (
     PRE_VOTE,
     PRE_VOTE_REPLY,
     REQUEST_VOTE,
+    REQUEST_VOTE_REPLY,
     destination,
     entry_term,
     has_entry_for,
@@ -35,13 +36,13 @@ from spec.proof.vocabulary import (
 
 def message_well_formed(step: SymbolicStep) -> Expr:
     message = step.output.message
-    refuses_pre_vote = And(Equal(kind(message), PRE_VOTE_REPLY), Not(vote_granted(message)))
+    is_about_vote = Or(*(Equal(kind(message), it) for it in (PRE_VOTE_REPLY, REQUEST_VOTE_REPLY)))
     is_routed = And(
         Equal(source(message), step.server),
         Distinct(destination(message), step.server),
         Or(
             expr_of(1) <= message_term(message),
-            And(refuses_pre_vote, Equal(message_term(message), 0)),
+            And(is_about_vote, Not(vote_granted(message)), Equal(message_term(message), 0)),
         ),
     )
     contents = (

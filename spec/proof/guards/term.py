@@ -16,7 +16,8 @@ def term_adopt(step: SymbolicStep) -> Expr:
     is_allowed = Or(
         step.event.is_timeout,
         And(step.event.is_receipt, Equal(term, new)),
-        And(step.received(TIMEOUT_NOW), Equal(term + 1, new)),
+        step.received(TIMEOUT_NOW),
+        is_majority_alone(step.server),
         And(step.received(PRE_VOTE), Equal(term - 1, new)),
     )
     return Implies(step.before.current_term < new, is_allowed)

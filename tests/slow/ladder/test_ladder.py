@@ -21,7 +21,7 @@ from model_check.ladder.plan import RUNGS, ladder
 from model_check.ladder.rungs import SubjectKind
 from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.mutants import MUTANTS
-from spec.monitor.profiles import FALLBACKS
+from spec.monitor.profiles import PROFILES
 from tests.detection import record
 from tests.detection.mutants import core_mutants
 from tests.detection.trial import exit_code
@@ -124,7 +124,7 @@ def test_nor_is_it_accused_behind_an_adapter(control: str, only: Callable[..., N
 @pytest.mark.parametrize("kind", KINDS)
 def test_no_known_bug_is_taken_for_harmless(kind: SubjectKind) -> None:
     for cell in matrix(kind):
-        if cell.found_by and any(each.weakened.issuperset(cell.found_by) for each in FALLBACKS):
+        if cell.found_by and any(it.weakened.issuperset(cell.found_by) for it in PROFILES.values()):
             assert measure_cell(kind, rung_named(kind, cell.rung), cell.mutant).found_by, cell
 
 

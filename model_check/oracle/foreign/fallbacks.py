@@ -1,0 +1,63 @@
+"""Checking an implementation with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import TypeVar
+
+from model_check.oracle.foreign.finding import Finding, cut_after, monitored_steps
+from model_check.oracle.foreign.result import ForeignResult
+from model_check.oracle.setup import ForeignSetup, foreign_checker
+from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
+from spec.monitor.profiles import Profile
+from spec.monitor.run import rule_violations
+
+R = TypeVar("R")
+
+
+def first_breach(finding: Finding) -> Finding | None:
+    """The run of ``finding`` up to the first rule that it breaks."""
+    breach = finding.breach
+    return None if breach is None else Finding(cut_after(finding.run, breach), breach)
+
+
+def is_cleared(
+    finding: Finding, setup: ForeignSetup, hidden: frozenset[str], profile: Profile
+) -> bool:
+    """Whether ``profile`` tolerates the run of ``finding``, as to the rule that it violates."""
+    if not fits(profile, setup.features, hidden):
+        return False
+    checker = foreign_checker(replace(setup.space, ignored=frozenset()), profile, hidden)
+    rules, run = rules_behind(finding.violation.property, profile), finding.run
+    broken = rule_violations(run.initial, monitored_steps(run), checker)
+    return not any(each.rule.id in rules for each in broken)
+
+
+def accusation_in(finding: Finding, setup: ForeignSetup, hidden: frozenset[str]) -> Accusation:
+    """That of the first rule that the run breaks, or else of the property."""
+    first = first_breach(finding) or finding
+    return Accusation(first.violation.property, partial(is_cleared, first, setup, hidden))
+
+
+def with_fallbacks(
+    judge: Callable[[ForeignSetup], R],
+    setup: ForeignSetup,
+    fallbacks: Fallbacks,
+    judged: Callable[[R], ForeignResult],
+) -> R:
+    """The result of ``judge``, which is repeated as long as another fallback clears a finding."""
+    choice, result = FallbackChoice(setup.profile, fallbacks), judge(setup)
+    while setup.space.rules:
+        last = judged(result)
+        for each in filter(None, (*last.findings, last.unconfirmed)):
+            choice.clears(accusation_in(each, last.setup, last.hidden))
+        if choice.profile == last.setup.profile:
+            break
+        again = judge(replace(setup, profile=choice.profile))
+        names = {each.violation.property for each in last.findings}
+        if names - choice.profile.weakened and not judged(again).findings:
+            break  # as at the deadline: no fallback hides a violated property
+        result = again
+    return result

@@ -1,0 +1,54 @@
+"""Checking a trace with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache, partial
+
+from model_check.kernel.deadline import Deadline
+from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.steps import Trace
+from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
+from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits
+from spec.monitor.profiles import Profile
+
+
+def judge_with_fallbacks(
+    trace: Trace,
+    profile: Profile,
+    fallbacks: Fallbacks,
+    deadline: Deadline | None = None,
+    on_progress: Callable[[int], None] = lambda _: None,
+) -> TraceVerdict:
+    """As `judge_trace`, which is repeated as long as another fallback clears a step."""
+    deadline = deadline or Deadline()
+    judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress))
+
+    def is_cleared(fault: TraceViolation, checked: int, other: Profile) -> bool:
+        if not fits(other, trace.features):
+            return False
+        verdict = judged(other)
+        is_back = any(_is_same(each, fault) for each in _faults(verdict))
+        # If time runs out before that step, the trace is inconclusive.
+        return not is_back and (_checked(verdict) >= checked or deadline.ended is not None)
+
+    choice = FallbackChoice(profile, fallbacks)
+    while True:
+        verdict: TraceVerdict = judged(choice.profile)
+        first_by_name = {each.name: each for each in reversed(_faults(verdict))}
+        for fault in () if deadline.ended else reversed(first_by_name.values()):
+            choice.clears(Accusation(fault.name, partial(is_cleared, fault, _checked(verdict))))
+        if choice.profile == verdict.profile:
+            return verdict
+
+
+def _faults(verdict: TraceVerdict) -> tuple[TraceViolation, ...]:
+    return *verdict.potential_violations, *filter(None, [verdict.violation])
+
+
+def _checked(verdict: TraceVerdict) -> int:
+    return verdict.matched + len(verdict.potential_violations)
+
+
+def _is_same(one: TraceViolation, other: TraceViolation) -> bool:
+    return (one.step.place, one.name) == (other.step.place, other.name)

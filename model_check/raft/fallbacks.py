@@ -1,0 +1,38 @@
+"""Checking a core with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
+from model_check.raft.check import CheckResult, Setup
+from model_check.raft.monitored import core_steps
+from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, rules_behind
+from spec.monitor.profiles import Profile, profile_named
+from spec.monitor.run import rule_violations
+
+
+def is_cleared(finding: CheckResult, profile: Profile) -> bool:
+    """Whether ``profile`` tolerates the counterexample, as to the rule that it violates."""
+    run, checker = finding.counterexample, finding.setup.bounds.checker
+    if run is None or run.violation is None or not profile.covers(checker.features):
+        return False
+    rules = rules_behind(run.violation.property, profile)
+    steps = core_steps(run.moments)
+    broken = rule_violations(run.initial, steps, replace(checker, profile=profile))
+    return not any(each.rule.id in rules for each in broken)
+
+
+def check_with_fallbacks(
+    check: Callable[[Setup], CheckResult], setup: Setup, fallbacks: Fallbacks
+) -> CheckResult:
+    """The result of ``check``, which is repeated as long as another fallback clears its finding."""
+    choice = FallbackChoice(profile_named(setup.profile), fallbacks)
+    while True:
+        profile, result = choice.profile, check(setup)
+        if setup.rules and (violation := result.exploration.violation):
+            choice.clears(Accusation(violation.property, partial(is_cleared, result)))
+        if choice.profile == profile:
+            return result
+        setup = replace(setup, profile=choice.profile.name)

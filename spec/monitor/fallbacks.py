@@ -1,0 +1,114 @@
+"""Fallbacks: the built-in departures that a check takes up by itself, when a run needs one.
+
+A check begins with the rules of the paper, or with the user's profile. If a run breaks a rule in a
+way that a built-in departure tolerates, the check adds that departure and begins again. None is
+taken from the start: it would hide bugs of other implementations, and a server that follows the
+paper need not keep its promises.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple, TypeAlias
+
+from spec.monitor.profiles import DEPARTURES, PROFILES, Departure, Profile, extended
+from spec.rules import RULES_BY_ID
+from spec.rules.restart import restart_vote
+
+Fallbacks: TypeAlias = Sequence[Departure]
+
+FALLBACKS: Fallbacks = tuple(DEPARTURES.values())
+
+
+def fallbacks_for(given: Profile | None) -> Fallbacks:
+    """Those that may be added to the user's profile. One without departures means the paper to the
+    letter; any other settles the rules of safety."""
+    if given is None:
+        return FALLBACKS
+    return tuple(each for each in FALLBACKS if given.departures and each.rule.serves_liveness)
+
+
+class Accusation(NamedTuple):
+    """A run that violates a rule or a property."""
+
+    name: str
+    is_cleared_by: Callable[[Profile], bool]
+    """Whether a profile fits the servers, and the run obeys the `rules_behind` the name with it."""
+
+
+def rules_behind(name: str, profile: Profile) -> frozenset[str]:
+    """The ids of the rules that a run must obey for ``profile`` to clear it of ``name``.
+
+    It may break others: an implementation with a bug still has its harmless departures.
+    """
+    return profile.weakened | {restart_vote.id if name in profile.replaced_properties else name}
+
+
+def fits(profile: Profile, features: frozenset[str], hidden: frozenset[str] = frozenset()) -> bool:
+    """Whether it is for servers with these features, and reads none of their ``hidden`` fields."""
+    return profile.covers(features) and not any(it.observes & hidden for it in profile.departures)
+
+
+def clearing(
+    start: Profile, fallbacks: Fallbacks, accusations: Sequence[Accusation]
+) -> Profile | None:
+    """``start`` with those of ``fallbacks`` that clear all accusations, and that were explored
+    together; None if there are none."""
+
+    def extensions(added: frozenset[Departure], left: Sequence[Accusation]) -> Iterator[Profile]:
+        if not left:
+            yield from filter(None, [extended(start, added)])
+            return
+        name, is_cleared_by = left[0]
+        for wider in (added, *_with_one_more(added, name, fallbacks)):
+            if (profile := extended(start, wider)) is None:
+                continue
+            # A rule may also be broken by a promise, which another choice does not make.
+            if (name in profile.weakened or name in RULES_BY_ID) and is_cleared_by(profile):
+                yield from extensions(wider, left[1:])
+                if wider is added:
+                    return
+
+    return next(extensions(frozenset(), accusations), None)
+
+
+def _with_one_more(
+    added: frozenset[Departure], name: str, fallbacks: Fallbacks
+) -> list[frozenset[Departure]]:
+    """``added`` with a departure that weakens ``name``, first without promises.
+
+    A departure may have been explored only beside the promises of others. Then its whole profile
+    comes with it.
+    """
+    found = []
+    for each in fallbacks:
+        if name in Profile("", (each,)).weakened:
+            found.append(added | {each})
+            wanted = {it for it in found[-1] if not it.rule.serves_liveness}
+            found += [
+                added.union(profile.departures)
+                for profile in PROFILES.values()
+                if each in wanted
+                and wanted <= {*profile.departures}
+                and not profile.includes(wanted)
+            ]
+    others = (each for each in dict.fromkeys(found) if each != added)
+    return sorted(others, key=lambda each: any(it.promises.parts for it in each - added))
+
+
+class FallbackChoice:
+    """The profile of a check that goes on until no finding can be cleared."""
+
+    def __init__(self, start: Profile, fallbacks: Fallbacks) -> None:
+        self.profile = start
+        """The one in force."""
+        self._start, self._fallbacks = start, fallbacks
+        self._cleared: list[Accusation] = []
+
+    def clears(self, accusation: Accusation) -> bool:
+        """Put a profile in force that also clears ``accusation``, if there is one."""
+        found = clearing(self._start, self._fallbacks, [*self._cleared, accusation])
+        if found is not None:
+            self.profile = found
+            self._cleared.append(accusation)
+        return found is not None

@@ -1,0 +1,341 @@
+"""The quantities of a step that conditions compare; see `spec.monitor.conditions`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import Literal, NamedTuple, TypeAlias
+
+from raft_ref import role_name
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    PreVote,
+    PreVoteReply,
+    RequestVote,
+    RequestVoteReply,
+    TimeoutNow,
+)
+from raft_ref.types import Members, NodeId, NodeState, PreCandidate
+from spec.extensions.membership.rules import is_direct_change
+from spec.extensions.snapshots.rules import snapshot_truthful
+from spec.observation.observed_step import BARE_ROLES, ObservedStep
+
+
+class Quantity(NamedTuple):
+    """Something that a condition can compare."""
+
+    sort: str
+    observes: str
+    """As in `spec.rule_forms.Rule`."""
+    values: Callable[[ObservedStep], Iterable[object]]
+    """One for each message that has it; a quantity of a state has exactly one."""
+    needs: (
+        Literal[
+            "direct_replies",
+            "commit_claims",
+            "even_servers",
+            "even_readers",
+            "configurations",
+            "joint",
+        ]
+        | None
+    ) = None
+    """The kind of `spec.most_general.scope.Scope` without which it is not explored."""
+    evidence: str | None = None
+    """The variable of the evidence that must be recorded for it."""
+
+
+def _inherited_index(state: NodeState) -> int:
+    own = sum(entry.term >= state.current_term for entry in state.log.entries)
+    return state.log.last_index - own
+
+
+def _of_state(
+    name: str, sort: str, observes: str, read: Callable[[NodeState], object]
+) -> dict[str, Quantity]:
+    return {
+        f"before.{name}": Quantity(sort, observes, lambda step: [read(step.before.state)]),
+        f"after.{name}": Quantity(sort, observes, lambda step: [read(step.after.state)]),
+    }
+
+
+def _of_request(sort: str, read: Callable[[AppendEntries], object]) -> Quantity:
+    def values(step: ObservedStep) -> Iterator[object]:
+        request = step.received(AppendEntries)
+        if request is not None and request.term == step.after.state.current_term:
+            yield read(request)
+
+    return Quantity(sort, "current_term log", values)
+
+
+def _constant(sort: str, value: object) -> Quantity:
+    return Quantity(sort, "", lambda _: [value])
+
+
+def _empty_requests(step: ObservedStep) -> Iterator[int]:
+    for each in step.sent(AppendEntries):
+        if not each.entries and each.term == step.after.state.current_term:
+            yield each.prev_log_index
+
+
+def _acknowledgements(step: ObservedStep) -> Iterator[AppendEntriesReply]:
+    return (each for each in step.sent(AppendEntriesReply) if each.success)
+
+
+def _acks_answer_request(step: ObservedStep) -> Iterator[bool]:
+    request, term = step.received(AppendEntries), step.after.state.current_term
+    for each in _acknowledgements(step):
+        yield request is not None and (request.source, request.term) == (each.destination, term)
+
+
+def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
+    request, state = step.received(RequestVote), step.after.state
+    own = state.log.last_term, state.log.last_index
+    for each in step.sent(RequestVoteReply):
+        if each.vote_granted:
+            yield (
+                request is not None
+                and (request.source, request.term) == (each.destination, state.current_term)
+                and (request.last_log_term, request.last_log_index) >= own
+            )
+
+
+def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
+    yield _is_half(step.committing_members, step.holders(step.after.state.commit_index))
+
+
+def _commit_is_on_old_quorum(step: ObservedStep) -> Iterator[bool]:
+    after, index = step.after, step.after.state.commit_index
+    old, is_on_append = after.members_at(index - 1), after.evidence.effective_index is None
+    is_changing = is_on_append and is_direct_change(old, after.members)
+    yield is_changing and old.is_quorum(step.holders(index))
+
+
+def _commits_alone(step: ObservedStep) -> Iterator[bool]:
+    yield step.committing_members.is_quorum(frozenset({step.after.id}))
+
+
+def _commit_term(step: ObservedStep) -> Iterator[int]:
+    yield step.after.state.log.term_at(step.after.state.commit_index) or 0
+
+
+def _is_nonvoter(step: ObservedStep) -> Iterator[bool]:
+    yield not any(each.members.is_voter(each.id) for each in (step.before, step.after))
+
+
+def _candidate_is_nonvoter(step: ObservedStep) -> Iterator[bool]:
+    if request := step.received(RequestVote) or step.received(PreVote):
+        yield not step.before.members.is_voter(request.source)
+
+
+def _after_joint(holds: Callable[[ObservedStep, Members, Members], bool]) -> Quantity:
+    """About each configuration with other voters that a leader appends after a joint one."""
+
+    def values(step: ObservedStep) -> Iterator[bool]:
+        for index in step.new_configurations:
+            old, new = step.after.members_at(index - 1), step.after.members_at(index)
+            if old.outgoing and old.halves != new.halves:
+                yield holds(step, old, new)
+
+    return Quantity("truth", "current_term role log commit_index", values, "joint")
+
+
+def _is_settled_in_term(step: ObservedStep, _old: Members, _new: Members) -> bool:
+    before = step.before
+    has_own_commit = before.state.log.term_at(before.settled_index) == before.state.current_term
+    return has_own_commit or before.evidence.effective_index is not None
+
+
+def _candidate_has_led(step: ObservedStep) -> Iterator[bool]:
+    if request := step.received(RequestVote) or step.received(PreVote):
+        yield request.source in step.before.evidence.leaders
+
+
+def _has_late_quorum(step: ObservedStep) -> Iterator[bool]:
+    granted = {step.after.id, *(step.before.evidence.late_pre_votes or ())}
+    reply = step.received(PreVoteReply)
+    if reply and reply.vote_granted and reply.term == step.before.state.current_term + 1:
+        granted.add(reply.source)
+    yield step.after.members.is_quorum(frozenset(granted))
+
+
+def _proposed_term(step: ObservedStep) -> Iterator[int]:
+    if request := step.received(PreVote):
+        yield request.term
+
+
+def _learns_term(step: ObservedStep) -> Iterator[bool]:
+    request, own = step.received(PreVote), step.before
+    if request and own.members.is_voter(request.source) and own.members.is_voter(own.id):
+        yield step.after.state.current_term >= request.term - 1
+
+
+def _refusal_keeps_term(step: ObservedStep) -> Iterator[bool]:
+    reply, before = step.received(PreVoteReply), step.before.state
+    is_refused = reply and not reply.vote_granted and reply.term == before.current_term + 1
+    if is_refused and isinstance(before.role, PreCandidate):
+        yield step.keeps_term
+
+
+def _is_half(members: Members, servers: Iterable[NodeId]) -> bool:
+    """Whether every quorum includes one of ``servers``."""
+    return not members.is_quorum((members.voters | members.outgoing).difference(servers))
+
+
+def _reads_are_on_half(step: ObservedStep) -> Iterator[bool]:
+    own, reads = step.after, step.after.evidence.reads
+    for _, read in step.answered_reads:
+        answered = reads.answered.items() if reads and step.leads else ()
+        servers = [peer for peer, number in answered if number > read.round]
+        yield read.is_confirmed or (step.leads and _is_half(own.members, [own.id, *servers]))
+
+
+def _has_heard_half(step: ObservedStep) -> Iterator[bool]:
+    own = step.before
+    yield _is_half(own.members, own.members.servers - (own.evidence.silent_peers or frozenset()))
+
+
+def _snapshots_are_committed(step: ObservedStep) -> Iterator[bool]:
+    if any(step.sent(InstallSnapshot)):
+        leader = replace(step.after, state=replace(step.after.state, role=BARE_ROLES["leader"]))
+        yield snapshot_truthful.predicate(replace(step, after=leader)) is None
+
+
+def _targets_are_voters(step: ObservedStep) -> Iterator[bool]:
+    for each in step.sent(TimeoutNow):
+        is_current = each.term == step.after.state.current_term
+        yield is_current and step.after.members.is_voter(each.destination)
+
+
+_Vote: TypeAlias = RequestVote | RequestVoteReply
+
+
+def _received_votes(step: ObservedStep) -> Iterable[_Vote]:
+    vote = step.received(RequestVote) or step.received(RequestVoteReply)
+    return [vote] if vote is not None and vote.term == step.after.state.current_term else []
+
+
+def _sent_votes(step: ObservedStep) -> Iterable[_Vote]:
+    return [*step.sent(RequestVote), *step.sent(RequestVoteReply)]
+
+
+def _of_claims(
+    group: str, observes: str, votes: Callable[[ObservedStep], Iterable[_Vote]]
+) -> dict[str, Quantity]:
+    def indexes(step: ObservedStep) -> Iterator[int]:
+        return (each.committed.index for each in votes(step) if each.committed)
+
+    def are_in_log(step: ObservedStep) -> Iterator[bool]:
+        claims = (each.committed for each in votes(step) if each.committed)
+        return (step.after.state.log.term_at(each.index) == each.term for each in claims)
+
+    return {
+        f"{group}.commit_index": Quantity("index", observes, indexes, "commit_claims"),
+        f"{group}.commit_is_in_log": Quantity(
+            "truth", f"{observes} log", are_in_log, "commit_claims"
+        ),
+    }
+
+
+QUANTITIES: Mapping[str, Quantity] = {
+    **_of_state("term", "term", "current_term", lambda state: state.current_term),
+    **_of_state("vote", "server", "voted_for", lambda state: state.voted_for),
+    **_of_state("role", "role", "role", lambda state: role_name(state.role)),
+    **_of_state("last_index", "index", "log", lambda state: state.log.last_index),
+    **_of_state("last_term", "term", "log", lambda state: state.log.last_term),
+    **_of_state("inherited_index", "index", "current_term log", _inherited_index),
+    **_of_state("commit_index", "index", "commit_index", lambda state: state.commit_index),
+    "request.source": _of_request("server", lambda each: each.source),
+    "request.prev_log_index": _of_request("index", lambda each: each.prev_log_index),
+    "request.prev_log_term": _of_request("term", lambda each: each.prev_log_term),
+    "request.last_index": _of_request(
+        "index", lambda each: each.prev_log_index + len(each.entries)
+    ),
+    "evidence.confirmed_index": Quantity(
+        "index",
+        "current_term log",
+        lambda step: [step.after.evidence.confirmed_index],
+        evidence="confirmed_index",
+    ),
+    "evidence.highest_commit": Quantity(
+        "index",
+        "current_term",
+        lambda step: [step.after.evidence.highest_commit or 0],
+        evidence="highest_commit",
+    ),
+    "commit.term": Quantity("term", "log commit_index", _commit_term),
+    "commit.is_on_half": Quantity(
+        "truth", "current_term log commit_index", _commit_is_on_half, "even_servers"
+    ),
+    "commit.is_on_old_quorum": Quantity(
+        "truth", "current_term log commit_index", _commit_is_on_old_quorum, "configurations"
+    ),
+    "commit.is_alone": Quantity("truth", "log", _commits_alone, "configurations"),
+    "change.returns_to_old_voters": _after_joint(
+        lambda _, old, new: new.voters == old.outgoing and not new.outgoing
+    ),
+    "change.is_joint_with_new_voters": _after_joint(lambda _, old, new: new.outgoing == old.voters),
+    "change.is_settled_in_term": _after_joint(_is_settled_in_term),
+    "sent.match_index": Quantity(
+        "index",
+        "outputs",
+        lambda step: (each.match_index for each in _acknowledgements(step)),
+    ),
+    "sent.ack_term": Quantity(
+        "term", "outputs", lambda step: (each.term for each in _acknowledgements(step))
+    ),
+    "sent.ack_answers_request": Quantity(
+        "truth", "current_term outputs", _acks_answer_request, "direct_replies"
+    ),
+    "sent.grant_is_due": Quantity(
+        "truth", "current_term log outputs", _grants_are_due, "direct_replies"
+    ),
+    "sent.candidate": Quantity(
+        "server", "outputs", lambda step: (each.source for each in step.sent(RequestVote))
+    ),
+    "sent.snapshot_is_committed": Quantity(
+        "truth", "current_term log commit_index outputs", _snapshots_are_committed
+    ),
+    "sent.read_is_on_half": Quantity(
+        "truth", "current_term role outputs", _reads_are_on_half, "even_readers"
+    ),
+    "sent.leader_commit": Quantity(
+        "index", "outputs", lambda step: (each.leader_commit for each in step.sent(AppendEntries))
+    ),
+    "sent.empty_request_index": Quantity("index", "current_term outputs", _empty_requests),
+    **_of_claims("vote", "current_term", _received_votes),
+    **_of_claims("sent", "outputs", _sent_votes),
+    "sent.commit_message_term": Quantity(
+        "term",
+        "outputs",
+        lambda step: (each.term for each in _sent_votes(step) if each.committed),
+        "commit_claims",
+    ),
+    "nonvoter.self": Quantity("truth", "log", _is_nonvoter, "configurations"),
+    "nonvoter.candidate": Quantity("truth", "log", _candidate_is_nonvoter),
+    "election.candidate_has_led": Quantity(
+        "truth", "current_term", _candidate_has_led, evidence="leaders"
+    ),
+    "election.has_late_quorum": Quantity(
+        "truth", "current_term", _has_late_quorum, evidence="late_pre_votes"
+    ),
+    "election.proposed_term": Quantity("term", "", _proposed_term),
+    "election.learns_term": Quantity("truth", "current_term", _learns_term),
+    "election.refusal_keeps_term": Quantity("truth", "current_term role", _refusal_keeps_term),
+    "election.reply_term": Quantity(
+        "term", "outputs", lambda step: (each.term for each in step.sent(PreVoteReply))
+    ),
+    "election.reply_refuses": Quantity(
+        "truth", "outputs", lambda step: (not each.vote_granted for each in step.sent(PreVoteReply))
+    ),
+    "election.has_heard_half": Quantity("truth", "", _has_heard_half, evidence="silent_peers"),
+    "election.target_is_voter": Quantity("truth", "current_term outputs", _targets_are_voters),
+    "self": Quantity("server", "", lambda step: [step.after.id]),
+    "none": _constant("server", None),
+    "true": _constant("truth", True),
+    "0": _constant("number", 0),
+    **{role: _constant("role", role) for role in BARE_ROLES},
+}
+"""By name; ``spec/formats/departures.md`` says what each means."""

@@ -1,0 +1,124 @@
+"""Built-in departures: what each tolerates, which go together, and how a check chooses them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from raft_ref import Members
+from raft_ref.features import MEMBERSHIP
+from spec.monitor.fallbacks import FALLBACKS, Accusation, clearing, fallbacks_for, fits
+from spec.monitor.profiles import (
+    BUILT_IN,
+    DEPARTURES,
+    PAPER,
+    PROFILES,
+    VARIANT_FEATURES,
+    Profile,
+    ProfileError,
+    parse_profile,
+    profile_named,
+)
+from spec.rule_forms import Mismatch
+from spec.rules.vote import vote_once
+from tests.support.departing_steps import STEPS, after_joint, answer, pre_vote, stays
+from tests.support.observed_steps import server, step
+
+ACKS, STAYS = "acknowledges-what-is-committed", "removed-leader-stays"
+
+
+def verdict(profile: Profile, name: str, taken):
+    rule = DEPARTURES[name].rule
+    return profile.amended(rule, taken, rule.check(taken), frozenset())
+
+
+@pytest.mark.parametrize("name", STEPS)
+def test_a_departure_tolerates_its_step_but_not_the_neighbour(name: str) -> None:
+    (tolerated, forbidden), profile = STEPS[name], Profile(name, (DEPARTURES[name],))
+    assert isinstance(verdict(PAPER, name, tolerated), Mismatch)
+    assert verdict(profile, name, tolerated) is None
+    assert isinstance(verdict(profile, name, forbidden), Mismatch)
+
+
+def test_whoever_may_roll_back_must_also_wait_before_going_forward() -> None:
+    name = "rolls-back-a-joint-configuration"
+    forward = after_joint(Members(frozenset({1})), term=2)
+    assert verdict(PAPER, name, forward) is None
+    assert "the promise of" in str(verdict(profile_named(name), name, forward))
+
+
+def test_stale_leaders_may_be_ignored_only_where_pre_votes_spread_the_term() -> None:
+    name, refusal = "pre-votes-spread-the-term", answer(1, granted=False)
+    learns, ignores = step(server(), pre_vote(3), server(2)), stays(server(), pre_vote(3), refusal)
+    assert verdict(PROFILES["ra"], name, learns) is None
+    assert "the promise of" in str(verdict(PROFILES["ra"], name, ignores))
+
+
+def needing(name: str, features: frozenset[str] = frozenset()) -> Accusation:
+    wanted = DEPARTURES[name]
+    return Accusation(wanted.rule.id, lambda it: wanted in it.departures and fits(it, features))
+
+
+def chosen(*names: str, features: frozenset[str] = frozenset()) -> set[str] | None:
+    profile = clearing(PAPER, FALLBACKS, [needing(each, features) for each in names])
+    if profile is None:
+        return None
+    assert profile_named(profile.name) == profile
+    return {each.id for each in profile.departures}
+
+
+@pytest.mark.parametrize("name", DEPARTURES)
+def test_every_built_in_departure_is_a_fallback_and_goes_with_those_of_liveness(name: str) -> None:
+    assert chosen(name, STAYS) >= {name, STAYS}
+
+
+def test_only_the_departures_that_are_needed_are_taken() -> None:
+    assert chosen(ACKS, STAYS, features=VARIANT_FEATURES) == {ACKS, STAYS}
+    both = {ACKS, "nonvoter-keeps-its-vote"}
+    assert chosen(*both, features=MEMBERSHIP) == both
+
+
+def test_a_departure_comes_with_the_promises_beside_which_it_was_explored() -> None:
+    assert chosen("vote-confirms-the-log") == {it.id for it in PROFILES["raft-rs"].departures}
+    with pytest.raises(ProfileError, match="not explored together"):
+        profile_named("vote-confirms-the-log")
+
+
+def test_nothing_is_chosen_that_was_not_explored() -> None:
+    assert chosen("half-commits", ACKS) is None
+    assert chosen("half-commits", features=MEMBERSHIP) is None
+    assert chosen("nonvoter-keeps-its-vote", features=VARIANT_FEATURES) is None
+
+
+def test_an_earlier_choice_gives_way_to_one_that_goes_with_a_later() -> None:
+    clears, forgets = DEPARTURES["loser-clears-its-vote"], DEPARTURES["loser-forgets-its-vote"]
+    either = Accusation(vote_once.id, lambda it: bool({clears, forgets} & {*it.departures}))
+    assert clears in clearing(PAPER, FALLBACKS, [either]).departures
+    broken_promise = Accusation("VOTE-SELF", lambda it: "VOTE-SELF" not in it.promised)
+    for later in (needing("empty-request-truncates"), broken_promise):
+        assert forgets in clearing(PAPER, FALLBACKS, [either, later]).departures
+
+
+def test_a_users_profile_gets_only_departures_of_liveness(tmp_path: Path) -> None:
+    path = tmp_path / "c++.toml"
+    for suffix in ("", ".lock"):
+        Path(f"{path}{suffix}").write_bytes((BUILT_IN / f"even-quorum.toml{suffix}").read_bytes())
+    own = profile_named(str(path))
+    wider = clearing(own, fallbacks_for(own), [needing(STAYS)])
+    assert wider == profile_named(f"{path}+{STAYS}") != own
+    assert clearing(own, fallbacks_for(own), [needing(ACKS)]) is None
+    assert clearing(PAPER, fallbacks_for(PAPER), [needing(STAYS)]) is None
+
+
+@pytest.mark.parametrize(
+    ("included", "words"),
+    [
+        ('["nothing"]', "no departure 'nothing'"),
+        (f'["{ACKS}", "{ACKS}"]', "already"),
+        ("1", "must"),
+    ],
+)
+def test_wrong_inclusions_are_refused(included: str, words: str) -> None:
+    with pytest.raises(ValueError, match=words):
+        parse_profile("", f"includes = {included}")

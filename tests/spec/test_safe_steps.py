@@ -1,0 +1,118 @@
+"""Safe steps of real libraries, which the rules allow, each beside the nearest forbidden one."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from raft_ref import (
+    ChangeRequest,
+    ElectionTimeout,
+    Entry,
+    HeartbeatTimeout,
+    Members,
+    Receive,
+    Restart,
+)
+from raft_ref.disk import AsyncDisk, Write, WriteCompleted
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import observe
+from spec.rules import RULES_BY_ID
+from tests.support.departing_steps import OLD, hand_over, voters
+from tests.support.observed_steps import (
+    CANDIDATE,
+    LEADER,
+    A,
+    B,
+    append,
+    request_vote,
+    server,
+    snapshot,
+    step,
+    success,
+    writing,
+)
+
+
+def stands(event, *log: Entry):
+    return step(server(2, log=log), event, server(3, 1, CANDIDATE, log))
+
+
+def asks(members: Entry, stored_term: int):
+    """A candidate that has not voted for itself."""
+    before, after = server(log=(members,)), server(2, None, CANDIDATE, (members,))
+    asking = step(before, ElectionTimeout(), after, request_vote(2, source=1))
+    return writing(asking, server(stored_term, log=(members,)))
+
+
+def changes(pending: Members, new: Members):
+    before = server(1, 1, LEADER, (A, Entry(1, None, pending)), commit=1)
+    return step(before, ChangeRequest(new), before.with_log(before.log.append(Entry(1, None, new))))
+
+
+def commits_after_lost_term(durable: Entry):
+    """It has entry A confirmed in term 1, enters term 2, and crashes before that is stored."""
+    disk = AsyncDisk(server(log=(durable,)).persistent)
+    known = MonitorState(1, Members(OLD), server(), disk=disk)
+    known = observe(known, Receive(append(A)), server(log=(A,)), (), disk).after
+    later = server(2, 1, CANDIDATE, (A,))
+    pending = replace(disk, writes=(Write(later.persistent),))
+    known = observe(known, ElectionTimeout(), later, (), pending).after
+    known = observe(known, Restart(), server(log=(durable,)), (), disk).after
+    return observe(known, Receive(append(commit=1)), server(log=(durable,), commit=1), (), disk)
+
+
+PAIR, LEARNER = Members(frozenset({1, 2})), frozenset({4})
+NEIGHBOURS = {
+    "an answer acknowledges nothing": (
+        "ACK-DURABLE",
+        *(
+            writing(step(server(), append(term=2), server(2), success(index, 2, 1)), server())
+            for index in (0, 1)
+        ),
+    ),
+    "a write starts an election": (
+        "TERM-ADOPT",
+        stands(WriteCompleted()),
+        stands(HeartbeatTimeout()),
+    ),
+    "a late TimeoutNow starts one": ("TERM-ADOPT", stands(hand_over(source=2)), stands(append())),
+    "the sole voter starts one": (
+        "TERM-ADOPT",
+        stands(HeartbeatTimeout(), voters(1)),
+        stands(HeartbeatTimeout(), voters(2)),
+    ),
+    "a non-voter stores no vote": ("VOTE-REQUEST-DURABLE", asks(voters(2), 2), asks(voters(1), 2)),
+    "but its term": ("VOTE-REQUEST-DURABLE", asks(voters(2), 2), asks(voters(2), 1)),
+    "a learner joins during a change": (
+        "MEMBERS-ONE",
+        changes(PAIR, replace(PAIR, learners=LEARNER)),
+        changes(PAIR, Members(PAIR.voters | LEARNER)),
+    ),
+    "voters change while a learner joins": (
+        "MEMBERS-ONE",
+        changes(Members(OLD, learners=LEARNER), PAIR),
+        changes(Members(OLD | LEARNER), Members(OLD)),
+    ),
+    "a crash returns to a confirmed log": (
+        "COMMIT-CONFIRMED",
+        commits_after_lost_term(A),
+        commits_after_lost_term(B),
+    ),
+}
+
+
+@pytest.mark.parametrize("name", NEIGHBOURS)
+def test_the_safe_step_is_allowed_and_its_neighbour_is_not(name: str) -> None:
+    rule, safe, unsafe = NEIGHBOURS[name]
+    assert RULES_BY_ID[rule].check(safe) is None
+    assert RULES_BY_ID[rule].check(unsafe) is not None
+
+
+@pytest.mark.parametrize(("leader", "is_contact"), [(2, True), (3, False)])
+def test_only_the_leaders_snapshot_is_contact_with_it(leader: int, is_contact: bool) -> None:
+    known = replace(step(server(), append(), server()).after.evidence, leaders=frozenset({leader}))
+    arrives = step(server(), snapshot(1, 1), server(), evidence=replace(known, in_contact=False))
+    evidence = arrives.after.evidence
+    assert (evidence.in_contact, evidence.leaders) == (is_contact, {leader})

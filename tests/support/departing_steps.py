@@ -1,0 +1,146 @@
+"""By departure: a step that it tolerates, and its nearest neighbour that must stay a violation."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from raft_ref import (
+    ChangeRequest,
+    ElectionTimeout,
+    Entry,
+    HeartbeatTimeout,
+    IndexMap,
+    Members,
+    PreCandidate,
+    PreVote,
+    PreVoteReply,
+    QuorumCheck,
+    ReadReady,
+    TimeoutNow,
+)
+from spec.extensions.reads.evidence import PendingRead, ReadEvidence
+from spec.observation.evidence import Evidence
+from tests.support.observed_steps import (
+    CANDIDATE,
+    LEADER,
+    A,
+    request_vote,
+    server,
+    snapshot,
+    step,
+    success,
+)
+
+ASKING = PreCandidate(frozenset({1}))
+NOBODY, S2, S3 = frozenset(), frozenset({2}), frozenset({3})
+OLD, NEW, OTHER = frozenset({1, 2, 3}), frozenset({1}), frozenset({4, 5})
+JOINT = Entry(1, None, Members(NEW, OLD))
+
+
+def voters(*servers: int) -> Entry:
+    return Entry(1, None, Members.all_voting(servers))
+
+
+def pre_vote(term: int = 2, last: tuple[int, int] = (0, 0)) -> PreVote:
+    return PreVote(
+        source=2, destination=1, term=term, last_log_index=last[0], last_log_term=last[1]
+    )
+
+
+def answer(term: int, granted: bool, source: int = 1) -> PreVoteReply:
+    return PreVoteReply(source=source, destination=3 - source, term=term, vote_granted=granted)
+
+
+def hand_over(term: int = 1, source: int = 1) -> TimeoutNow:
+    return TimeoutNow(source=source, destination=3 - source, term=term)
+
+
+def stays(state, event, *sent, **evidence):
+    return step(state, event, state, *sent, evidence=Evidence(**evidence))
+
+
+def after_joint(members: Members, term: int = 1):
+    """The leader of ``term`` appends a configuration after a joint one of term 1."""
+    before = server(term, 1, LEADER, (JOINT,), commit=1)
+    after = before.with_log(before.log.append(Entry(term, None, members)))
+    return step(before, ChangeRequest(members), after)
+
+
+def with_one_answer(*servers: int):
+    leader = server(1, 1, LEADER, (voters(*servers),), commit=1)
+    reads = ReadEvidence(1, 0, IndexMap(((2, 1),)), pending=(PendingRead(1, 0, 1, 0),))
+    return stays(leader, HeartbeatTimeout(), ReadReady(1, 1), reads=reads)
+
+
+STEPS = {
+    "sole-voter-commits-older-entries": [
+        step(server(2, 1, LEADER, log), success(1, term=2), server(2, 1, LEADER, log, commit=1))
+        for log in ((voters(1),), (voters(1, 2),))
+    ],
+    "follower-sends-its-snapshot": [
+        stays(server(log=(A,), commit=commit), HeartbeatTimeout(), snapshot(1, 1, source=1))
+        for commit in (1, 0)
+    ],
+    "rolls-back-a-joint-configuration": [after_joint(Members(OLD), term) for term in (1, 2)],
+    "chains-joint-configurations": [after_joint(Members(OTHER, half)) for half in (NEW, OLD)],
+    "half-confirms-a-read": [with_one_answer(1, 2, 3, 4), with_one_answer(1, 2, 3, 4, 5)],
+    "half-keeps-a-leader": [
+        stays(server(1, 1, LEADER, (voters(1, 2, 3, 4),)), QuorumCheck(), silent_peers=silent)
+        for silent in (frozenset({3, 4}), frozenset({2, 3, 4}))
+    ],
+    "retries-without-pre-vote": [
+        step(before, ElectionTimeout(), server(2, 1, CANDIDATE))
+        for before in (server(1, 1, CANDIDATE), server())
+    ],
+    "counts-a-late-pre-vote": [
+        step(
+            server(role=ASKING),
+            ElectionTimeout(),
+            server(2, 1, CANDIDATE),
+            evidence=Evidence(pre_votes=NOBODY, late_pre_votes=late),
+        )
+        for late in (S2, NOBODY)
+    ],
+    "non-voter-stands": [
+        step(
+            server(role=ASKING, log=(voters(2),), commit=1),
+            ElectionTimeout(),
+            server(2, 1, CANDIDATE, (voters(2),), commit=1),
+            evidence=Evidence(late_pre_votes=granted),
+        )
+        for granted in (S2, NOBODY)
+    ],
+    "refuses-in-the-proposed-term": [
+        stays(server(), pre_vote(), answer(2, granted=False)),
+        step(server(role=ASKING), answer(2, granted=False, source=2), server(2)),
+    ],
+    "refuses-pre-votes-of-strangers": [
+        stays(server(role=ASKING, log=(members,)), pre_vote(last=(2, 1)), answer(1, granted=False))
+        for members in (voters(1, 3), voters(1, 2))
+    ],
+    "candidate-refuses-pre-votes": [
+        stays(server(1, 1, role), pre_vote(last=(1, 1)), answer(1, granted=False))
+        for role in (CANDIDATE, ASKING)
+    ],
+    "votes-for-its-former-leader": [
+        step(server(), request_vote(2), server(2), evidence=Evidence(in_contact=True, leaders=led))
+        for led in (S2, S3)
+    ],
+    "pre-votes-for-its-former-leader": [
+        stays(server(), pre_vote(), answer(2, granted=True), in_contact=True, leaders=led)
+        for led in (S2, S3)
+    ],
+    "timeout-now-has-no-term": [
+        step(server(2), hand_over(source=2), server(3, 1, CANDIDATE)),
+        step(
+            server(2),
+            hand_over(source=2),
+            server(2, role=ASKING),
+            replace(pre_vote(3), source=1, destination=2),
+        ),
+    ],
+    "hands-over-once-all-is-committed": [
+        stays(server(1, 1, LEADER, (A,), commit), HeartbeatTimeout(), hand_over())
+        for commit in (1, 0)
+    ],
+}
