@@ -157,7 +157,7 @@ def test_without_a_fault_it_is_explored_to_the_end() -> None:
         ("another-request", "a reply to request"),
         ("another-type", "Invalid value 'reset_done'|_done"),
         ("twice", "a reply to request"),
-        ("nested", "malformed|recursion|Expected `object`"),
+        ("nested", "nested more than 100 levels"),
     ],
 )
 def test_a_protocol_violation_is_reported_with_its_reason(fault: str, reason: str) -> None:

@@ -25,6 +25,7 @@ from raft_ref.files.text import abridged
 from spec.monitor.profiles import ProfileError, read_profile
 from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import TESTS, TRACES
+from tests.support.recorded_runs import CALM, random_trace
 
 RELEASED = TESTS / "compatibility/releases/2b9d725/files"
 SETTINGS = """id = 1
@@ -110,6 +111,7 @@ def _etcd(path):
 _READ_SCHEDULE = _refusing(read_schedule, click.ClickException, InputError)
 KINDS = {
     "trace": (lambda: _head(TRACES / "toy.ndjson", 60), _trace),
+    "trace-routine": (lambda: b"".join(random_trace(3, 80, 1, CALM)).decode(), _trace),
     "trace-snapshots": (lambda: _head(TRACES / "ovsdb_snapshots.ndjson", 120), _trace),
     "trace-changes": (lambda: _head(TRACES / "hashicorp_changes.ndjson.gz", 120), _trace),
     "etcd": (lambda: _head(TRACES / "by_etcd/random_36.ndjson.gz", 90), _etcd),
