@@ -78,7 +78,10 @@ class Config:
     auto_leave: bool = field(default=False, metadata=EXTENSION)
     """Whether a leader leaves a committed joint configuration without being asked."""
     members_on_apply: bool = field(default=False, metadata=EXTENSION)
-    """Whether a configuration takes effect when it is applied, not when it is appended."""
+    """Whether a configuration takes effect when it is applied, not when it is appended.
+
+    A limit: if leaders remove themselves and their last messages are lost, it may happen that no
+    server is ever elected again; see `extensions.membership`."""
 
     def __post_init__(self) -> None:
         for one, other in EXCLUSIVE:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
@@ -27,6 +27,7 @@ from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.kernel.explore import Budget
+from model_check.kernel.option import options_of
 from model_check.liveness import text
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.foreign import TimedAdapter
@@ -43,6 +44,7 @@ from model_check.liveness.table import (
     table_rows,
 )
 from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
+from model_check.liveness.variations import variation_cells
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.learn.learner import Learner
@@ -122,7 +124,8 @@ class _AdapterTableOptions(_TableOptions):
     metavar="NAMES",
     multiple=True,
     help="Features of the core, with commas: pre-vote, sticky, check-quorum (all: these three), "
-    f"{', '.join(OTHER_WORDS)}; with --members: single, joint, on-apply; or none. May be repeated. "
+    f"{', '.join(OTHER_WORDS)}; with --members: single, joint, joint-manual, on-apply "
+    "(which can get stuck for ever); or none. May be repeated. "
     f"By default: {'; '.join(FEATURE_SETS)}; with --members, each with single.",
 )
 @click.option(
@@ -142,6 +145,9 @@ def liveness_command(
     Checks every topology that has a mutually connected quorum, with four sets of features. Messages
     are assumed to be faster than timers, and timers to be fair. For one topology and one set of
     features, each failure is shown as a lasso.
+
+    Without an option on the environment, such as --servers or --dead, it also varies losses,
+    transfers, reads, snapshots, pipelining and members: with the features all, or those given.
 
     Exit codes: 0 live in every case; 1 a failure was found; 2 usage; 4 inconclusive.
     """
@@ -164,7 +170,9 @@ def liveness_command(
     subject = "the core" if mutant is None else f"the mutant {mutant}"
     subject += f", with the features: {'; '.join(sets)}"
     on_worker = partial(_workers_cores, request.assumptions.servers, sets, mutant)
-    return _check(options, request, subject, columns, on_worker)
+    is_plain = not given("dead", "members", *options_of(Assumptions))
+    varied = partial(variation_cells, (features or ("all",)) if is_plain else (), mutant)
+    return _check(options, request, subject, columns, on_worker, varied)
 
 
 @click.command("conform liveness")
@@ -249,6 +257,7 @@ def _check(
     subject: str,
     columns: Sequence[LivenessColumn],
     on_worker: Callable[[], Sequence[LivenessColumn]],
+    varied: Callable[[Budget, Callable[[str], None]], Iterable[LivenessCell]] = lambda *_: (),
 ) -> int:
     assumptions, topologies = request.assumptions, request.topologies
     (budget, deadline), limit = request.budget.begun(), replace(request.budget, deadline=None)
@@ -261,13 +270,16 @@ def _check(
         rows += options.spreading.search_each(topologies, "dead links {}", row_of, deadline)
     with live_status("starting") as update:  # those that Ray has left are inconclusive at once
         rows += table_rows(topologies[len(rows) :], columns, assumptions, budget, update)
-    table = LivenessTable(subject, request.description, rows)
+        variations = [*varied(budget, update)]
+    table = LivenessTable(subject, request.description, rows, variations)
     if write_json(liveness_report(columns[0].command, table), options.json_path):
         click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))
         if len(table.cells) == 1:
             show_lassos(table.cells[0])
         else:
             show_table(text.grid(table))
+            if variations:
+                show_table(text.variations_table(variations))
             click.echo(text.LEGEND)
             for cell in [each for each in table.cells if each.result.failures][:1]:
                 click.echo(f"To see a lasso: {cell.command}")

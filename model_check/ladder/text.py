@@ -26,6 +26,7 @@ from model_check.present.text.summary import (
     describe_bounds,
     describe_vacuous,
     describe_violation,
+    notes_on_limits,
 )
 from model_check.present.text.verdict_text import (
     VerdictText,
@@ -155,6 +156,8 @@ def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
         doubt = result.doubt_of_tolerance
         yield f"{note}, but a worse one may have been missed: {doubt}" if doubt else note
     yield from notes_on_profile(result)
+    if result.outcome == "passed":
+        yield from notes_on_limits(result.subject.features)
 
 
 def notes_on_profile(result: Climb[F]) -> Iterator[str]:

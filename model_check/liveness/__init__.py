@@ -16,6 +16,7 @@ order in which to read them:
 - `dead_ends`: a weaker question that needs no timing: is a commit always still possible?
 - `foreign`: the servers of another implementation on the timing network;
 - `table`: topologies against sets of features;
+- `variations`: the further environments of the plain command;
 - `known`: the failures that are known from the literature and from outages, and their cures;
 - `mutants` and `step_bugs`: the bugs that cost liveness, and the rules that liveness needs;
 - `report` and `text`: the results as JSON, and for a terminal.

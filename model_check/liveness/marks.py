@@ -16,21 +16,31 @@ from model_check.liveness.servers import OutsideModel
 from model_check.liveness.timing import QuietState, Stimulus, TimingNetwork
 
 FailureKind: TypeAlias = Literal[
-    "deaf leader", "stalled leader", "livelock", "starvation", "failed transfer", "stuck change"
+    "deaf leader",
+    "stalled leader",
+    "livelock",
+    "starvation",
+    "failed transfer",
+    "stuck change",
+    "lagging member",
+    "stuck read",
 ]
 
 # Of the state before the step, exactly one of these:
 UNCHANGED, COMMITS, WRONG_LEADER, STUCK, STALLED, DEAF, LEADERLESS = (1 << bit for bit in range(7))
+LAGGING, UNREAD = 1 << 7, 1 << 8
 # Of the step:
-TICK, ELECTS = 1 << 7, 1 << 8
+TICK, ELECTS = 1 << 9, 1 << 10
 # Of each server, shifted by `of_server`. A timeout and a transfer that an operator insists on are
 # the fair actions. APPROACHED: the term of another server rises, and stays below this one's.
 EXPIRED, NOT_EXPIRED, FIRES, ASKED, NOT_ASKABLE, RISES, APPROACHED = (
-    1 << bit for bit in range(9, 16)
+    1 << bit for bit in range(11, 18)
 )
 
 NO_COMMIT = STALLED | DEAF | LEADERLESS
-UNSTABLE = NO_COMMIT | WRONG_LEADER | STUCK | ELECTS
+UNFINISHED = WRONG_LEADER | STUCK | LAGGING | UNREAD
+"""A leader would commit, but something else would not end."""
+UNSTABLE = NO_COMMIT | UNFINISHED | ELECTS
 
 
 def of_server(server: int, marks: int) -> int:
@@ -61,11 +71,11 @@ FAILURES: Mapping[FailureKind, FailurePattern] = {
     "livelock": FailurePattern(
         "leaders can commit at times, but are interrupted again and again",
         never=0,
-        recurring=(COMMITS | WRONG_LEADER | STUCK, COMMITS | ELECTS, UNSTABLE),
+        recurring=(COMMITS | UNFINISHED, COMMITS | ELECTS, UNSTABLE),
     ),
     "starvation": FailurePattern(
         "no election produces a leader that commits",
-        never=COMMITS | WRONG_LEADER | STUCK,
+        never=COMMITS | UNFINISHED,
         recurring=(LEADERLESS | ELECTS,),
     ),
     "failed transfer": FailurePattern(
@@ -77,6 +87,16 @@ FAILURES: Mapping[FailureKind, FailurePattern] = {
         "the leader commits and reaches all the new members, but never completes their change",
         never=COMMITS | ELECTS,
         recurring=(STUCK,),
+    ),
+    "lagging member": FailurePattern(
+        "until a client writes again, an entry is not committed at all members that are reached",
+        never=COMMITS | ELECTS,
+        recurring=(LAGGING,),
+    ),
+    "stuck read": FailurePattern(
+        "the leader commits, but never answers a read",
+        never=COMMITS | ELECTS,
+        recurring=(UNREAD,),
     ),
 }
 
@@ -111,8 +131,13 @@ def state_marks(network: TimingNetwork, state: QuietState) -> int:
 def _leadership(network: TimingNetwork, state: QuietState) -> int:
     committing = network.committing[state.nodes]
     if committing is not None:
-        if network.is_stuck[state.nodes]:
-            return STUCK
+        probes = (
+            (STUCK, network.is_stuck),
+            (LAGGING, network.is_lagging),
+            (UNREAD, network.is_unread),
+        )
+        if mark := next((mark for mark, probe in probes if probe[state.nodes]), 0):
+            return mark
         return COMMITS if network.assumptions.transfer_to in (None, committing) else WRONG_LEADER
     links, leaders = network.topology, network.leaders[state.nodes]
     for leader in leaders:

@@ -76,17 +76,19 @@ class TermQuotient(Quotient):
 
     def _terms_of_server(self, number: int) -> tuple[Term, ...]:
         state = self.network.servers.states[number]
-        return state.current_term, *(entry.term for entry in state.log.entries)
+        log = state.log
+        return state.current_term, log.snapshot_term, *(entry.term for entry in log.entries)
 
     def _terms_of_cluster(self, nodes: tuple[int, ...]) -> tuple[Term, ...]:
         return tuple(sorted({0}.union(*map(self._of_server.__getitem__, nodes))))
 
     def _renumber(self, key: tuple[int, tuple[Term, ...]]) -> int:
-        number, (current, *of_entries) = key
+        number, (current, of_snapshot, *of_entries) = key
         states = self.network.servers.states
         state = states[number]
         pairs = zip(state.log.entries, of_entries, strict=True)
-        log = replace(state.log, entries=tuple(replace(each, term=term) for each, term in pairs))
+        entries = tuple(replace(each, term=term) for each, term in pairs)
+        log = replace(state.log, entries=entries, snapshot_term=of_snapshot)
         persistent = replace(state.persistent, current_term=current, log=log)
         return states.number(replace(state, persistent=persistent))
 

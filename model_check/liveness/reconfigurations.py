@@ -55,8 +55,12 @@ class Reconfigurations:
             raise ValueError("--members needs the feature single or joint")
         if not self.configurations and self.features & {*MEMBERSHIP, "members_on_apply"}:
             raise ValueError("the features single, joint and on-apply need --members")
-        is_joint = any(self.request(each + 1).members.outgoing for each in range(self.count))
-        if is_joint and "joint_consensus" not in self.features:
+        if (
+            self.configurations and "snapshots" in self.features
+        ):  # they hide the operator's progress
+            raise ValueError("--members cannot be combined with snapshots; raft-ref check has both")
+        needs_joint = any(self.request(each + 1).members.outgoing for each in range(self.count))
+        if needs_joint and "joint_consensus" not in self.features:
             raise ValueError("members: a change of several voters needs the feature joint")
 
     @property
@@ -65,7 +69,8 @@ class Reconfigurations:
         return len(self.configurations[1:])
 
     def request(self, number: int, *, is_repeated: bool = False) -> ChangeRequest:
-        """The request for a change, counted from 1. It is joint only if it has to be."""
+        """The request for a change, counted from 1. It is joint only if it has to be, and then
+        its repetition leaves the joint configuration."""
         old, new = self.configurations[number - 1 : number + 1]
         most = 1 if "single_server_changes" in self.features else 0
         is_direct = is_repeated or len(old.voters ^ new.voters) <= most
@@ -78,13 +83,20 @@ class Reconfigurations:
     def askable(self, log: Log) -> Iterator[int]:
         """The changes that a leader may be asked for: the next, and the last one again, as after a
         lost answer. Repeating ends once a repetition was appended, so that logs stay bounded."""
-        if not self.count or (log.members_at(log.last_index) or self.configurations[0]).outgoing:
+        if not self.count or (is_joint(log) and "auto_leave" in self.features):
             return
         done = self.done(log, log.last_index)
         if done < self.count:
             yield done + 1
-        if 0 < done <= self.count and all(old != new for old, new in _changes(log, log.last_index)):
+        is_new = all(old != new for old, new in _changes(log, log.last_index))
+        if 0 < done <= self.count and is_new and not is_joint(log):
             yield done
+
+
+def is_joint(log: Log) -> bool:
+    """Whether the last configuration in ``log`` is a joint one."""
+    members = log.members_at(log.last_index)
+    return members is not None and bool(members.outgoing)
 
 
 def _changes(log: Log, index: int) -> Iterator[tuple[Members, Members]]:

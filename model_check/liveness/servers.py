@@ -42,7 +42,12 @@ TIMERS: dict[str, ExtensionTimer] = {
 """The timers of extensions that the timing network fires, by the names of their events."""
 
 ELECTION_FEATURES = (*features_on("elections"), *features_on("log"))
-"""The fields of `Bounds` that may be turned on."""
+"""Those of elections, and no-ops. Each is a field of `Bounds`."""
+TIMED_FEATURES = (*ELECTION_FEATURES, "snapshots", "read_index", "pipelining", "conflict_hints")
+"""The features that may be turned on, besides those of membership. Leases are not among them: each
+heartbeat begins a round, so no state would recur."""
+WINDOW = 2
+"""With pipelining, the entries that a leader may send ahead."""
 
 
 class OutsideModel(Exception):
@@ -63,7 +68,7 @@ class TimedServers(ABC):
     """Deterministic servers, and the way in which they use timers."""
 
     features: frozenset[str] = frozenset()
-    """Those of a core. Other servers are never asked to change their members."""
+    """Those of a core. Other servers are never asked for a change, a snapshot or a read."""
 
     def __init__(
         self,
@@ -141,11 +146,14 @@ class TimedServers(ABC):
 
 def bounds_with(servers: int, features: Iterable[str]) -> Bounds:
     """Bounds that configure the core with these features."""
-    return Bounds(servers=servers, **settings_for({*features}))
+    on = {*features}
+    return Bounds(
+        servers=servers, window=WINDOW if "pipelining" in on else None, **settings_for(on)
+    )
 
 
 class TimedCore(TimedServers):
-    """The core with some of `ELECTION_FEATURES` and of membership, or a mutant of it."""
+    """The core with some of `TIMED_FEATURES` and of membership, or a mutant of it."""
 
     def __init__(self, servers: int, features: Iterable[str], mutant: Mutant | None = None) -> None:
         bounds = bounds_with(servers, features)

@@ -10,7 +10,7 @@ from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import UNLIMITED, Budget, ignore
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.search import LivenessResult, LivenessVerdict, check_liveness
-from model_check.liveness.servers import ELECTION_FEATURES, TimedCore, TimedServers
+from model_check.liveness.servers import TIMED_FEATURES, TimedCore, TimedServers
 from model_check.liveness.topology import Topology
 from model_check.raft.own_core import mutant_named
 
@@ -18,15 +18,16 @@ FEATURE_SETS = ("none", "pre-vote", "check-quorum,sticky", "all")
 """The default columns."""
 
 _ALL = ("pre_vote", "sticky", "check_quorum")
-OTHER_WORDS = tuple(name.replace("_", "-") for name in ELECTION_FEATURES if name not in _ALL)
-"""The words for the features of elections that ``all`` does not include."""
+OTHER_WORDS = tuple(name.replace("_", "-") for name in TIMED_FEATURES if name not in _ALL)
+"""The words for the features that ``all`` does not include, apart from those of membership."""
 
 _WORDS = {
     "none": (),
     "all": _ALL,
-    **{name.replace("_", "-"): (name,) for name in ELECTION_FEATURES},
+    **{name.replace("_", "-"): (name,) for name in TIMED_FEATURES},
     "single": ("single_server_changes",),
     "joint": ("joint_consensus", "auto_leave"),
+    "joint-manual": ("joint_consensus",),
     "on-apply": ("members_on_apply",),
 }
 
@@ -89,17 +90,19 @@ def core_column(servers: int, features: str, mutant: str | None = None) -> Liven
 
 @dataclass(frozen=True, slots=True)
 class LivenessTable:
-    """Results whose assumptions differ only in the dead links."""
+    """Rows whose assumptions differ only in the dead links, and perhaps further results."""
 
     subject: str
     topologies: str
     """How the rows were chosen."""
     rows: Sequence[Sequence[LivenessCell]]
+    variations: Sequence[LivenessCell] = ()
+    """See `model_check.liveness.variations`."""
 
     @property
     def cells(self) -> list[LivenessCell]:
-        """All cells, row by row."""
-        return [cell for row in self.rows for cell in row]
+        """All cells, row by row, and then the variations."""
+        return [cell for row in (*self.rows, self.variations) for cell in row]
 
     @property
     def verdict(self) -> LivenessVerdict:

@@ -32,6 +32,8 @@ LEGEND = (
     "1-2: dead in both directions. 1>2: dead from S1 to S2. Steps are those of the cycle. "
     "(weak): only a weakly fair cycle was found."
 )
+_VARIED = "{} more cases with losses, transfers, reads, snapshots, pipelining and changing members"
+_ON_APPLY = "on-apply can get stuck for ever: raft-ref liveness known --id leader-leaves-on-apply"
 COMMON_ROWS = (("timing", TIMING), ("fairness", FAIRNESS["weak"]))
 """The assumptions that all known cases and mutants share."""
 
@@ -110,22 +112,24 @@ def headline(table: LivenessTable) -> str:
 
 def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
     """The subject, the assumptions and the figures of a table."""
-    cells = table.cells
-    weakest = min((cell.result for cell in cells), key=lambda each: each.has_term_quotient)
+    cells, in_rows = table.cells, [cell.result for row in table.rows for cell in row]
+    weakest = min(in_rows, key=lambda each: each.has_term_quotient)
     reasons = Counter(filter(None, (cell.result.stopped_by for cell in cells)))
     unconnected = any(not cell.result.assumptions.has_connected_quorums for cell in cells)
     cut_off = any(cell.result.assumptions.is_target_cut_off for cell in cells)
     asked = len(weakest.assumptions.configurations[1:])
-    done = min(cell.result.changes for cell in cells)
+    done = min(each.changes for each in in_rows)
     where = "in some cases, " * (len(cells) > 1)
     rows = [
         ("checked", table.subject),
         ("topologies", table.topologies),
         *assumption_rows(weakest, "as in each row" if len(table.rows) > 1 else None),
+        ("variations", _VARIED.format(len(table.variations)) if table.variations else ""),
         ("explored", describe_size(cells)),
         *(("stopped by", f"{why} ({count} of {len(cells)})") for why, count in reasons.items()),
         ("note", f"{where}no explored run commits change {done + 1} of {asked}" * (done < asked)),
         ("note", "without a mutually connected quorum, Raft promises no progress" * unconnected),
+        ("note", _ON_APPLY * any("on-apply" in cell.column.replace("_", "-") for cell in cells)),
         ("note", "Raft promises no transfer to a server with dead or flaky links" * cut_off),
     ]
     return [row for row in rows if row[1]]
@@ -141,6 +145,16 @@ def grid(table: LivenessTable) -> Table:
     live = (sum(cell.result.verdict == "live" for cell in column) for column in columns)
     shown.add_row("live in", *(f"{count} of {len(table.rows)}" for count in live))
     return shown
+
+
+def variations_table(cells: Iterable[LivenessCell]) -> Table:
+    """A row for each variation."""
+    table = Table("features", "environment", "result")
+    for cell in cells:
+        table.add_row(
+            cell.column, describe_environment(cell.result.assumptions), cell_text(cell.result)
+        )
+    return table
 
 
 # --- lassos --------------------------------------------------------------------------------------
@@ -159,6 +173,10 @@ def describe_step(step: LassoStep) -> str:
             text = f"S{server} times out"
         case "request":
             text = f"request to S{server}"
+        case "read":
+            text = f"read at S{server}"
+        case "compact":
+            text = f"S{server} takes a snapshot"
         case "transfer":
             text = f"transfer S{server} to S{target}"
         case "reconfigure":
@@ -171,7 +189,8 @@ def describe_step(step: LassoStep) -> str:
 def describe_server(state: NodeState) -> str:
     """The role and the term, and the terms of the entries; ``c`` marks a configuration."""
     entries = " ".join(f"{each.term}{'c' * bool(each.members)}" for each in state.log.entries[-3:])
-    log = f" [{'… ' * (len(state.log.entries) > 3)}{entries}]" if entries else ""
+    is_cut = len(state.log.entries) > 3 or state.log.snapshot_index > 0
+    log = f" [{('… ' * is_cut + entries).strip()}]" if entries or is_cut else ""
     return f"{role_name(state.role).replace('_', '-')} {state.current_term}{log}"
 
 

@@ -9,8 +9,10 @@ is one of these, with all the messages that follow from it:
     their quorum and abandon transfers.
 ``timeout``
     One expired election timer fires. Randomised timeouts are assumed to keep two apart.
-``request``, ``transfer``, ``reconfigure``
+``request``, ``read``, ``transfer``, ``reconfigure``
     A client or an operator asks a leader.
+``compact``
+    A server takes a snapshot.
 ``change``
     The links change, once in a run.
 """
@@ -23,12 +25,13 @@ from typing import Literal, NamedTuple, TypeAlias, assert_never
 
 from model_check.kernel.interning import Memo
 from model_check.liveness.assumptions import Assumptions
-from model_check.liveness.reconfigurations import Reconfigurations
+from model_check.liveness.reconfigurations import Reconfigurations, is_joint
 from model_check.liveness.servers import OutsideModel, ServerInput, TimedServers
 from model_check.liveness.topology import DirectedLink
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
+    Compact,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
@@ -36,11 +39,17 @@ from raft_ref import (
     NodeId,
     NodeState,
     QuorumCheck,
+    ReadRequest,
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.event_kinds import EnvironmentEvent
+from raft_ref.types import Reads
 
-StimulusKind: TypeAlias = Literal["tick", "timeout", "request", "transfer", "reconfigure", "change"]
+StimulusKind: TypeAlias = Literal[
+    "tick", "timeout", "request", "read", "transfer", "reconfigure", "compact", "change"
+]
+_AtServer: TypeAlias = Literal["timeout", "request", "read", "transfer", "reconfigure", "compact"]
 
 MOST_MESSAGES = 2_000
 """A step with more messages is taken to have no end."""
@@ -48,6 +57,7 @@ PROBE_HEARTBEATS = 3
 """The heartbeats within which a leader must commit a request."""
 
 _REQUEST = ClientRequest("v1")
+_NO_READS = Reads()
 _ENDLESS = f"an exchange of more than {MOST_MESSAGES:,} messages without a pause"
 
 
@@ -100,6 +110,10 @@ class TimingNetwork:
         self.is_stuck = Memo(self._is_stuck)
         """Likewise: whether that leader would not complete the next change of the members, although
         it reaches all the new members."""
+        self.is_lagging = Memo(self._is_lagging)
+        """Likewise: whether heartbeats alone would not commit its log at each member it reaches."""
+        self.is_unread = Memo(self._is_unread)
+        """Likewise: whether it would not answer a read."""
 
     def initial(self) -> QuietState:
         """All servers have started, and their timers have expired."""
@@ -121,47 +135,60 @@ class TimingNetwork:
         for server in self.topology.ids:
             if state.expired >> server & 1:
                 yield Stimulus("timeout", server)
+            own = self.servers.states[state.nodes[server - 1]]
+            if "snapshots" in self.servers.features and own.commit_index > own.log.snapshot_index:
+                yield Stimulus("compact", server)
         for leader in self.leaders[state.nodes]:
-            log = self.servers.states[state.nodes[leader - 1]].log
-            changes = self.operator.count and sum(each.members is not None for each in log.entries)
-            if log.last_index - changes < self.assumptions.max_log:
-                yield Stimulus("request", leader)
-            for number in self.operator.askable(log):
-                yield Stimulus("reconfigure", leader, number)
-            for target in self.topology.ids:
-                is_wanted = state.transfers_left or target == self.assumptions.transfer_to
-                if is_wanted and target != leader:
-                    yield Stimulus("transfer", leader, target)
+            yield from self._requests(state, leader)
+
+    def _requests(self, state: QuietState, leader: NodeId) -> Iterator[Stimulus]:
+        own = self.servers.states[state.nodes[leader - 1]]
+        assert isinstance(own.role, Leader)
+        log = own.log
+        if "read_index" in self.servers.features and own.role.reads == _NO_READS:
+            yield Stimulus("read", leader)  # one for each term, so that rounds stay bounded
+        changes = self.operator.count and sum(each.members is not None for each in log.entries)
+        if log.last_index - changes < self.assumptions.max_log:
+            yield Stimulus("request", leader)
+        for number in self.operator.askable(log):
+            yield Stimulus("reconfigure", leader, number)
+        for target in self.topology.ids:
+            is_wanted = state.transfers_left or target == self.assumptions.transfer_to
+            if is_wanted and target != leader:
+                yield Stimulus("transfer", leader, target)
 
     def take(self, state: QuietState, stimulus: Stimulus) -> dict[QuietState, Trail]:
         """The states in which a step may end, each with one way to it."""
-        event: ElectionTimeout | ClientRequest | TransferRequest | ChangeRequest
-        match stimulus.kind:
-            case "change":
-                return {state._replace(has_changed=True, losses_left=0): ()}
-            case "tick":
-                return self._tick(state)
+        kind, server, target = stimulus
+        if kind == "change":
+            return {state._replace(has_changed=True, losses_left=0): ()}
+        if kind == "tick":
+            return self._tick(state)
+        assert server is not None
+        event = self._event(kind, target or 0, self.servers.states[state.nodes[server - 1]])
+        if kind == "transfer" and target != self.assumptions.transfer_to:
+            state = state._replace(transfers_left=state.transfers_left - 1)
+        if kind != "compact":  # a timer that fires has been used up, and a leader has none
+            state = state._replace(expired=state.expired & ~(1 << server))
+        return self._settle(state, [self.servers.events[server, event]])
+
+    def _event(self, kind: _AtServer, target: int, own: NodeState) -> EnvironmentEvent:
+        match kind:
             case "timeout":
-                event = ElectionTimeout()
+                return ElectionTimeout()
             case "request":
-                event = _REQUEST
+                return _REQUEST
+            case "read":
+                return ReadRequest(1)
+            case "compact":
+                return Compact(own.commit_index)
             case "transfer":
-                assert stimulus.target is not None
-                event = TransferRequest(stimulus.target)
-                if stimulus.target != self.assumptions.transfer_to:
-                    state = state._replace(transfers_left=state.transfers_left - 1)
+                return TransferRequest(target)
             case "reconfigure":
-                assert stimulus.server is not None
-                assert stimulus.target is not None
-                log = self.servers.states[state.nodes[stimulus.server - 1]].log
-                is_repeated = stimulus.target == self.operator.done(log, log.last_index)
-                event = self.operator.request(stimulus.target, is_repeated=is_repeated)
+                is_repeated = target == self.operator.done(own.log, own.log.last_index)
+                return self.operator.request(target, is_repeated=is_repeated or is_joint(own.log))
             case _:
-                assert_never(stimulus.kind)
-        assert stimulus.server is not None
-        # A timer that fires has been used up, and a leader has none.
-        state = state._replace(expired=state.expired & ~(1 << stimulus.server))
-        return self._settle(state, [self.servers.events[stimulus.server, event]])
+                assert_never(kind)
 
     def _tick(self, state: QuietState) -> dict[QuietState, Trail]:
         events, leaders = self.servers.events, self.leaders[state.nodes]
@@ -272,7 +299,10 @@ class TimingNetwork:
         if number > operator.count or not operator.configurations[number].servers <= reached:
             return False
         # A request first: the leader may need a commit in its term.
-        for after in self._probe(nodes, leader, _REQUEST, operator.request(number)):
+        requests: list[ClientRequest | ChangeRequest] = [_REQUEST, operator.request(number)]
+        if "auto_leave" not in operator.features:
+            requests += {operator.request(number, is_repeated=True)} - {requests[1]}
+        for after in self._probe(nodes, leader, *requests):
             if (
                 not isinstance(after.role, Leader)
                 or operator.done(after.log, after.commit_index) >= number
@@ -280,8 +310,43 @@ class TimingNetwork:
                 return False
         return True
 
+    def _is_lagging(self, nodes: tuple[int, ...]) -> bool:
+        leader = self.committing[nodes]
+        if leader is None:
+            return False
+        own, state = self.servers.states[nodes[leader - 1]], QuietState(nodes, 0, True, 0, 0)
+        if own.log.last_term != own.current_term:  # then only a request leads to a commit
+            return False
+        # It may go back and then forward by one entry for each heartbeat.
+        for _ in range(1 + PROBE_HEARTBEATS + 2 * own.log.last_index):
+            states = self.states(state.nodes)
+            members = self.servers.members(leader, states[leader - 1]).servers | {leader}
+            reached = (states[each - 1] for each in members & self.reliable.neighbours(leader))
+            if leader not in self.leaders[state.nodes] or all(
+                each.commit_index >= own.log.last_index for each in reached
+            ):
+                return False
+            heartbeat = self.servers.events[leader, HeartbeatTimeout()]
+            state = self._in_order(state, [heartbeat], self.reliable.dead)
+        return True
+
+    def _is_unread(self, nodes: tuple[int, ...]) -> bool:
+        leader = self.committing[nodes]
+        if leader is None or "read_index" not in self.servers.features:
+            return False
+        # A request first: the leader needs a commit in its term. A new read would begin a round,
+        # and so hide that a lost one is never repeated.
+        for requests in ((_REQUEST,), (_REQUEST, ReadRequest(2))):
+            *_, last = self._probe(nodes, leader, *requests)
+            if isinstance(last.role, Leader) and last.role.reads.waiting:
+                return True
+        return False
+
     def _probe(
-        self, nodes: tuple[int, ...], leader: NodeId, *requests: ClientRequest | ChangeRequest
+        self,
+        nodes: tuple[int, ...],
+        leader: NodeId,
+        *requests: ClientRequest | ChangeRequest | ReadRequest,
     ) -> Iterator[NodeState]:
         """Try requests, each followed by heartbeats, on a copy of the cluster, so that the logs of
         the run do not grow. Yields the leader's states, up to the one in which it steps down."""

@@ -117,6 +117,10 @@ def _write_tables(
                     assumed = cell.result.assumptions
                     title = f"{assumed.servers} servers with the dead links {assumed.dead}"
                     _write_cell(pages, directory / _cell_page(cell, row, column), cell, title)
+        for column, cell in enumerate(table.variations, start=1):
+            if cell.result.failures:
+                title = text.describe_environment(cell.result.assumptions)
+                _write_cell(pages, directory / _cell_page(cell, 0, column), cell, title)
 
 
 def _write_cell(

@@ -143,7 +143,8 @@ class Bounds:
         "append",
         choices=get_args(Effective),
         help="When a configuration takes effect at a server. append: as soon as it is in the log, "
-        "as in the paper. apply: when it is applied, as in etcd.",
+        "as in the paper. apply: when it is applied, as in etcd; that is safe, but can leave a "
+        "cluster unable to elect a leader.",
         needs=("membership",),
         is_of_core=True,
     )

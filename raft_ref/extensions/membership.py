@@ -18,6 +18,8 @@ Five things are new:
 With `Config.members_on_apply`, as in etcd, a configuration takes effect only when it is applied.
 That is a different protocol. The old members commit the change, so no entry of the leader's term is
 needed first. But the commit index now decides who votes, so a restart must not forget all of it.
+That variant can get stuck for ever: a leader that has applied its own removal no longer stands, yet
+servers that have not learnt of the commit may need its vote, which its longer log denies them.
 
 Both assume that a server which has lost its state never returns under its old name.
 """

@@ -99,11 +99,13 @@ def test_every_unstable_cycle_is_of_some_kind() -> None:
         marks.COMMITS,
         marks.WRONG_LEADER,
         marks.STUCK,
+        marks.LAGGING,
+        marks.UNREAD,
         marks.STALLED,
         marks.DEAF,
         marks.LEADERLESS,
     )
-    cycles = (reduce(or_, each) for count in range(1, 7) for each in combinations(bits, count))
+    cycles = (reduce(or_, each) for count in range(1, 9) for each in combinations(bits, count))
     for cycle in (each | elects for each in cycles for elects in (0, marks.ELECTS)):
         is_named = any(
             not cycle & each.never and all(cycle & needed for needed in each.recurring)

@@ -12,9 +12,11 @@ import pytest
 
 from docs.site.links import broken_links
 from model_check.cli.main import run
+from model_check.liveness import variations
+from model_check.liveness.assumptions import Assumptions
 from model_check.oracle.adapter.cluster import Adapter
 from spec import formats
-from tests.support import in_process
+from tests.support import in_process, stalling
 from tests.support.paths import ROOT
 
 Captured = pytest.CaptureFixture[str]
@@ -72,6 +74,7 @@ def test_an_impossible_transfer_is_explained(capsys: Captured, target: int, code
         *("--members 1+2", "--features joint", "--dead 1 --members 1 --features all"),
         *(f"--dead 1 --members {each}" for each in ("1+4", "L1", "1+L1", "1,1", "1,2", "1,")),
         *("known --id x", "dead-ends --mutant x"),
+        "--dead 1 --members 1,1+2 --features single,snapshots",
     ],
 )
 def test_bad_input_is_one_line(capsys: Captured, options: str) -> None:
@@ -115,6 +118,39 @@ def test_each_failure_of_a_table_has_a_page(tmp_path: Path) -> None:
     assert broken_links(tmp_path) == []
     (page,) = tmp_path.glob("case-*.html")
     assert "a cycle of 6" in page.read_text("utf-8")
+
+
+@pytest.mark.parametrize(
+    ("options", "function", "kind"),
+    [
+        ("--max-losses 1 --features all", "handle_heartbeat_timeout", "lagging member"),
+        ("--max-losses 1 --features all,read-index", "number_heartbeats", "stuck read"),
+        ("--members 1+2,1+L2 --features all,joint-manual,read-index", "handle_event", "stuck read"),
+        (
+            "--servers 3 --dead-before 3 --features all,snapshots,pipelining",
+            "needs_snapshot",
+            "lagging member",
+        ),
+    ],
+)
+def test_a_leader_that_commits_must_also_finish_the_rest(capsys, options, function, kind) -> None:
+    line = f"liveness --dead none --servers 2 {options}"
+    assert report(capsys, line)[0] == 0
+    assert kinds(report(capsys, f"{line} --mutant {stalling.__file__}:{function}")[1]) == [[kind]]
+
+
+def test_only_the_plain_command_has_variations(capsys, monkeypatch, tmp_path) -> None:
+    small = variations.Variation("read-index", Assumptions(servers=2, max_losses=1), ("none",))
+    monkeypatch.setattr(variations, "VARIATIONS", (small,))
+    line = f"liveness --features all --mutant {stalling.__file__}:number_heartbeats"
+    assert run([*line.split(), "--servers", "2"]) == 0
+    assert run([*line.split(), "--html", str(tmp_path)]) == 1
+    assert (broken_links(tmp_path), len([*tmp_path.glob("case-*")])) == ([], 1)
+    shown = capsys.readouterr().out
+    assert "stuck read" in shown
+    assert (
+        "lasso: raft-ref liveness --servers 2 --dead none --max-losses 1 --features all,r" in shown
+    )
 
 
 # --- adapters ------------------------------------------------------------------------------------

@@ -43,6 +43,7 @@ from raft_ref import (
     Members,
     ReadRequest,
     TransferRequest,
+    TransferTimeout,
 )
 from tests.oracle.test_guided import core
 from tests.support import in_process, stalling
@@ -250,6 +251,13 @@ def test_a_finding_of_an_adapter_is_bounded_shortened_and_replayed(adapter):
     )
     assert replay_healed_schedule(setup, schedule).run.violation.property == "Progress"
     assert replay_healed_schedule(adapter(), schedule).verdict is None
+
+
+def test_without_its_timer_a_transfer_need_not_end():
+    mutant, features, steps, down, _ = CASES["transfer"]
+    run = led(features, *steps, mutant=mutant)
+    run.servers.events -= {TransferTimeout}
+    assert heal(run, frozenset(down)).undecided == goals.NO_TRANSFER_TIMEOUT
 
 
 def test_without_a_timer_of_its_features_progress_is_not_judged():

@@ -1,8 +1,9 @@
-"""Functions for ``--mutant``, each of which stops progress in one way and breaks no rule."""
+"""Functions for ``--mutant``, each of which stops progress in one way."""
 
 from dataclasses import replace
 
-from raft_ref import AppendEntries, InstallSnapshot, Leader, Send, Transition
+from raft_ref import AppendEntries, Candidate, InstallSnapshot, Leader, Send, Transition, election
+from raft_ref.extensions.prevote import start_pre_vote as pre_vote_started
 from raft_ref.members import members
 from raft_ref.node import handle_event as event_handled
 from raft_ref.replication import handle_heartbeat_timeout as heartbeats_sent
@@ -41,6 +42,17 @@ def handle_event(config, state, event):
 def number_heartbeats(config, heartbeats):
     """Heartbeats do not repeat a round that was lost."""
     return heartbeats
+
+
+def needs_snapshot(config, log, next_index):
+    """A leader never sends its snapshot."""
+    return False
+
+
+def start_pre_vote(config, state):
+    """A candidate stands again without a pre-vote (camunda/camunda#11665)."""
+    is_candidate = isinstance(state.role, Candidate)
+    return (election.start_election if is_candidate else pre_vote_started)(config, state)
 
 
 def send_what_it_lacks(config, state, leader, peer):

@@ -25,6 +25,8 @@ from raft_ref import (
     ReadRequest,
     Receive,
     Term,
+    TransferRequest,
+    TransferTimeout,
 )
 from raft_ref.types import ReadId
 from spec.monitor.profiles import ON_APPLY
@@ -39,6 +41,7 @@ DEAD_END = (
 )
 NO_QUORUM = "the servers that run are no quorum"
 SILENT_LEARNER = "a member without a vote is in a later term than the leader, and does not say so"
+NO_TRANSFER_TIMEOUT = "a server was asked to hand over, and the adapter has no transfer_timeout"
 LOST_SNAPSHOT = "a snapshot or its answer was lost, and heartbeat_timeout does not send it again"
 OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it"
 
@@ -216,6 +219,10 @@ class Goals(Generic[M]):
             return DEAD_END
         if len(self.up) < len(self._run.states) and not self.has_quorums():
             return NO_QUORUM
+        if TransferTimeout not in self._run.servers.events and any(
+            isinstance(each.event, TransferRequest) for each in self._run.moves
+        ):
+            return NO_TRANSFER_TIMEOUT
         for leader in self.leaders():
             for node in self.members(leader).servers & self.up:
                 # Raft lets it ignore the leader, and relies on its next election: it has none.

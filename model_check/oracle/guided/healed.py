@@ -23,6 +23,7 @@ from raft_ref import (
     HeartbeatTimeout,
     NodeId,
     ReadRequest,
+    Restart,
     TransferRequest,
 )
 
@@ -30,7 +31,7 @@ SHARE = 0.5
 """The steps of healing phases for each step of the search. They are not checked against the rules,
 and so cost a third as much."""
 WITH_SERVERS_DOWN = 0.5
-"""The share of the phases in which a minority stays down, if the others are a quorum."""
+"""The share of the phases in which servers stay down, as long as the others are a quorum."""
 AGAIN = 0.5
 """The share of the healed runs that are disturbed, and healed again. A new leader forgets much of
 what may block an old one, and most runs of the search end in an election."""
@@ -87,12 +88,16 @@ class RunHealer(Generic[M]):
             self.finding = run
 
     def _down(self, run: Run[M]) -> frozenset[NodeId]:
-        chance, nodes = self._chance, run.nodes
-        for _ in range(3 if len(nodes) > 1 and chance.random() < WITH_SERVERS_DOWN else 0):
-            down = frozenset(chance.sample(nodes, chance.randint(1, len(nodes) // 2)))
-            if Goals(run, down).has_quorums():
-                return down
-        return frozenset()
+        """None; or so many that all other voters are needed. A leader mostly stays, since a new one
+        would forget what blocks it."""
+        chance, down = self._chance, frozenset[NodeId]()
+        if chance.random() >= WITH_SERVERS_DOWN:
+            return down
+        spared = Goals(run, down).leader() if chance.random() < 0.7 else None
+        for node in chance.sample(run.nodes, len(run.nodes)):
+            if node != spared and Goals(run, down | {node}).has_quorums():
+                down |= {node}
+        return down
 
     def _disturb(self, run: Run[M]) -> None:
         for move in self._disturbance(run):
@@ -103,7 +108,8 @@ class RunHealer(Generic[M]):
                 return
 
     def _disturbance(self, run: Run[M]) -> Iterator[RunMove[M]]:
-        """A few requests to the leader of a healed run, each with some of what follows from it."""
+        """A few requests to the leader of a healed run, each with some of what follows from it;
+        and perhaps its crash."""
         chance, features = self._chance, run.servers.checks.checker.features
         leader = max(
             run.nodes,
@@ -118,3 +124,5 @@ class RunHealer(Generic[M]):
                 deliveries = [RunMove(it.link[1], None, it) for it in run.deliverable()]
                 if writes or deliveries:
                     yield chance.choice([*writes, *deliveries])
+        if chance.random() < 0.25:
+            yield from run.moves_for(leader, Restart())

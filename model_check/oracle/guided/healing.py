@@ -32,7 +32,6 @@ from raft_ref import (
     LeaseExpired,
     NodeId,
     QuorumCheck,
-    TransferRequest,
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
@@ -77,8 +76,6 @@ def lacking(servers: Servers[M]) -> tuple[str, ...]:
     be fired would make a correct implementation look stuck."""
     checker = servers.checks.checker
     needed = [*_NEEDED, *events_of(checker.features - {"read_index", "transfer"})]
-    if TransferRequest in servers.events:
-        needed.append("transfer_timeout")
     return tuple(name for name in dict.fromkeys(needed) if name in checker.unobserved)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
@@ -50,7 +50,17 @@ def summary(result: CheckResult) -> str:
     holds_with_changes = found.verdict == "holds" and result.setup.bounds.membership != "none"
     if holds_with_changes and "configuration_committed" not in found.reached:
         notes += ("warning: these bounds never committed a change of the members; see --max-log",)
+    notes += (*notes_on_limits(result.setup.bounds.features),) if found.verdict == "holds" else ()
     return "\n".join([_headline(result) + tolerated, *as_rows(rows), *map(as_line, notes)])
+
+
+def notes_on_limits(features: Collection[str]) -> Iterator[str]:
+    """What a positive verdict does not promise of servers with these features."""
+    if "members_on_apply" in features:
+        yield (
+            "note: with members_on_apply, leaders that remove themselves can leave a cluster "
+            "unable to elect another; this known limit of the variant is not reported as a finding"
+        )
 
 
 def _describe_mutant(setup: Setup) -> str:

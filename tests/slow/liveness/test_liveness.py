@@ -46,7 +46,14 @@ def test_a_leader_that_leaves_is_a_dead_end_only_on_apply(
 
 
 @pytest.mark.parametrize(
-    "features", ["transfer", "sticky,check-quorum,transfer", "all,transfer", "transfer,joint"]
+    "features",
+    [
+        "transfer",
+        "sticky,check-quorum,transfer",
+        "all,transfer",
+        "transfer,joint",
+        "transfer,snapshots,read-index,pipelining",
+    ],
 )
 def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) -> None:
     small.assert_steps_are_edges(features, directed_topologies(3), steps=80)
