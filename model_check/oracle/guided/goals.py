@@ -247,17 +247,17 @@ class Goals(Generic[M]):
         log = self._state(node).log
         if sending is None or log.term_at(state.log.last_index) == state.log.last_term:
             return None
-        is_old = sending.origin < self._begins
+        later = [each.sending for each in self._run.moves[sending.origin :] if not each.is_loss]
+        may_be_lost = sending.origin < self._begins or sending not in later
         if not isinstance(sending.arrival, Receive):  # of an unknown kind: it may be a snapshot
-            return LOST_SNAPSHOT if is_old and state.log.snapshot_index else None
+            return LOST_SNAPSHOT if may_be_lost and state.log.snapshot_index else None
         snapshot = sending.arrival.message
         assert isinstance(snapshot, InstallSnapshot)
         if snapshot.term != state.current_term:
             return None
         if snapshot.members is not None and node not in snapshot.members.servers:
             return OLD_SNAPSHOT if log.last_index < snapshot.last_included_index else None
-        later = (each.sending for each in self._run.moves[sending.origin :] if not each.is_loss)
-        return LOST_SNAPSHOT if is_old and not _is_answered(snapshot, later) else None
+        return LOST_SNAPSHOT if may_be_lost and not _is_answered(snapshot, later) else None
 
 
 def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[Sending[M] | None]) -> bool:

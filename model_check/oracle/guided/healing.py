@@ -161,13 +161,18 @@ class _Healer(Generic[M]):
                 self._period()
                 marks.append(self._mark())
                 is_cycle = any(each.key == marks[-1].key for each in marks[:-1])
-                if (is_cycle or len(marks) > 3) and (why := self._goals.excuse()):
+                if (is_cycle or len(marks) > 3) and (why := self._excuse()):
                     raise _End(why)
                 if is_cycle and ends_at_cycle:
                     break
         except _End as end:
             return Healing(run, len(run.moves) - self._begins, end.undecided)
         return Healing(self._stalled(marks), len(run.moves) - self._begins)
+
+    def _excuse(self) -> str | None:
+        if any(map(self._linked.issuperset, self._run.overflows[self._overflows :])):
+            return _FULL_LINK
+        return self._goals.excuse()
 
     def _mark(self) -> _Mark[M]:
         own = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
@@ -269,8 +274,6 @@ class _Healer(Generic[M]):
         step = run.take(move)
         if step is None:
             raise _End
-        if any(map(self._linked.issuperset, run.overflows[self._overflows :])):
-            raise _End(_FULL_LINK)
         self._goals.notice(step)
         if move.sending is not None:
             sender = run.states[move.sending.link[0] - 1]
