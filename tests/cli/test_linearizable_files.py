@@ -170,6 +170,7 @@ WRITE = columns("write 1")
     ("text", "complaint"),
     [
         (columns("enqueue 1"), "line 1: no model has its function; they have read, write, cas"),
+        (keyed(5) + WRITE, "line 16: its value is not [key value]"),
         (columns("cas 1"), "line 1: its value does not suit cas"),
         (columns("txn [[:append 1 2]]"), "but has :append"),
         (columns("txn [[:w 1 2]]", "cas [1 2]"), "has transactions, and also CAS 1 2"),
