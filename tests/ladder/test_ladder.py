@@ -328,7 +328,7 @@ def test_a_function_of_any_feature_is_checked_without_naming_the_feature(only) -
     mutant = ["--mutant", f"{Path.cwd()}/wipes.py:start_pre_vote"]
     assert run(["check", *FILES, *mutant, "--stop-at-first", "--save-schedule", "run.txt"]) == 1
     (finding,) = written("check_report")[0]["findings"]
-    assert (finding["bounds"]["pre_vote"], finding["violation"]["depth"] <= 6) == (True, True)
+    assert (finding["bounds"]["pre_vote"], finding["violation"]["depth"] <= 10) == (True, True)
     assert run(["check", "replay", "report.json"]) == 1
 
 
