@@ -50,7 +50,7 @@ _KEPT_ENTRIES = 500
 
 
 @dataclass(frozen=True, slots=True)
-class Workload:
+class TracedWorkload:
     """What the clients and the faults of a recorded run are like."""
 
     name: str
@@ -62,13 +62,13 @@ class Workload:
 
 
 WORKLOADS = (
-    Workload("one client", 1, 10_000),
-    Workload("20 clients, a file for each server", 20, 10_000, has_one_file=False),
-    Workload("one client, a crash every 200 steps", 1, 200),
+    TracedWorkload("one client", 1, 10_000),
+    TracedWorkload("20 clients, a file for each server", 20, 10_000, has_one_file=False),
+    TracedWorkload("one client, a crash every 200 steps", 1, 200),
 )
 
 
-def record(workload: Workload, lines: int, directory: Path) -> int:
+def record(workload: TracedWorkload, lines: int, directory: Path) -> int:
     """Write a trace of at least so many lines into an empty directory, and return their number."""
     encode, written = msgspec.json.Encoder().encode, 0
     names = {each: "all" if workload.has_one_file else f"s{each}" for each in _SERVERS}
@@ -88,7 +88,7 @@ def record(workload: Workload, lines: int, directory: Path) -> int:
 
 
 class _RecordedCluster:
-    def __init__(self, workload: Workload) -> None:
+    def __init__(self, workload: TracedWorkload) -> None:
         self._workload, self._chance = workload, random.Random(0)  # noqa: S311
         self._states = dict.fromkeys(_SERVERS, NodeState())
         self._in_flight: deque[Message] = deque()

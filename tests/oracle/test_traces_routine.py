@@ -43,10 +43,11 @@ def test_every_rule_that_concerns_a_routine_step_is_implied():
 def test_all_evidence_is_accounted_for():
     """A new variable must be updated by `RoutineServer`, or `is_settled` must keep it as it is."""
     updated = "match_index confirmed_index leader_commit last_applied highest_applied"
-    on_demand = "highest_commit effective_index"
-    settled = "leaders in_contact silent_peers sent_timeout_now transfer_abandoned reads lease"
+    on_demand = "highest_commit effective_index reads"
+    settled = "leaders in_contact silent_peers sent_timeout_now transfer_abandoned lease"
     unaffected = "votes_granted pre_votes applied_unseen snapshot_at_start replaced_log"
-    names = f"{updated} {on_demand} {settled} {unaffected} unknown_messages"
+    of_others = "late_pre_votes confirmed_earlier unknown_messages"
+    names = f"{updated} {on_demand} {settled} {unaffected} {of_others}"
     assert {each.name for each in fields(Evidence)} == set(names.split())
 
 

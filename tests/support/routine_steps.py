@@ -29,6 +29,7 @@ FEATURE_SETS = {
     "figure_2": (),
     "elections": ("noop", "pre_vote", "sticky", "check_quorum", "transfer"),
     "snapshots": ("snapshots",),
+    "reads": ("read_index",),
     "joint": ("noop", "joint_consensus", "snapshots"),
     "on_apply": ("single_server_changes", "members_on_apply"),
 }
@@ -113,6 +114,11 @@ def _alterations(value):
                 yield msgspec.structs.replace(value, **{name: each})
 
 
+def _with_earlier_entry(step, other):
+    entries = [other.entries[-1], *step.entries]
+    return msgspec.structs.replace(step, start=step.start - 1, entries=entries)
+
+
 def _other_steps(step, term, others, chance):
     """Steps near ``step``: changed in one place or two, or with parts of ``others``."""
     first = [
@@ -127,6 +133,7 @@ def _other_steps(step, term, others, chance):
             for name in ("received", "sent", "applied")
         ),
     ]
+    first += (_with_earlier_entry(step, each) for each in others[-3:] if each.entries)
     first.sort(key=repr)
     second = (
         chance.choice(sorted(_alterations(each), key=repr)) for each in chance.sample(first, 6)

@@ -151,6 +151,8 @@ class TraceMonitor:
             return False
         if machine is not None:
             machine.take_routine(step, previous)
+        if self.trace.steps.has_reads:
+            self.reads.check(step.after(previous))  # it answers none, but may precede one
         for each in step.sent:
             sent[each.block][each.key] = True
         return True

@@ -43,10 +43,9 @@ def in_order(trace: Trace) -> Iterator[TraceStep]:
 
 
 def in_order_with_plain(trace: Trace) -> Iterator[NextStep]:
-    """Likewise, but steps that may be routine stay plain, unless the trace needs more of them:
-    their entries for a request that shows none, or their commits for a read."""
-    steps = trace.steps
-    has_plain = steps.has_packed and not (steps.has_elided or steps.has_reads)
+    """Likewise, but steps that may be routine stay plain, unless a request that shows no entries
+    may need theirs."""
+    has_plain = trace.steps.has_packed and not trace.steps.has_elided
     return iter(_StepMerger(trace, has_plain=has_plain))
 
 

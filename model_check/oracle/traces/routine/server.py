@@ -17,7 +17,8 @@ from model_check.oracle.traces.routine.steps import (
 )
 from model_check.oracle.traces.routine.trunk import Trunk
 from raft_ref import Entry, Index, Members, NodeId
-from raft_ref.types import IndexMap
+from raft_ref.types import IndexMap, Round
+from spec.extensions.reads.evidence import ReadEvidence
 from spec.observation.shared_log import Chains
 
 IMPLIED_RULES = frozenset(
@@ -45,14 +46,14 @@ ROUTINE_ASPECTS = frozenset(
 
 
 def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
-    """Whether a server may begin to take routine steps: no election, transfer, read or change that
-    takes effect on apply is under way."""
+    """Whether a server may begin to take routine steps: it has no leases, and no election,
+    transfer, read or change that takes effect on apply is under way."""
     evidence, log = belief.evidence, belief.log
     if belief.role not in ("leader", "follower") or not 1 <= belief.current_term >= log.last_term:
         return False
     if belief.commit_index < max(belief.base, log.beginning.last_index):
         return False
-    if evidence.sent_timeout_now or evidence.reads or evidence.lease:
+    if evidence.sent_timeout_now or evidence.lease or _awaits_reads(evidence.reads):
         return False
     if (effective := evidence.effective_index) is not None:
         is_in_effect = log.configuration_index <= min(effective, evidence.last_applied)
@@ -62,6 +63,17 @@ def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
         is_quiet = not evidence.in_contact and server in evidence.leaders
         return is_quiet and members.is_voter(server)
     return not evidence.silent_peers and not evidence.transfer_abandoned
+
+
+def _has_later_round(step: PlainStep, received: Round, sent: Round) -> bool:
+    is_later = step.received is not None and step.received.round > received
+    return is_later or any(each.round > sent for each in step.sent)
+
+
+def _awaits_reads(reads: ReadEvidence | None) -> bool:
+    if reads is None:
+        return False
+    return bool(reads.pending) or not all(each.read.is_confirmed for each in reads.asked)
 
 
 class RoutineServer:
@@ -88,6 +100,7 @@ class RoutineServer:
         self._confirmed, self._claimed = evidence.confirmed_index, evidence.leader_commit
         self._highest_claimed, self._acknowledged = 0, -1
         self._senders = self._expected_senders()
+        self._rounds = self._known_rounds()
         self._quorums: dict[frozenset[NodeId], bool] = {}
         self.has_stepped = False
         self.promised: PlainMessage | None = None
@@ -101,21 +114,28 @@ class RoutineServer:
         is_new_contact = evidence.in_contact is False
         return frozenset() if is_new_contact else evidence.leaders - {self._id}
 
+    def _known_rounds(self) -> tuple[Round, Round] | None:
+        """The last rounds that change no evidence in a message that arrives, and in one that is
+        sent; None if rounds mean nothing."""
+        reads = self._first.evidence.reads
+        if reads is None:
+            return None
+        if not self._leads:
+            return reads.received, reads.received  # READ-ROUND
+        is_alone = self._members.is_quorum(frozenset({self._id}))
+        return 0 if is_alone else reads.confirmed, reads.sent
+
     def take(self, step: PlainStep) -> bool:
         """Take ``step`` if it is routine. If not, the server remains as it is."""
-        # COMMIT-STABLE, LEADER-APPEND-ONLY, FOLLOWER-SPLICE-CONFLICT: the log only grows.
-        added, last, commit = step.entries, self._last, step.commit_index
-        if (repeated := last + 1 - step.start) != 0:
-            if repeated < 0 or step.start <= self._base:
-                return False
-            if added[:repeated] != self.trunk.between(step.start - 1, last):
-                return False
-            added = added[repeated:]
-        end = last + len(added)
+        added = step.entries if step.start == self._last + 1 else self._added_in(step)
+        if added is None:
+            return False
+        end, commit = self._last + len(added), step.commit_index
         if not self._commit <= commit <= end:  # COMMIT-MONOTONIC
             return False
-        received = step.received
-        if received is not None and received.source not in self._senders:
+        if step.received is not None and step.received.source not in self._senders:
+            return False
+        if self._rounds is not None and _has_later_round(step, *self._rounds):
             return False
         if added and not self._may_append(added):
             return False
@@ -130,6 +150,14 @@ class RoutineServer:
         return True
 
     # --- any server ---
+
+    def _added_in(self, step: PlainStep) -> list[PlainEntry] | None:
+        """The new entries in a line that repeats earlier ones; None unless the log only grows."""
+        # COMMIT-STABLE, LEADER-APPEND-ONLY, FOLLOWER-SPLICE-CONFLICT
+        if not self._base < step.start <= self._last:
+            return None
+        held = self.trunk.between(step.start - 1, self._last)
+        return step.entries[len(held) :] if step.entries[: len(held)] == held else None
 
     def _may_append(self, added: list[PlainEntry]) -> bool:
         """Whether the trunk has these entries next, or can be given them without a violation of
@@ -276,8 +304,12 @@ class RoutineServer:
         has_applied = self._applied != before.last_applied
         applied = self._applied if has_applied else 0
         highest, effective = before.highest_commit, before.effective_index
+        reads = before.reads
+        if reads is not None and self._leads:
+            reads = replace(reads, commit_index=max(reads.commit_index, self._commit))
         evidence = replace(
             before,
+            reads=reads,
             match_index=IndexMap(tuple(sorted(self._match.items()))),
             confirmed_index=self._confirmed,
             leader_commit=self._claimed,

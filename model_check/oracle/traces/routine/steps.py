@@ -37,6 +37,7 @@ from raft_ref import (
     NodeId,
     Term,
 )
+from raft_ref.types import Round
 
 _LONGEST_KEY = 96
 """The bytes of a message beyond which a digest stands for it."""
@@ -84,6 +85,12 @@ class PlainMessage(Struct, array_like=True, gc=False):
     block: Block
     key: bytes
     """Equal for equal messages, and for no others."""
+
+    @property
+    def round(self) -> Round:
+        """The round that it names; 0 for none."""
+        fields = self.request or self.reply
+        return fields.round if fields else 0
 
     @property
     def full(self) -> AppendEntries | AppendEntriesReply:
