@@ -102,13 +102,13 @@ def test_a_trace_with_a_fault_gets_the_same_verdict_both_ways():
     assert len({each.name for each in verdicts if each and each != "malformed"}) >= 2
 
 
-def follower(server, *requests):
+def follower(server, *requests, term=1):
     """The lines of a server that takes these requests of S1, which has no lines."""
-    state = {"current_term": 1, "voted_for": None, "role": "follower"}
+    state = {"current_term": term, "voted_for": None, "role": "follower"}
     yield {"event": "start", "server": server}
     for index, (command, commit) in enumerate(requests):
-        entries = [{"term": 1, "command": command}]
-        fields = {"term": 1, "prev_log_index": index, "prev_log_term": min(index, 1)}
+        entries = [{"term": term, "command": command}]
+        fields = {"term": term, "prev_log_index": index, "prev_log_term": index and term}
         fields |= {"entries": entries, "leader_commit": commit}
         yield {
             "event": "receive",
@@ -131,3 +131,36 @@ def test_servers_that_obey_the_rules_may_still_contradict_each_other(last, name)
     found = outcome(lines)
     assert found[1] == outcome(lines, by_rules_alone=True)[1]
     assert (found[1].violation and found[1].violation.name) == name
+
+
+def leader(server, term, *commands):
+    """The lines of a leader whose entries S1, which has no lines, acknowledges one by one."""
+    state = {"current_term": term, "voted_for": server, "role": "leader", "commit_index": 0}
+    yield {"event": "start", "server": server, "state": state | {"log": {"from": 1, "entries": []}}}
+    for index, command in enumerate(commands, start=1):
+        log = {"from": index, "entries": [{"term": term, "command": command}]}
+        fields = {"term": term, "success": True, "match_index": index}
+        message = {"from": 1, "to": server, "kind": "AppendEntriesReply", "fields": fields}
+        yield {"event": "heartbeat_timeout", "server": server, "state": state | {"log": log}}
+        yield {
+            "event": "receive",
+            "server": server,
+            "message": message,
+            "state": state | {"commit_index": index * (index > 1), "log": log},
+        }
+        state["commit_index"] = index * (index > 1)
+
+
+@pytest.mark.parametrize("roles", ["ff", "lf"])
+def test_a_routine_commit_is_compared_with_those_of_other_terms(roles):
+    def lines_of(role, server, term):
+        if role == "l":
+            return leader(server, term, "a", "b")
+        return follower(server, ("a", 0), ("b", 2), term=term)
+
+    first = header([1, 2, 3])
+    both = (*lines_of(roles[1], 3, 2), *lines_of(roles[0], 2, 1))
+    lines = [json.dumps(each).encode() for each in (first, *both)]
+    found = outcome(lines)[1]
+    assert found == outcome(lines, by_rules_alone=True)[1]
+    assert found.violation.name == "StateMachineSafety"

@@ -17,9 +17,10 @@ from model_check.oracle.traces.native import reader
 from model_check.oracle.traces.order import in_order_with_plain
 from model_check.oracle.traces.routine.cluster import RoutineCluster
 from model_check.oracle.traces.routine.steps import PlainEntry
+from model_check.oracle.traces.routine.trunk import Trunk
 from model_check.oracle.traces.single_steps import violated_property
 from model_check.oracle.traces.steps import MessageArrival, TraceError
-from raft_ref import Receive
+from raft_ref import Entry, Receive
 from spec.monitor.profiles import PAPER
 from spec.observation.shared_log import SharedLog
 from tests.support.recorded_runs import Weather, first_state, placed, random_run
@@ -158,15 +159,19 @@ def compare_steps(lines, seed, profile=PAPER):
         if plain is not None:
             for step in _other_steps(plain, previous.observed.current_term, earlier, chance):
                 if _is_readable(step, server):
-                    counts[_compare(monitor, step, previous)] += 1
+                    counts[_compare(monitor, step, previous, plain)] += 1
             earlier = [*earlier[-8:], plain]
         assert monitor.check(plain.after(previous) if plain else previous) is None
     return counts[True], counts[False]
 
 
-def _compare(monitor, plain, previous):
+def _compare(monitor, plain, previous, true):
+    """In every other line, another server is ahead by the entries of the ``true`` step."""
     traced = monitor.servers[previous.server]
     routine = RoutineCluster({previous.server: traced}, monitor.chains, ClusterProperties())
+    ahead = (Entry(each.term, each.command) for each in true.entries)
+    if plain.line % 2:
+        routine._trunks[0] = Trunk(monitor.chains.extended(traced.estimated.beliefs[0].log, *ahead))
     if not routine.take(previous.server, plain):
         return False
     step = plain.after(previous)
