@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from pathlib import Path
 
 import psutil
@@ -13,7 +14,28 @@ SHARE_OF_MEMORY = 0.75
 
 def memory_limit(max_memory: int | None) -> int:
     """Bytes of memory that a search may use, given `Budget.max_memory`."""
-    return max_memory or int(SHARE_OF_MEMORY * memory_available())
+    most = max_memory or int(SHARE_OF_MEMORY * memory_available())
+    left = address_space_left()
+    # Half of it is `reservable`, and threads and libraries map more than they use.
+    return most if left is None else min(most, memory_used() + left // 3)
+
+
+def reservable(size: int) -> int:
+    """``size``, or less if two arrays of that size would take over half of the address space."""
+    left = address_space_left()
+    return size if left is None else min(size, left // 4)
+
+
+def address_space_left() -> int | None:
+    """Bytes that this process may still map, under ``ulimit -v`` or ``-d``; None without these."""
+    if sys.platform != "linux":  # other systems do not enforce them
+        return None
+    process = psutil.Process()
+    mapped = process.memory_info()
+    limits = ((psutil.RLIMIT_AS, mapped.vms), (psutil.RLIMIT_DATA, mapped.data))
+    most = ((process.rlimit(kind)[0], used) for kind, used in limits)
+    left = (max(limit - used, 0) for limit, used in most if limit != psutil.RLIM_INFINITY)
+    return min(left, default=None)
 
 
 def describe_memory_limit(limit: int) -> str:

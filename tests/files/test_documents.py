@@ -13,6 +13,9 @@ import pytest
 
 from model_check.cli.check import read_report
 from model_check.cli.schedule import read_schedule
+from model_check.kernel import machine
+from model_check.kernel.engine.storage import StorageBudget
+from model_check.kernel.explore import Budget
 from model_check.ladder.junit import error_as_junit
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.schedules.parser import parse_text_schedule
@@ -157,3 +160,12 @@ def test_a_commit_index_far_beyond_the_log_is_no_reason_to_count():
 def test_annotations_and_junit_hold_any_text():
     assert annotation("violates", "a\n\x1b%") == "::error title=raft-ref violates::a%0A\\x1b%25"
     assert "::error::x" in ElementTree.fromstring(error_as_junit(HOSTILE))[0][0].text  # noqa: S314
+
+
+def test_a_search_plans_with_the_address_space_that_is_left(monkeypatch):
+    monkeypatch.setattr(machine, "address_space_left", lambda: 40 << 20)
+    assert machine.memory_limit(1 << 40) < machine.memory_used() + (20 << 20)
+    budget = StorageBudget(Budget(max_memory=1 << 40))
+    partitions = budget.partitions(width=4, count=2, owners=2)
+    assert sum(each.parents.nbytes for each in partitions) < 11 << 20
+    assert "ulimit -v" in budget.why_full(partitions, 2)

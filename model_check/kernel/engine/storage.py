@@ -24,7 +24,7 @@ from model_check.kernel.engine.insertion import (
 from model_check.kernel.engine.layout import NO_PARENT, Buffers
 from model_check.kernel.engine.packing import PackedRows, pack, unpack
 from model_check.kernel.explore import Budget
-from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used
+from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used, reservable
 
 SPARE_DISK = 1 << 28
 """The bytes that are left free on a disk."""
@@ -191,6 +191,8 @@ class StorageBudget:
     def partitions(self, width: int, count: int, owners: int) -> list[StatePartition]:
         """``count`` empty partitions that share the room, of ``owners`` in the whole search."""
         size = self._memory if self._spill is None else shutil.disk_usage(self._spill).free
+        if (allowed := reservable(size)) < size:
+            size, self._of_rows = allowed, "the limit on address space (ulimit -v)"
         most = HIGHEST_NUMBER // owners
         share = min(size // count, 4 * width * most)
         return [StatePartition(width, share, most, self._spill) for _ in range(count)]
