@@ -116,7 +116,7 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
     weakest = min(in_rows, key=lambda each: each.has_term_quotient)
     reasons = Counter(filter(None, (cell.result.stopped_by for cell in cells)))
     unconnected = any(not cell.result.assumptions.has_connected_quorums for cell in cells)
-    cut_off = any(cell.result.assumptions.is_target_cut_off for cell in cells)
+    cut_off = any(each.assumptions.is_target_cut_off for each in in_rows)
     asked = len(weakest.assumptions.configurations[1:])
     done = min(each.changes for each in in_rows)
     where = "in some cases, " * (len(cells) > 1)
