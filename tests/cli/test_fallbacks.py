@@ -4,12 +4,18 @@ from __future__ import annotations
 
 import gzip
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from model_check.cli.main import run
 from model_check.ladder.subject import RungFault, RungResult
+from model_check.raft.monitored import core_steps
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.runs.replays import run_of_mutant
+from spec.monitor.profiles import profile_named
+from spec.monitor.run import rule_violations
 from tests.ladder.test_ladder import PLAIN, Prepared
 from tests.support.paths import TESTS
 
@@ -32,18 +38,6 @@ def test_a_fault_after_a_departure_is_still_found(tmp_path: Path, capsys) -> Non
     assert capsys.readouterr().out.startswith("violates: TERM-MONOTONIC")
 
 
-def test_a_schedule(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    path = tmp_path / "run.txt"
-    path.write_text(
-        "manual raft.PreVote raft.PreVoteReply\ntimeout 1\ndeliver raft.PreVote 1 -> 2\n"
-        "deliver raft.PreVoteReply 2 -> 1\ntimeout 1\n"
-    )
-    command = ["schedule", str(path), "--mutant", "candidate-retries-without-pre-vote"]
-    assert run(command) == 0
-    assert "note: tolerates retries-without-pre-vote" in capsys.readouterr().out
-    assert run([*command, "--profile", "paper"]) == 1
-
-
 def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
     command = ["check", "--mutant", "candidate-retries-without-pre-vote", "--rules", "--json", "-"]
     command += ["--servers=2", "--only-timeout=1", "--no-heartbeats", "--engine=reference"]
@@ -52,6 +46,57 @@ def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
         report = json.loads(capsys.readouterr().out)
         assert report["profile"] == f"{profile}retries-without-pre-vote"
     assert run([*command, "--profile=paper"]) == 1
+
+
+@pytest.mark.parametrize(
+    ("bug", "departure"),
+    [
+        ("heartbeat-acknowledges-unwritten-entries", ACKS),
+        ("votes-requested-with-earlier-write", "counts-a-late-pre-vote"),
+        ("joint-left-either-way-at-once", "rolls-back-a-joint-configuration"),
+        ("declined-snapshot-acknowledges-last-index", ACKS),
+    ],
+)
+def test_the_unsafe_neighbour_of_a_control_still_breaks_its_rule(bug: str, departure: str) -> None:
+    mutant = MUTANTS[bug]
+    kept, checker = (
+        run_of_mutant(mutant),
+        replace(mutant.bounds.checker, profile=profile_named(departure)),
+    )
+    broken = rule_violations(kept.initial, core_steps(kept.moments), checker)
+    assert next(broken).rule.id == mutant.breaks
+
+
+@pytest.mark.parametrize(
+    ("control", "script", "departure"),
+    [
+        (
+            "candidate-retries-without-pre-vote",
+            "manual raft.PreVote raft.PreVoteReply; timeout 1; deliver raft.PreVote 1 -> 2; "
+            "deliver raft.PreVoteReply 2 -> 1; timeout 1",
+            "retries-without-pre-vote",
+        ),
+        (
+            "commit-index-acknowledged",
+            "timeout 1; settle; request 1; settle; heartbeat 1; settle; request 1; settle 1 3; "
+            "timeout 3; settle 2 3",
+            ACKS,
+        ),
+        (
+            "joint-rolled-back",
+            "timeout 1; settle; change 1 voters 1 2 outgoing 1 2 3; settle; change 1 voters 1 2 3",
+            "rolls-back-a-joint-configuration",
+        ),
+    ],
+)
+def test_a_schedule_on_a_control(
+    control: str, script: str, departure: str, tmp_path: Path, capsys
+) -> None:
+    path = tmp_path / "run.txt"
+    path.write_text(script.replace("; ", "\n"))
+    assert run(["schedule", str(path), "--mutant", control]) == 0
+    assert f"note: tolerates {departure}" in capsys.readouterr().out
+    assert run(["schedule", str(path), "--mutant", control, "--profile", "paper"]) == 1
 
 
 def test_a_ladder_combines_what_its_workers_have_cleared() -> None:

@@ -271,18 +271,20 @@ _DECLINING = "InstallSnapshot RPC and AppendEntries RPC, results (§5.3, §7)"
 def commit_index_acknowledged(
     config: Config, state: NodeState, request: AppendEntries
 ) -> Transition:
-    """A follower declines a snapshot or a request that begins below its commit index, and
-    acknowledges its commit index instead.
+    """A follower acknowledges its commit index if it declines a snapshot or a request: one that
+    begins below that index, or does not match its log.
 
     Every leader has all committed entries, so the logs match that far.
     """
-    if request.prev_log_index >= state.commit_index:
-        return _HANDLE_APPEND_ENTRIES(config, state, request)
-    declined = replace(request, prev_log_index=0, prev_log_term=0, entries=(), leader_commit=0)
-    return with_messages(
-        _HANDLE_APPEND_ENTRIES(config, state, declined),
-        AppendEntriesReply,
-        lambda reply: replace(reply, match_index=state.commit_index) if reply.success else reply,
+    if request.prev_log_index < state.commit_index:
+        request = replace(request, prev_log_index=0, prev_log_term=0, entries=(), leader_commit=0)
+    handled = _HANDLE_APPEND_ENTRIES(config, state, request)
+    is_matched = replication.is_consistent(state.log, request.prev_log_index, request.prev_log_term)
+    is_taken = is_matched and request.prev_log_index >= state.commit_index
+    if is_taken or request.term != state.current_term or not state.commit_index:
+        return handled
+    return handled.then(
+        replication.reply_to(config, state, request, success=True, confirmed=state.commit_index)
     )
 
 
