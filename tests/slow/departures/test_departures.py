@@ -110,3 +110,15 @@ def test_the_lock_of_a_built_in_profile_is_true(lock: Path, tmp_path: Path) -> N
 def test_the_departure_of_etcd_is_also_safe_with_snapshots_and_with_reads(rule: str) -> None:
     found = explore_departures(PROFILES["etcd"], NECESSITY[rule].searches[0]).exploration
     assert (found.verdict, [*found.reached]) == ("holds", ["acknowledges-what-is-committed"])
+
+
+def test_rolling_back_is_refuted_without_its_promise() -> None:
+    text = (BUILT_IN / "openraft.toml").read_text("utf-8").replace("promises", "# promises")
+    profile = parse_profile("", text)
+    assert explore_departures(profile, scopes_for(profile)[0]).exploration.verdict == "violated"
+
+
+def test_a_non_voter_may_ask_for_votes_once_only_its_term_is_durable() -> None:
+    scope = replace(ONE_ELECTION, configurations=((2, 3),), restarts=True, asynchronous_disks=True)
+    found = explore_departures(PROFILES["hashicorp"], scope).exploration
+    assert (found.verdict, "nonvoter-keeps-its-vote" in found.reached) == ("holds", True)
