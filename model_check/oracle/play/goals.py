@@ -47,7 +47,9 @@ class Steering:
     def __init__(self, run: LiveRun, translation: Translation, bounds: Bounds) -> None:
         self._run, self._translation = run, translation
         # Known runs neither wait for pre-votes nor end a contact before an election.
-        plain = replace(bounds, noop=False, pre_vote=False, sticky=False, reads="none")
+        plain = replace(
+            bounds, noop=False, pre_vote=False, sticky=False, reads="none", follower_reads=False
+        )
         self._core = RaftNode(plain)
         self._states = {node: self._core.initial(node) for node in range(1, bounds.servers + 1)}
         self._first_index = run.servers.initial(1).log.last_index

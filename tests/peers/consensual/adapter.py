@@ -91,6 +91,7 @@ class ConsensualServer(AdapterServer):
         self._node, self._loop, self._outbox = node, StoppedLoop(), list[Json]()
         self._calls: dict[int, asyncio.Future[Json]] = {}
         self._made = self._reported = 0
+        self._vote: str | None = None
         self.urls: Any = ()
         self.bootstrap(nodes)
 
@@ -181,6 +182,8 @@ class ConsensualServer(AdapterServer):
         if coroutine is not None:
             self._loop.create_task(coroutine)
         self._loop.run()
+        if not self._has_left():  # leaving clears the vote, but the server never votes again
+            self._vote = self._raft._role.supported_node_id
         messages, self._outbox = self._outbox, []
         return messages
 
@@ -202,11 +205,10 @@ class ConsensualServer(AdapterServer):
 
     def state(self) -> Json:
         raft, log = self._raft, self._log()
-        vote = raft._role.supported_node_id
         latest = [self._initial, *(entry["members"] for entry in log if "members" in entry)][-1]
         return {
             "current_term": raft._role.term,
-            "voted_for": vote and _number(vote),
+            "voted_for": self._vote and _number(self._vote),
             "role": raft._role.kind.name.lower(),
             "log": log,
             "commit_index": raft._commit_length,
@@ -221,7 +223,7 @@ class ConsensualServer(AdapterServer):
         progress = [getattr(history, f"{each}_lengths", {}) for each in ("accepted", "sent")]
         return json.dumps(
             [
-                [role.kind, role.term, role.leader_node_id, role.supported_node_id],
+                [role.kind, role.term, role.leader_node_id, self._vote],
                 [[each.as_json() for each in history.log], raft._commit_length],
                 [[sorted(each) for each in votes], progress, raft._cluster.as_json()],
                 [raft._reelection_task.cancelled(), raft._election_task.done()],

@@ -6,7 +6,7 @@ import pytest
 
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.self_test.checks import self_test
-from tests.support.peers import Build
+from tests.support.peers import Build, options_in, play
 
 ELECTIONS = "pre_vote sticky check_quorum transfer"
 FEATURES = {
@@ -31,3 +31,8 @@ def test_without_options_all_features_pass_the_self_test(peer: str, build: Build
     assert result.verdict == "passed"
     assert set(result.init.features) == set(FEATURES[peer].split())
     assert ("disk" in result.init.reports) == (peer in ("etcd", "canonical_raft", "ra"))
+
+
+def test_known_runs_are_played_on_servers_whose_followers_read(build: Build) -> None:
+    options = options_in("read_index follower_reads")
+    assert play(build("etcd"), "mutants", profile="etcd", options=options).verdict == "conforms"
