@@ -14,7 +14,7 @@ ReadId: TypeAlias = int
 Round: TypeAlias = int
 """Numbers the rounds of heartbeats of one term, from 1; 0 means none (dissertation §6.4)."""
 
-RequestId: TypeAlias = int
+ReadRequestId: TypeAlias = int
 """Numbers the requests of one server for a read index, from 1. They rise, even across restarts."""
 
 
@@ -42,7 +42,7 @@ class AskedRead:
     """A follower's request for a read index, to which the leader has not replied yet."""
 
     follower: NodeId
-    request: RequestId
+    request: ReadRequestId
     round: Round
     """The round that a quorum must have answered first."""
 
@@ -52,7 +52,7 @@ class ForwardedRead:
     """A read that a follower has not answered yet."""
 
     id: ReadId
-    request: RequestId
+    request: ReadRequestId
     """The first request that was sent after the read began."""
     index: Index | None = None
     """The index that the leader has given it; None until then."""
@@ -62,7 +62,7 @@ class ForwardedRead:
 class Forwarding:
     """A server's state for `extensions.follower_reads`."""
 
-    last_request: RequestId = 0
+    last_request: ReadRequestId = 0
     """The number of the last request that it has sent.
 
     Invariant: it never decreases. `step` keeps it in a restart. A driver need not store it: it may

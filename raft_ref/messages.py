@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Annotated, TypeAlias
 
 from raft_ref.schema import EXTENSION, AtLeast
-from raft_ref.types import Entry, Index, Members, NodeId, RequestId, Round, Term
+from raft_ref.types import Entry, Index, Members, NodeId, ReadRequestId, Round, Term
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +150,7 @@ class ReadIndex:
     source: NodeId
     destination: NodeId
     term: Term
-    id: Annotated[RequestId, AtLeast(1)]
+    id: Annotated[ReadRequestId, AtLeast(1)]
     """A retry repeats it. A new request has a higher one than all that the sender has ever sent."""
 
 
@@ -161,7 +161,7 @@ class ReadIndexReply:
     source: NodeId
     destination: NodeId
     term: Term
-    id: Annotated[RequestId, AtLeast(1)]
+    id: Annotated[ReadRequestId, AtLeast(1)]
     """That of the request."""
     index: Index
     """No later entry was committed when the request was first sent."""

@@ -43,7 +43,7 @@ from raft_ref.types import (
     Leader,
     NodeId,
     NodeState,
-    RequestId,
+    ReadRequestId,
     WaitingRead,
 )
 
@@ -185,7 +185,7 @@ def may_reply(state: NodeState, leader: Leader, asked: AskedRead) -> bool:
     return reads.is_ready(state, leader.reads, WaitingRead(asked.request, asked.round))
 
 
-def _reply(config: Config, state: NodeState, follower: NodeId, number: RequestId) -> Send:
+def _reply(config: Config, state: NodeState, follower: NodeId, number: ReadRequestId) -> Send:
     term, index = state.current_term, reads.read_index(state)
     return Send(
         ReadIndexReply(source=config.id, destination=follower, term=term, id=number, index=index)

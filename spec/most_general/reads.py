@@ -32,7 +32,7 @@ from raft_ref.events import (
     TransferRequest,
 )
 from raft_ref.messages import AppendEntries, ReadIndex, ReadIndexReply, TimeoutNow
-from raft_ref.types import RequestId
+from raft_ref.types import ReadRequestId
 from spec.most_general.scope import Scope
 from spec.observation.monitor_state import MonitorState
 from spec.property_forms import AtMost
@@ -92,7 +92,7 @@ def is_chosen(output: Output) -> bool:
 
 
 def _of_follower_reads(
-    scope: Scope, server: MonitorState, last: RequestId
+    scope: Scope, server: MonitorState, last: ReadRequestId
 ) -> Iterator[tuple[Send, ...]]:
     """The next request, to all peers; and each reply."""
     own, peers = server.id, server.default_members.peers(server.id)

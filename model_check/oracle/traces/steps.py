@@ -39,7 +39,7 @@ from raft_ref.event_kinds import (
     EnvironmentEvent,
 )
 from raft_ref.features import MEMBERSHIP
-from raft_ref.types import Members, RequestId
+from raft_ref.types import Members, ReadRequestId
 from spec.extensions.reads.rules import read_leader
 from spec.extensions.snapshots.rules import snapshot_applied
 from spec.rules import rules_of
@@ -419,7 +419,7 @@ class Trace:
     reading: Reading = field(default_factory=Reading)
     has_unique_ids: bool = False
     """Whether the servers require that a removed one is never added again."""
-    copies: Mapping[Place, RequestId] = field(default_factory=dict)
+    copies: Mapping[Place, ReadRequestId] = field(default_factory=dict)
     """The arrivals of replies that answer an earlier request for a read index than they seem to."""
 
     @property

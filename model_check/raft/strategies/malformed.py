@@ -8,7 +8,7 @@ from typing import Any, TypeAlias, assert_never
 from hypothesis import strategies as st
 
 from model_check.raft.strategies.states import MAX_LENGTH, MAX_TERM, commands
-from model_check.raft.strategies.steps import messages
+from model_check.raft.strategies.steps import MESSAGE_TYPES, messages
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -46,9 +46,11 @@ def malformed_messages(
     if not config.peers:
         # A server without peers accepts no message, however well formed.
         with_peer = Config(id=config.id, servers=frozenset({config.id, config.id + 1}))
-        message = draw(messages(with_peer, max_term=max_term, max_length=max_length))
+        message = draw(
+            messages(with_peer, among=MESSAGE_TYPES, max_term=max_term, max_length=max_length)
+        )
         return replace(message, source=config.id + draw(st.sampled_from([-1, 0, 1])))
-    message = draw(messages(config, max_term=max_term, max_length=max_length))
+    message = draw(messages(config, among=MESSAGE_TYPES, max_term=max_term, max_length=max_length))
     fault = draw(st.sampled_from(_faults(config, message)))
     return replace(message, **{field: draw(values) for field, values in fault.items()})
 

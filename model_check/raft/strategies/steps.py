@@ -84,6 +84,8 @@ MESSAGE_TYPES: tuple[type[Message], ...] = (
     ReadIndex,
     ReadIndexReply,
 )
+_DEFAULT_TYPES = MESSAGE_TYPES[: MESSAGE_TYPES.index(ReadIndex)]
+"""Without those of follower reads: a released default does not change."""
 
 # --- messages ----------------------------------------------------------------------------------
 
@@ -91,7 +93,7 @@ MESSAGE_TYPES: tuple[type[Message], ...] = (
 def messages(
     config: Config,
     *,
-    among: Collection[type[Message]] = MESSAGE_TYPES,
+    among: Collection[type[Message]] = _DEFAULT_TYPES,
     max_term: Term = MAX_TERM,
     max_length: int = MAX_LENGTH,
 ) -> st.SearchStrategy[Message]:
@@ -185,7 +187,7 @@ def _positions(max_term: Term, max_index: Index) -> st.SearchStrategy[tuple[Inde
 
 
 def messages_to(
-    config: Config, state: NodeState, *, among: Collection[type[Message]] = MESSAGE_TYPES
+    config: Config, state: NodeState, *, among: Collection[type[Message]] = _DEFAULT_TYPES
 ) -> st.SearchStrategy[Message]:
     """Well-formed messages that are relevant to a consistent ``state``, and contradict no committed
     entry.
@@ -283,7 +285,7 @@ def events(
     config: Config, *, max_term: Term = MAX_TERM, max_length: int = MAX_LENGTH
 ) -> st.SearchStrategy[Event]:
     """Events with the messages of `messages`."""
-    received = messages(config, max_term=max_term, max_length=max_length)
+    received = messages(config, among=MESSAGE_TYPES, max_term=max_term, max_length=max_length)
     return _events(config, received, memberships(config), max_length)
 
 
@@ -292,7 +294,7 @@ def events_at(config: Config, state: NodeState) -> st.SearchStrategy[Event]:
     `messages_to`."""
     latest = state.log.members_at(state.log.last_index) or Members(config.servers)
     changes = memberships_after(config, latest) | memberships(config)
-    return _events(config, messages_to(config, state), changes)
+    return _events(config, messages_to(config, state, among=MESSAGE_TYPES), changes)
 
 
 @st.composite

@@ -41,7 +41,7 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     ReadId,
-    RequestId,
+    ReadRequestId,
     Round,
     Term,
 )
@@ -155,7 +155,7 @@ class PendingRead:
     is_confirmed: bool = False
     """Whether, since it began, the server has been the leader and could know that no later one
     exists. From then on the fields above do not change, whatever the term."""
-    last_request: RequestId = 0
+    last_request: ReadRequestId = 0
     """The last request for an index that the server had sent before the read began."""
     given_index: Index | None = None
     """The lowest index in a reply to a later request; None if none has arrived."""
@@ -206,7 +206,7 @@ class ReadEvidence:
     revoked: Round = 0
     """Its value at the change before that. A lease outlasts one change, since adjacent quorums
     overlap, but not two."""
-    last_request: RequestId = 0
+    last_request: ReadRequestId = 0
     """The last request for an index that it has sent. This outlasts terms and restarts."""
     asked: tuple[PendingRequest, ...] = ()
     """The requests that have arrived, in that order. A request that arrives after a later one of
@@ -235,7 +235,7 @@ class ReadEvidence:
             return changed(self, asked=(*self.asked, asked))
         return self
 
-    def requested(self, follower: NodeId, number: RequestId) -> PendingRead | None:
+    def requested(self, follower: NodeId, number: ReadRequestId) -> PendingRead | None:
         """The read that stands for a request of a follower; None if no such request has arrived."""
         own = (each.read for each in self.asked if each.follower == follower)
         return next((each for each in own if each.id >= number), None)

@@ -32,7 +32,7 @@ from model_check.oracle.wire.values import Natural, ProtocolPart
 from raft_ref import NodeId, ReadIndex, ReadIndexReply, ReadRequest, Restart
 from raft_ref.files.loggers import plain
 from raft_ref.tracing import kind_name
-from raft_ref.types import ReadId, RequestId
+from raft_ref.types import ReadId, ReadRequestId
 
 _KIND = re.compile(r"(?:msg)?readindex(?:request|req|args|(reply|response|resp|result))?")
 
@@ -49,7 +49,7 @@ _FIELDS = msgspec.json.Decoder(_ReadFields)
 class _Use(NamedTuple):
     """One use of an id at one server."""
 
-    number: RequestId
+    number: ReadRequestId
     since: int
     """At a follower: how many reads had begun before it. At a leader: the follower's number."""
 
@@ -60,7 +60,7 @@ class _Copy(NamedTuple):
     place: Place
     key: tuple[NodeId, NodeId, str]
     uses: int
-    earlier: RequestId
+    earlier: ReadRequestId
 
 
 @lru_cache(maxsize=1024)
@@ -133,7 +133,7 @@ class ReadRequests:
             self._note_copy(place, (peer, server, digest), number)
         return MessageArrival(_message(peer, server, fields, number), digest)
 
-    def copies(self) -> dict[Place, RequestId]:
+    def copies(self) -> dict[Place, ReadRequestId]:
         """The arrivals of replies that were sent too rarely to be new, each with the request that
         it answers. Ask once all lines are read."""
         return {
@@ -163,7 +163,7 @@ class ReadRequests:
         use = self._uses[server, asker, name] = _Use(self._last[server, asker], since)
         return use
 
-    def _asked(self, server: NodeId, name: int | str) -> RequestId:
+    def _asked(self, server: NodeId, name: int | str) -> ReadRequestId:
         """A request is a retry unless all reads from before its last use have ended."""
         use, oldest = (
             self._uses.get((server, server, name)),
@@ -173,14 +173,14 @@ class ReadRequests:
             use = self._new(server, server, name, self._begun[server])
         return use.number
 
-    def _heard(self, server: NodeId, asker: NodeId, name: int | str) -> RequestId:
+    def _heard(self, server: NodeId, asker: NodeId, name: int | str) -> ReadRequestId:
         """A request is a copy unless the lines so far show that its id was used again."""
         use, own = self._uses.get((server, asker, name)), self._uses.get((asker, asker, name))
         if use is None or (own and 0 < use.since < own.number):
             use = self._new(server, asker, name, own.number if own else 0)
         return use.number
 
-    def _replied(self, server: NodeId, name: int | str) -> RequestId:
+    def _replied(self, server: NodeId, name: int | str) -> ReadRequestId:
         """The request that a reply answers; 0 if the server has certainly sent no such request."""
         if use := self._uses.get((server, server, name)):
             return use.number
@@ -188,7 +188,9 @@ class ReadRequests:
             return 0
         return self._new(server, server, name, self._begun[server]).number
 
-    def _note_copy(self, place: Place, key: tuple[NodeId, NodeId, str], number: RequestId) -> None:
+    def _note_copy(
+        self, place: Place, key: tuple[NodeId, NodeId, str], number: ReadRequestId
+    ) -> None:
         last = self._arrived.get(key)
         if last is None or last.number != number:
             uses = 1 if last is None else last.since + 1
@@ -198,7 +200,7 @@ class ReadRequests:
 
 
 def _message(
-    source: NodeId, destination: NodeId, fields: _ReadFields, number: RequestId
+    source: NodeId, destination: NodeId, fields: _ReadFields, number: ReadRequestId
 ) -> ReadIndex | ReadIndexReply:
     way = {"source": source, "destination": destination, "term": fields.term, "id": number}
     index = fields.index
