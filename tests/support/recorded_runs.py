@@ -1,12 +1,8 @@
-"""Random runs of clusters of the core, and their traces.
-
-``python -m tests.support.recorded_runs STEPS`` writes the trace of a run with few elections.
-"""
+"""Random runs of clusters of the core, and their traces."""
 
 from __future__ import annotations
 
 import random
-import sys
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
@@ -154,7 +150,3 @@ def _next(
     leader = max(leaders, key=lambda each: states[each].current_term)
     is_request = chance.random() < 0.5
     return leader, ClientRequest(f"v{number}") if is_request else HeartbeatTimeout()
-
-
-if __name__ == "__main__":
-    sys.stdout.buffer.writelines(random_trace(3, int(sys.argv[1]), seed=1, weather=CALM))
