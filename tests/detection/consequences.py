@@ -3,8 +3,8 @@
     python -m tests.detection.consequences FILE
 
 Each bug runs behind the adapter of the core, in this process. The ladder of the depth ``standard``
-stops at its first finding, whose consequences are then searched as the command does. The search is
-repeated without the bug's own known run, which is what an unknown bug would get.
+stops at its first finding. Unless that `is_shown` already, its consequences are searched as the
+command does, and then again without the bug's own known run, which an unknown bug would not have.
 """
 
 from __future__ import annotations
@@ -95,14 +95,15 @@ def first_finding(bug: str) -> Climb:
 
 def measured(bug: str) -> ConsequenceLine:
     found = first_finding(bug)
+    names = found.faults[0].names if found.faults else ()
+    if is_shown(bug, names):
+        return ConsequenceLine(bug, names, names[:1], 0, names[:1], 0)
 
     def costs(*withheld: str) -> tuple[tuple[str, ...], int]:
         causes = with_costs(found, Deadline(), withheld=frozenset(withheld)).costs
         return causes[0].violated if causes else (), sum(each.steps for each in causes)
 
-    return ConsequenceLine(
-        bug, found.faults[0].names if found.faults else (), *costs(), *costs(bug)
-    )
+    return ConsequenceLine(bug, names, *costs(), *costs(bug))
 
 
 def is_shown(bug: str, violated: Sequence[str]) -> bool:

@@ -193,7 +193,7 @@ class ConsequenceSearch(Generic[M]):
         if is_wanted and (judge.breaches or name in DAMAGE):  # damage counts, whatever its cause
             self._found.append(run.copy())
         self.lost += FAILURE * (name == TOTALITY)
-        if name == TOTALITY or name in self._forbidden or name in DAMAGE:
+        if name == TOTALITY or name in self._forbidden or (name in DAMAGE and is_wanted):
             raise RunEnded
         run.violated = None
 
