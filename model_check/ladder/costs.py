@@ -13,7 +13,6 @@ from functools import partial
 from typing import Any, Generic
 
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.explore import without_garbage_collection
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.rungs import Depth
 from model_check.ladder.subject import F, RungFault, Subject
@@ -27,6 +26,7 @@ from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Servers
 from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.stall import PROGRESS
+from raft_ref.files.text import printable
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.rules import RULES_BY_ID
 
@@ -40,7 +40,8 @@ SHORTENING = 3_000
 """A run that turns out to have another cause counts as so many steps."""
 TWO_LEADERS = "ElectionSafety"
 """Of the lesser violations on the way to `DAMAGE`, only this one is reported, too."""
-DIVERGENCE, AFTER_DIVERGENCE = "StateMachineSafety", 5
+LOSS, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
+AFTER_DIVERGENCE = 5
 """Two leaders soon commit different entries. The search then goes on for a lost commit, for a fifth
 of its steps at most."""
 
@@ -68,7 +69,7 @@ def with_costs(
         except KeyboardInterrupt as interrupt:
             costs.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
         except AdapterFailed as failed:
-            costs.stopped_by = f"the adapter has failed: {failed.reason}"
+            costs.stopped_by = f"the adapter has failed: {printable(failed.reason)}"
     return replace(result, costed=costs.findings(fail_on))
 
 
@@ -102,6 +103,7 @@ class _Costs(Generic[F]):
         self._done: set[str] = set()
         """The names of the causes whose own search is completed."""
         self.stopped_by: str | None = None
+        self._is_blind = result.unjudged.keys() >= {LOSS, DIVERGENCE}
 
     def _case(self, fault: RungFault[F]) -> _Case[F]:
         run, steps, checker = self._subject.observed(fault.finding)
@@ -144,12 +146,15 @@ class _Costs(Generic[F]):
 
     def _cost(self, cause: list[_Case[F]]) -> Cost:
         names = self._names(cause)
-        is_left = self._done.isdisjoint(names) and any(cause[0] in each for each in self._open())
+        why = None
+        if any(cause[0] in each for each in self._open()):
+            why = self.stopped_by if self._done.isdisjoint(names) else None
+            why = why or ("the adapter does not show what is committed" if self._is_blind else None)
         return Cost(
             rules=tuple(name for name in names if name in RULES_BY_ID),
             violated=tuple(dict.fromkeys(it.name for it in cause if it.name in CONSEQUENCES)),
             steps=sum(search.steps for own, search in self._searches if own.intersection(names)),
-            stopped_by=self.stopped_by if is_left else None,
+            stopped_by=why,
         )
 
     # --- searches ------------------------------------------------------------------------------
@@ -181,7 +186,6 @@ class _Costs(Generic[F]):
             self._servers[key] = servers and self._stack.enter_context(closing(servers))
         return self._servers[key]
 
-    @without_garbage_collection()
     def _search(self, cause: list[_Case[F]]) -> None:
         own = frozenset(self._names(cause))
         allowed = self._routine.union(it.rule.id for case in cause for it in case.breaches)
@@ -220,7 +224,10 @@ class _Costs(Generic[F]):
                     continue
                 waiting[name] = run
                 search.unwanted.add(name)
-        finally:  # at the deadline, too
+        except KeyboardInterrupt as interrupt:
+            self._deadline.interrupted(interrupt)  # what waits is confirmed, but not shortened
+            raise
+        finally:
             for name in sorted(waiting, key=rank):
                 if name == TWO_LEADERS or not is_shown:
                     is_shown |= self._add(waiting[name], own)

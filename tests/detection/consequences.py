@@ -4,14 +4,15 @@
 
 Each bug runs behind the adapter of the core, in this process. The ladder of the depth ``standard``
 stops at its first finding. Unless that `is_shown` already, its consequences are searched as the
-command does, and then again without the bug's own known run, which an unknown bug would not have.
+command does. For a bug that `is_held_out`, that is repeated with the steps of the depth ``quick``,
+and without the bug's own known run, which an unknown bug would not have.
 """
 
 from __future__ import annotations
 
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from unittest.mock import patch
 
@@ -24,6 +25,7 @@ from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.plan import ladder
+from model_check.ladder.rungs import Depth
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter import core
 from model_check.oracle.adapter.cluster import Adapter, Cluster
@@ -39,7 +41,7 @@ from model_check.raft.mutants.mutant import PRIMARY
 RECORD = Path(__file__).with_name("consequences.ndjson")
 
 
-class ConsequenceLine(msgspec.Struct, frozen=True):
+class ConsequenceLine(msgspec.Struct, frozen=True, omit_defaults=True):
     """The result for one bug."""
 
     bug: str
@@ -48,9 +50,9 @@ class ConsequenceLine(msgspec.Struct, frozen=True):
     violated: tuple[str, ...]
     """The consequences that are reported, the worst first."""
     steps: int
-    violated_if_unknown: tuple[str, ...]
-    """The same without its own known run."""
-    steps_if_unknown: int
+    violated_if_unknown: tuple[str, ...] | None = None
+    """The same without its own known run, if it is held out."""
+    steps_if_unknown: int | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -96,14 +98,15 @@ def first_finding(bug: str) -> Climb:
 def measured(bug: str) -> ConsequenceLine:
     found = first_finding(bug)
     names = found.faults[0].names if found.faults else ()
-    if is_shown(bug, names):
-        return ConsequenceLine(bug, names, names[:1], 0, names[:1], 0)
 
-    def costs(*withheld: str) -> tuple[tuple[str, ...], int]:
-        causes = with_costs(found, Deadline(), withheld=frozenset(withheld)).costs
-        return causes[0].violated if causes else (), sum(each.steps for each in causes)
+    def search(depth: Depth, *withheld: str) -> tuple[tuple[str, ...], int]:
+        if is_shown(bug, names):
+            return names[:1], 0
+        result = with_costs(replace(found, depth=depth), Deadline(), withheld=frozenset(withheld))
+        return result.costs[0].violated if names else (), sum(it.steps for it in result.costs)
 
-    return ConsequenceLine(bug, names, *costs(), *costs(bug))
+    if_unknown = search("quick", bug) if is_held_out(bug) else ()
+    return ConsequenceLine(bug, names, *search("standard"), *if_unknown)
 
 
 def is_shown(bug: str, violated: Sequence[str]) -> bool:
@@ -124,14 +127,15 @@ def read(path: Path = RECORD) -> list[ConsequenceLine]:
 def table(lines: Iterable[ConsequenceLine]) -> Iterator[str]:
     """The rows of the table in the documentation."""
     every = [*lines]
-    for name, some in (("all", every), ("held out", [it for it in every if is_held_out(it.bug)])):
-        counts = (
-            sum(is_shown(each.bug, each.found) for each in some),
-            sum(is_shown(each.bug, each.violated) for each in some),
-            sum(is_shown(each.bug, each.violated_if_unknown) for each in some),
-        )
-        cells = (f"{each} ({100 * each / max(len(some), 1):.0f} %)" for each in counts)
-        yield f"| {name} | {len(some)} | {' | '.join(cells)} |"
+    held_out = [each for each in every if is_held_out(each.bug)]
+    for name, some, field in (
+        ("all, by the first finding alone", every, "found"),
+        ("all", every, "violated"),
+        ("held out", held_out, "violated"),
+        ("held out, without their own runs", held_out, "violated_if_unknown"),
+    ):
+        count = sum(is_shown(each.bug, getattr(each, field)) for each in some)
+        yield f"| {name} | {len(some)} | {count} | {100 * count / max(len(some), 1):.0f} % |"
 
 
 @click.command()

@@ -198,14 +198,34 @@ def test_kinds_fail_from_the_chosen_one_upwards():
 
 
 def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
-    subject, deadline = CoreSubject(mutant="commit-by-half"), Deadline()
-    rung = replace(rung_named("core", "random-1"), steps=500)
-    found = climb(subject, [rung], deadline, stop_at_first=True)
+    found, deadline = first_finding("commit-by-half", 500), Deadline()
     deadline.interrupted(OutOfTime("the budget"))
     result = with_costs(found, deadline, fail_on="safety")
     (cost,) = result.costs
     assert (cost.kind, "stopped by the budget" in str(cost)) == ("unknown", True)
     assert replace(result, planned=(), results=()).doubt_of_tolerance is not None
+
+
+def first_finding(mutant, steps):
+    rung = replace(rung_named("core", "random-1"), steps=steps)
+    return climb(CoreSubject(mutant=mutant), [rung], Deadline(), stop_at_first=True)
+
+
+def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
+    result = with_costs(first_finding("transfer-blocks-forever", 3000), Deadline())
+    assert [each.names[0] for each in result.findings] == ["Progress", "TRANSFER-TARGET"]
+    assert result.costs[0].consequence == "can stop progress"
+
+
+def test_nothing_is_called_harmless_if_commits_cannot_be_observed(steps):
+    steps(5)
+    found = first_finding("commit-by-half", 500)
+    hidden = dict.fromkeys(("LeaderCompleteness", "StateMachineSafety"), ("log",))
+    blind = replace(found, results=(replace(found.results[0], unjudged=hidden),))
+    assert [with_costs(each, Deadline()).costs[0].kind for each in (found, blind)] == [
+        "none",
+        "unknown",
+    ]
 
 
 def test_rungs_leave_a_part_of_the_budget_to_the_consequences():

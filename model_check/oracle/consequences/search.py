@@ -118,7 +118,7 @@ class ConsequenceSearch(Generic[M]):
         """Follow a guide, with other actions in between if it ``is_varied``, and go on."""
         chance, shape = self._chance, guide.shape
         if is_varied and chance.random() < (0.25 if shape.servers > 2 else 0.6):
-            # Some bugs need quorums that hardly overlap
+            # Some bugs need quorums that hardly overlap.
             count = max(shape.servers, chance.choice((3, 4, 5, 5)))
             shape = Shape(count, count - shape.servers + shape.voters)
         if (servers := self._servers_of(shape)) is None:
@@ -209,6 +209,5 @@ class ConsequenceSearch(Generic[M]):
                 return
             del runs[place]
         runs.append((run.copy(), frozenset(driver.slow)))
-        niche.weight = (
-            GREED**hazards.nearness / (10 + min(len(each.moves) for each, _ in runs)) ** 2
-        )
+        shortest = min(len(each.moves) for each, _ in runs)  # a long run is costly to return to
+        niche.weight = GREED**hazards.nearness / (10 + shortest) ** 2
