@@ -15,7 +15,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
-from model_check.oracle.consequences.guides import Shape
+from model_check.oracle.consequences.guides import ClusterShape
 from model_check.oracle.guided.core import CoreServers, Swarm, bounds_with, events_with
 from model_check.oracle.guided.run import Run
 from model_check.oracle.setup import foreign_milestones
@@ -205,7 +205,7 @@ class CoreSubject(Subject[CheckResult]):
         sizes = Bounds(max_entries=own.max_entries, window=own.window, max_size=own.max_size)
         return bounds_with(sizes, features_in(own))
 
-    def servers_like(self, finding: CheckResult, shape: Shape) -> CoreServers:
+    def servers_like(self, finding: CheckResult, shape: ClusterShape) -> CoreServers:
         """With the features of the finding."""
         bounds, features = self.configuration_of(finding), features_in(finding.setup.bounds)
         has_spares = shape.voters < shape.servers and not features.isdisjoint(MEMBERSHIP)

@@ -19,7 +19,7 @@ from model_check.ladder.subject import F, RungFault, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.consequences.causes import blamed, grouped, routine_rules, serve_liveness
-from model_check.oracle.consequences.guides import Guide, Shape, guide_of, known_guides
+from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of, known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost, FailOn, rank
 from model_check.oracle.guided.run import Run
@@ -98,7 +98,7 @@ class _Costs(Generic[F]):
         self._cases = [*map(self._case, result.faults)]
         self._of_rungs = {name for each in result.faults for name in each.names}
         self._routine = frozenset[str]()
-        self._servers: dict[tuple[object, Shape], Servers[Any] | None] = {}
+        self._servers: dict[tuple[object, ClusterShape], Servers[Any] | None] = {}
         self._searches: list[tuple[frozenset[str], ConsequenceSearch[Any]]] = []
         self._done: set[str] = set()
         """The names of the causes whose own search is completed."""
@@ -163,7 +163,7 @@ class _Costs(Generic[F]):
         """Search for each cause alone, and then for those that are left together."""
         breaking = [each for each in self._cases if each.breaches]
         is_needed = breaking and (len(self._cases) > 1 or self._open())
-        if is_needed and (servers := self._like(breaking[0], Shape(3, 3))):
+        if is_needed and (servers := self._like(breaking[0], ClusterShape(3, 3))):
             self._routine = routine_rules(servers, self._deadline.check)
         count = sum(not serve_liveness(self._names(each)) for each in self._open())
         self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, count)
@@ -178,7 +178,7 @@ class _Costs(Generic[F]):
             on_search(", ".join(self._names(together)))
             self._search(together)
 
-    def _like(self, case: _Case[F], shape: Shape) -> Servers[Any] | None:
+    def _like(self, case: _Case[F], shape: ClusterShape) -> Servers[Any] | None:
         finding = case.fault.finding
         key = self._subject.configuration_of(finding), shape
         if key not in self._servers:

@@ -18,7 +18,7 @@ from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
-from model_check.oracle.consequences.guides import Shape, shape_of
+from model_check.oracle.consequences.guides import ClusterShape, shape_of
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
@@ -142,7 +142,7 @@ class ForeignSubject(Subject[Finding]):
         steps = [*monitored_steps(finding.run)]
         return ObservedRun(finding.run, steps, self.setup.checker(self.tested.hidden))
 
-    def servers_like(self, finding: Finding, shape: Shape) -> AdapterServers | None:
+    def servers_like(self, finding: Finding, shape: ClusterShape) -> AdapterServers | None:
         """Those of a new process."""
         try:
             return AdapterServers(self._setup_of(shape))
@@ -155,7 +155,7 @@ class ForeignSubject(Subject[Finding]):
         """On new processes."""
         return _fault(confirmed(self._setup_of(shape_of(run.servers.initial)), run))
 
-    def _setup_of(self, shape: Shape) -> ForeignSetup:
+    def _setup_of(self, shape: ClusterShape) -> ForeignSetup:
         """With the property of redirections, for which the rungs have only a rule."""
         voters = shape.voters if shape.voters < shape.servers else None
         setup = self._setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())

@@ -13,7 +13,7 @@ from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.rungs import Rung, SubjectKind
-from model_check.oracle.consequences.guides import Shape
+from model_check.oracle.consequences.guides import ClusterShape
 from model_check.oracle.cost import Cost
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import GuidedSearch, Reach
@@ -173,7 +173,7 @@ class Subject(ABC, Generic[F]):
         """All of ``finding`` that `servers_like` depends on."""
         return None
 
-    def servers_like(self, finding: F, shape: Shape) -> Servers[Any] | None:
+    def servers_like(self, finding: F, shape: ClusterShape) -> Servers[Any] | None:
         """The servers of ``finding`` in another number, with all checks; None if they do not
         start."""
         return None

@@ -23,7 +23,7 @@ from model_check.ladder.subject import RungFault, RungResult
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.consequences.causes import blamed, grouped
-from model_check.oracle.consequences.guides import known_guides
+from model_check.oracle.consequences.guides import ClusterShape, Guide, known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
 from model_check.oracle.foreign.result import ReplayResult
@@ -50,7 +50,9 @@ def violated_by(rule, features=(), *, network="replayable", steps=3000, cut=None
     """What a search finds if its one guide is a known run of ``rule`` up to the action ``cut``."""
     setup = setup_of(**options)
     setup = replace(setup, space=replace(setup.space, network=network))
-    guide = known_guides({rule}, frozenset(features))[0]
+    guide = next(
+        iter(known_guides({rule}, frozenset(features))), Guide((), ClusterShape(3, 3), rule)
+    )
     setup = replace(setup, adapter=replace(setup.adapter, servers=guide.shape.servers))
     with closing(setup.adapter.start()) as cluster:
         servers = AdapterServers(setup.declaring(cluster.init.features))
@@ -91,6 +93,10 @@ def test_a_commit_is_lost_on_every_network(network):
 def test_a_deposed_leader_is_led_to_a_stale_read():
     found = violated_by("READ-CONFIRMED", ["read_index"], cut=3, mutant="read-without-round")
     assert "LinearizableReads" in found
+
+
+def test_a_run_that_breaks_a_rule_of_liveness_is_healed_until_it_stalls():
+    assert "Progress" in violated_by("TRANSFER-TARGET", mutant="transfer-blocks-forever")
 
 
 def test_the_search_finds_nothing_in_a_correct_raft():
@@ -209,12 +215,6 @@ def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
 def first_finding(mutant, steps):
     rung = replace(rung_named("core", "random-1"), steps=steps)
     return climb(CoreSubject(mutant=mutant), [rung], Deadline(), stop_at_first=True)
-
-
-def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
-    result = with_costs(first_finding("transfer-blocks-forever", 3000), Deadline())
-    assert [each.names[0] for each in result.findings] == ["Progress", "TRANSFER-TARGET"]
-    assert result.costs[0].consequence == "can stop progress"
 
 
 def test_nothing_is_called_harmless_if_commits_cannot_be_observed(steps):

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.consequences.driver import Driver, RunEnded
+from model_check.oracle.consequences.driver import GoalDriver, RunEnded
 from model_check.oracle.consequences.monitor import HarmJudge
 from model_check.oracle.cost import SAFETY
 from model_check.oracle.guided.run import Run, RunMove
@@ -31,7 +31,7 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
         if run.violated == TOTALITY:
             raise RunEnded
 
-    driver = Driver(run, take)
+    driver = GoalDriver(run, take)
     with suppress(RunEnded):
         driver.stand(1, driver.others(1), 0)
         driver.ask(1, driver.others(1))

@@ -46,7 +46,7 @@ _BACKGROUND = WriteCompleted(), ApplyTurn()
 
 
 class RunEnded(Exception):
-    """A run cannot go on. The function that takes the moves of a `Driver` raises it."""
+    """A run cannot go on. The function that takes the moves of a `GoalDriver` raises it."""
 
 
 def content(sending: Sending[Any]) -> object:
@@ -54,7 +54,7 @@ def content(sending: Sending[Any]) -> object:
     return sending.arrival.message if isinstance(sending.arrival, Receive) else sending.arrival
 
 
-class Driver(Generic[M]):
+class GoalDriver(Generic[M]):
     """Takes moves on ``run`` through ``take``. A goal that is out of reach is given up silently.
 
     The ``slow`` servers complete a write, or apply an entry, only when a goal needs it.

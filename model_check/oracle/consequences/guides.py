@@ -14,7 +14,7 @@ from typing import Any, Generic, NamedTuple
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Replay
-from model_check.oracle.consequences.driver import Driver, content
+from model_check.oracle.consequences.driver import GoalDriver, content
 from model_check.oracle.guided.run import Sending
 from model_check.oracle.guided.servers import M
 from model_check.oracle.setup import voters_at_start
@@ -43,7 +43,7 @@ from spec.monitor.run import MonitoredStep
 from spec.observation.observed_step import becomes_leader
 
 
-class Shape(NamedTuple):
+class ClusterShape(NamedTuple):
     """The size of a cluster."""
 
     servers: int
@@ -51,9 +51,9 @@ class Shape(NamedTuple):
     """At the start."""
 
 
-def shape_of(initial: Sequence[NodeState]) -> Shape:
+def shape_of(initial: Sequence[NodeState]) -> ClusterShape:
     """The shape of a cluster with these initial states."""
-    return Shape(len(initial), voters_at_start(initial) or len(initial))
+    return ClusterShape(len(initial), voters_at_start(initial) or len(initial))
 
 
 class Cue(NamedTuple):
@@ -79,7 +79,7 @@ class Guide:
     """A run to follow."""
 
     cues: tuple[Cue, ...]
-    shape: Shape
+    shape: ClusterShape
     violates: str
     is_literal: bool = True
     """Whether it has the timers after which a server listens to candidates, if there are any."""
@@ -160,9 +160,9 @@ class Following(Generic[M]):
     """Follows a guide once. Goals that need more servers get them in the ``order`` for a server."""
 
     def __init__(
-        self, driver: Driver[M], order: Callable[[NodeId], list[NodeId]], *, is_literal: bool
+        self, driver: GoalDriver[M], order: Callable[[NodeId], list[NodeId]], *, is_literal: bool
     ) -> None:
-        self._driver: Driver[M] = driver
+        self._driver: GoalDriver[M] = driver
         self._order, self._is_literal = order, is_literal
         self._spans: list[range] = []
         """The moves of each cue so far."""

@@ -11,8 +11,8 @@ from typing import Generic, cast
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.consequences.attacks import Attacks
 from model_check.oracle.consequences.causes import serve_liveness
-from model_check.oracle.consequences.driver import Driver, RunEnded
-from model_check.oracle.consequences.guides import Following, Guide, Shape
+from model_check.oracle.consequences.driver import GoalDriver, RunEnded
+from model_check.oracle.consequences.guides import ClusterShape, Following, Guide
 from model_check.oracle.consequences.hazards import Hazards
 from model_check.oracle.consequences.monitor import HarmJudge
 from model_check.oracle.consequences.tactics import stressed_by, trigger_of
@@ -58,7 +58,7 @@ class ConsequenceSearch(Generic[M]):
 
     def __init__(
         self,
-        servers_of: Callable[[Shape], Servers[M] | None],
+        servers_of: Callable[[ClusterShape], Servers[M] | None],
         found: Sequence[Guide],
         known: Sequence[Guide],
         *,
@@ -67,7 +67,7 @@ class ConsequenceSearch(Generic[M]):
         seed: str,
         before_each: Callable[[], None] = lambda: None,
     ) -> None:
-        self._servers_of: Callable[[Shape], Servers[M] | None] = servers_of
+        self._servers_of: Callable[[ClusterShape], Servers[M] | None] = servers_of
         self._of_findings, self._guides = found, (*found, *known)
         self._own, self._forbidden, self._before_each = own, forbidden, before_each
         self._stressed, self._serves_liveness = stressed_by(own, self._guides), serve_liveness(own)
@@ -120,7 +120,7 @@ class ConsequenceSearch(Generic[M]):
         if is_varied and chance.random() < (0.25 if shape.servers > 2 else 0.6):
             # Some bugs need quorums that hardly overlap.
             count = max(shape.servers, chance.choice((3, 4, 5, 5)))
-            shape = Shape(count, count - shape.servers + shape.voters)
+            shape = ClusterShape(count, count - shape.servers + shape.voters)
         if (servers := self._servers_of(shape)) is None:
             return
         run = Run(servers)
@@ -155,11 +155,13 @@ class ConsequenceSearch(Generic[M]):
         share = self._chance.choice((0, 0.4, 1))
         return frozenset(each for each in run.nodes if self._chance.random() < share)
 
-    def _begin(self, kept: Run[M], slow: frozenset[NodeId]) -> tuple[Driver[M], Attacks[M]]:
-        driver: Driver[M] = Driver(kept.resume(), lambda move: self._take(driver, move), slow)
+    def _begin(self, kept: Run[M], slow: frozenset[NodeId]) -> tuple[GoalDriver[M], Attacks[M]]:
+        driver: GoalDriver[M] = GoalDriver(
+            kept.resume(), lambda move: self._take(driver, move), slow
+        )
         return driver, Attacks(driver, self._chance, self._triggers, self._stressed)
 
-    def _go_on(self, driver: Driver[M], tactics: Attacks[M], count: int) -> None:
+    def _go_on(self, driver: GoalDriver[M], tactics: Attacks[M], count: int) -> None:
         for _ in range(count):
             tactics.any()
             self._keep(driver)
@@ -167,7 +169,7 @@ class ConsequenceSearch(Generic[M]):
             tactics.attack()
             self._keep(driver)
 
-    def _heals(self, driver: Driver[M]) -> bool:
+    def _heals(self, driver: GoalDriver[M]) -> bool:
         """End a run that has only broken the rule with a healing phase, if one is due."""
         judge, healer, before = driver.outlook.judge, self._healer, self._healed.steps
         if not judge.breaches or judge.violations or healer.finding or PROGRESS in self.unwanted:
@@ -176,7 +178,7 @@ class ConsequenceSearch(Generic[M]):
         self._found += filter(None, [healer.finding])
         return self._healed.steps > before
 
-    def _take(self, driver: Driver[M], move: RunMove[M]) -> None:
+    def _take(self, driver: GoalDriver[M], move: RunMove[M]) -> None:
         run, judge = driver.run, cast(HarmJudge, driver.run.judge)
         is_long = len(run.moves) >= LONGEST * max(3, len(run.nodes))
         if is_long or self.steps + self.lost >= self._until:
@@ -197,7 +199,7 @@ class ConsequenceSearch(Generic[M]):
             raise RunEnded
         run.violated = None
 
-    def _keep(self, driver: Driver[M]) -> None:
+    def _keep(self, driver: GoalDriver[M]) -> None:
         """Keep the run, if it is among the shortest with its hazards, or by chance."""
         hazards, run = driver.outlook.hazards(), driver.run
         key = len(run.nodes), hazards

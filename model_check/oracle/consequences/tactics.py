@@ -7,7 +7,7 @@ from random import Random
 from typing import Generic
 
 from model_check.oracle.adapter.configurations import change_towards, last_members
-from model_check.oracle.consequences.driver import OF_ELECTIONS, Driver
+from model_check.oracle.consequences.driver import OF_ELECTIONS, GoalDriver
 from model_check.oracle.consequences.guides import Guide
 from model_check.oracle.guided.requests import KINDS, random_event
 from model_check.oracle.guided.run import RunMove, Sending
@@ -53,12 +53,12 @@ class Tactics(Generic[M]):
 
     def __init__(
         self,
-        driver: Driver[M],
+        driver: GoalDriver[M],
         chance: Random,
         triggers: dict[Hashable, EnvironmentEvent | None],
         stressed: Collection[object],
     ) -> None:
-        self._driver: Driver[M] = driver
+        self._driver: GoalDriver[M] = driver
         self._run, self._outlook, self._state = driver.run, driver.outlook, driver.state
         self._chance, self._triggers, self._stressed = chance, triggers, stressed
         self._features = driver.run.servers.checks.checker.features
@@ -332,7 +332,7 @@ def stressed_by(rules: Iterable[str], guides: Iterable[Guide]) -> frozenset[obje
     return frozenset(stressed)
 
 
-def trigger_of(driver: Driver[M], move: RunMove[M]) -> Hashable:
+def trigger_of(driver: GoalDriver[M], move: RunMove[M]) -> Hashable:
     """The situation of ``move``, whatever is pending."""
     event = move.event if move.sending is None else move.sending.arrival
     assert event is not None
