@@ -134,6 +134,11 @@ class _Costs(Generic[F]):
             and not {TOTALITY, PROGRESS}.issuperset(self._names(cause))
         ]
 
+    def _is_searched(self, cause: list[_Case[F]]) -> bool:
+        """Not if a run to a lesser violation has joined it to a cause that still waits."""
+        names = {*self._names(cause)}
+        return self._done >= (names & self._of_rungs or names)
+
     def findings(self, fail_on: FailOn) -> tuple[RungFault[F], ...]:
         """All findings with their costs: the worst cause first, and its worst finding first."""
         ranked = [sorted(each, key=lambda case: rank(case.name)) for each in self._causes()]
@@ -148,7 +153,7 @@ class _Costs(Generic[F]):
         names = self._names(cause)
         why = None
         if any(cause[0] in each for each in self._open()):
-            why = self.stopped_by if self._done.isdisjoint(names) else None
+            why = None if self._is_searched(cause) else self.stopped_by
             why = why or ("the adapter does not show what is committed" if self._is_blind else None)
         return Cost(
             rules=tuple(name for name in names if name in RULES_BY_ID),
@@ -167,7 +172,7 @@ class _Costs(Generic[F]):
             self._routine = routine_rules(servers, self._deadline.check)
         count = sum(not serve_liveness(self._names(each)) for each in self._open())
         self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, count)
-        while left := [it for it in self._open() if self._done.isdisjoint(self._names(it))]:
+        while left := [it for it in self._open() if not self._is_searched(it)]:
             names = self._names(left[0])
             on_search(", ".join(names))
             self._search(left[0])

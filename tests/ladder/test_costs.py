@@ -23,14 +23,17 @@ from model_check.ladder.subject import RungFault, RungResult
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.consequences.causes import blamed, grouped
-from model_check.oracle.consequences.guides import ClusterShape, Guide, known_guides
+from model_check.oracle.consequences.guides import known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.core import CoreServers, Swarm
 from model_check.oracle.play.player import Player
 from model_check.present.text.summary import STATEMENTS
-from raft_ref import ElectionTimeout
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from raft_ref import ClientRequest, ElectionTimeout, TransferRequest, TransferTimeout
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 from tests.detection.consequences import setup_of
@@ -50,9 +53,7 @@ def violated_by(rule, features=(), *, network="replayable", steps=3000, cut=None
     """What a search finds if its one guide is a known run of ``rule`` up to the action ``cut``."""
     setup = setup_of(**options)
     setup = replace(setup, space=replace(setup.space, network=network))
-    guide = next(
-        iter(known_guides({rule}, frozenset(features))), Guide((), ClusterShape(3, 3), rule)
-    )
+    guide = known_guides({rule}, frozenset(features))[0]
     setup = replace(setup, adapter=replace(setup.adapter, servers=guide.shape.servers))
     with closing(setup.adapter.start()) as cluster:
         servers = AdapterServers(setup.declaring(cluster.init.features))
@@ -96,7 +97,23 @@ def test_a_deposed_leader_is_led_to_a_stale_read():
 
 
 def test_a_run_that_breaks_a_rule_of_liveness_is_healed_until_it_stalls():
-    assert "Progress" in violated_by("TRANSFER-TARGET", mutant="transfer-blocks-forever")
+    guide = known_guides({"COMMIT-QUORUM"}, frozenset())[0]
+    elected = next(place for place, cue in enumerate(guide.cues) if cue.elects)
+    last = guide.cues[elected]._replace(elects=False)
+    events = TransferRequest(last.node % 3 + 1), TransferTimeout(), ClientRequest("v1")
+    cues = (*guide.cues[: elected + 1], *(last._replace(event=each) for each in events))
+    setup = Setup(bounds=Bounds(), mutant="transfer-blocks-forever")
+    features = frozenset({"transfer"})
+    servers = CoreServers(setup, Swarm(features=features, required=features))
+    search = ConsequenceSearch(
+        lambda _: servers,
+        [replace(guide, cues=cues)],
+        [],
+        own=frozenset({"TRANSFER-TARGET"}),
+        forbidden=frozenset(),
+        seed="0",
+    )
+    assert "Progress" in (each.violated for each in search.violating_runs(1500))
 
 
 def test_the_search_finds_nothing_in_a_correct_raft():
@@ -118,6 +135,7 @@ def test_a_rule_that_every_run_breaks_is_blamed_only_if_no_other_is():
     assert blamed("COMMIT-QUORUM", both, routine) == ("COMMIT-QUORUM",)
     assert blamed("ElectionSafety", both[:1], routine) == ("VOTE-SELF",)
     assert blamed("Totality", both[:1], routine) == ()
+    assert blamed("Progress", both, ()) == ("VOTE-SELF",)
 
 
 def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():
@@ -128,7 +146,7 @@ def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():
 
 TWO_FAULTS = """
 from dataclasses import replace
-from raft_ref import AppendEntries, Follower, Receive, RequestVote, Transition, step as core
+from raft_ref import AppendEntries, Follower, Receive, RequestVote, step as core
 
 def step(config, state, event):
     request = event.message if isinstance(event, Receive) else None
@@ -137,7 +155,7 @@ def step(config, state, event):
         return core(config, state, Receive(blind))
     if isinstance(request, AppendEntries) and request.term < state.current_term:
         later = replace(state.persistent, current_term=state.current_term + 1, voted_for=None)
-        return Transition(replace(state, persistent=later, role=Follower()), ())
+        return core(config, replace(state, persistent=later, role=Follower()), event)
     return core(config, state, event)
 """
 """A voter overrates candidates, and a stale request makes a server leave its term."""

@@ -58,8 +58,8 @@ def blamed(
     elif name in SAFETY:
         of_safety = [each for each in breaches if not each.rule.serves_liveness]
         found = [each for each in of_safety if each.rule.id not in routine] or of_safety
-    else:
-        found = [each for each in breaches if each.rule.id not in routine]
+    else:  # a healing phase, or the way to a crash, may break the rules of other causes, too
+        found = [each for each in breaches if each.rule.id not in routine][:1]
     return tuple(dict.fromkeys(each.rule.id for each in found))
 
 
