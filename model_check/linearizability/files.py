@@ -14,7 +14,7 @@ from model_check.linearizability.jepsen.calls import JepsenCall, merged, paired
 from model_check.linearizability.jepsen.operations import has_independent_keys, operations_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
-from raft_ref.files.errors import InputError
+from raft_ref.files.errors import InputError, NotText
 from raft_ref.files.finding import files_in, logs_of
 from raft_ref.files.limits import MAX_LINE
 from raft_ref.files.records import Skipped
@@ -27,10 +27,13 @@ _STORED = ("history.edn", "history.txt", "jepsen.log")
 """The files of a run in Jepsen's store that have its history, the best first."""
 _EDN = re.compile(rb"(?:[\s,\[(]++|;.*+|#[\w.]++)*+\{[\s,]*+:")
 _SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
-    ("raft-ref", re.compile(rb'invoked\\*"\s*:')),
-    ("columns", re.compile(rb"(?:\t|\\t|(?:\d|:nemesis) +):(?:invoke|info)(?:\t|\\t| +:)")),
+    ("raft-ref", re.compile(rb'invoked\\*"\s*:(?!\s*(?:true|false))')),
+    ("columns", re.compile(rb"(?:\t|\\t|#011|(?:\d|:nemesis) +):(?:invoke|info)(?:[\t\\#]| +:)")),
     ("json", re.compile(rb'type\\*"\s*:\s*\\*":?(?i:invoke)\\*"')),
 )
+_OF_A_RUN = re.compile(r"(?:history|results|test|jepsen)\.[a-z.]+|independent")
+"""What else a run has. It repeats the history, or is none."""
+_FIRST_EVENT = re.compile(rb'[^}]*index"?:? ?0\b')
 _MAP = re.compile(rb":type :invoke\b")
 
 
@@ -42,7 +45,10 @@ class HistoryFile(InputFile):
         self.skipped = Skipped()
         self._head: list[bytes] = []
         self._rest = super().chunks()
+        self.has_events = True
+        """Whether its beginning has an operation or an invocation."""
         self.format = self._recognised()
+        self.begins_run = bool(self._head and _FIRST_EVENT.match(self._head[0]))
 
     def chunks(self) -> Iterator[bytes]:
         """The text in pieces. It can be read only once."""
@@ -59,6 +65,7 @@ class HistoryFile(InputFile):
             self._head.append(chunk)
             length += len(chunk)
             if length == len(chunk) and _EDN.match(chunk):
+                self.has_events = b":invoke" in chunk
                 return "edn"
             first: HistoryFormat | None = None
             end = len(chunk)
@@ -70,6 +77,7 @@ class HistoryFile(InputFile):
             has_map = has_map or _MAP.search(chunk) is not None
             if length > MAX_LINE // 4:
                 break
+        self.has_events = has_map
         return "edn-in-log" if has_map else "raft-ref"
 
     def events(self) -> Iterator[events.JepsenEvent]:
@@ -79,7 +87,7 @@ class HistoryFile(InputFile):
         if self.format == "json":
             return events.json_events(self, self.skipped)
         lines = self.lines() if self.format == "edn" else events.maps_in_log(self, self.skipped)
-        return events.edn_events(self, lines)
+        return events.edn_events(self, lines, self.skipped)
 
 
 class LoadedHistory(NamedTuple):
@@ -121,7 +129,7 @@ def find_runs(paths: Sequence[Path], merge: bool | None = None) -> list[list[His
         InputError: if a file is given twice or is no text, or such files cannot be merged.
         OSError: if a file cannot be read.
     """
-    found = [file for path in paths for file in _in_store(path) or [path]]
+    found = [file for path in paths for file in _histories_in(path)]
     logs = [[_recognised(each) for each in log] for log in logs_of(files_in(found))]
     if merge:
         return [list(chain(*logs))]
@@ -131,7 +139,7 @@ def find_runs(paths: Sequence[Path], merge: bool | None = None) -> list[list[His
         is_ours = all(each.format == "raft-ref" for each in log)
         if is_ours and merge is None:
             ours += log
-        elif merge is None and all(each.format == "columns" for each in log) and _is_log(log):
+        elif merge is None and _is_log(log):
             runs.append(log)
         else:
             runs += ([each] for each in log)
@@ -140,7 +148,9 @@ def find_runs(paths: Sequence[Path], merge: bool | None = None) -> list[list[His
 
 def _is_log(files: Sequence[HistoryFile]) -> bool:
     """Whether files are the rotated parts of a log, and not runs such as ``etcd.1.log``."""
-    return len({each.path.name.partition(".log")[0] for each in files}) == 1
+    stems = {re.split(r"\.(?:log|edn|txt|(?:nd)?json)", each.path.name)[0] for each in files}
+    is_alike = len(stems) == len({each.format for each in files}) == 1
+    return is_alike and not any(each.begins_run for each in files[1:])
 
 
 def _recognised(path: Path) -> HistoryFile:
@@ -149,16 +159,37 @@ def _recognised(path: Path) -> HistoryFile:
     return file
 
 
-def _in_store(path: Path) -> list[Path]:
-    """The history of each run, if ``path`` is a directory of Jepsen's or Maelstrom's store."""
-    if str(path) == "-" or not path.is_dir():
-        return []
-    for name in _STORED:
-        for file in (path / name, path / f"{name}.gz"):
-            if file.is_file():
-                return [file]
-    inner = (each for each in sorted(path.iterdir()) if not each.is_symlink())
-    return [file for each in inner if not each.name.startswith(".") for file in _in_store(each)]
+def _histories_in(path: Path) -> list[Path]:
+    """``path``, unless it is a directory with runs of Jepsen's or Maelstrom's store.
+
+    Then these are the history of each run, and the other files that have operations.
+    """
+    stored: list[Path] = []
+    others: list[Path] = []
+    if str(path) != "-" and path.is_dir():
+        _search_store(path, stored, others)
+    return [*stored, *filter(_has_events, others)] if stored else [path]
+
+
+def _search_store(directory: Path, stored: list[Path], others: list[Path]) -> None:
+    names = (directory / f"{name}{suffix}" for name in _STORED for suffix in ("", ".gz"))
+    own = sorted(filter(Path.is_file, names), key=lambda each: not each.stat().st_size)
+    stored += own[:1]
+    for each in sorted(directory.iterdir()):
+        if each.name.startswith(".") or (own and _OF_A_RUN.fullmatch(each.name)):
+            continue
+        if each.is_file():
+            others.append(each)
+        elif each.is_dir() and not each.is_symlink():
+            # The directories of a run have the logs of its servers.
+            _search_store(each, stored, [] if own else others)
+
+
+def _has_events(path: Path) -> bool:
+    try:
+        return HistoryFile(path).has_events
+    except NotText:
+        return False
 
 
 def read_history(files: Sequence[HistoryFile], independent: bool | None = None) -> LoadedHistory:
@@ -180,6 +211,8 @@ def read_history(files: Sequence[HistoryFile], independent: bool | None = None) 
         history = _read_events(files, independent)
     if not (any(history.parts) or history.failed or history.remarks):
         name = files[0].name if len(files) == 1 else ""
+        if first := files[0].skipped.first:
+            raise files[0].error("no line has an event that can be read", PAGE, *first)
         raise InputError("the history is empty", PAGE, file=name)
     return history
 
@@ -195,7 +228,9 @@ def _read(file: HistoryFile) -> list[AnyOperationLine]:
 
 def _read_events(files: Sequence[HistoryFile], independent: bool | None) -> LoadedHistory:
     parts = [each.events() for each in files]
-    calls, failed, remarks = paired(parts[0] if len(parts) == 1 else merged(parts))
+    paths = [each.path for each in files]
+    is_one_log = len(files) == 1 or (len(logs_of(paths)) == 1 and _is_log(files))
+    calls, failed, remarks = paired(chain(*parts) if is_one_log else merged(parts))
     for file in files:
         _require_whole(file)
     if independent is None:

@@ -34,7 +34,7 @@ class HistoryError(ValueError):
 # --- lines ---------------------------------------------------------------------------------------
 
 
-Name: TypeAlias = str | int
+KeyName: TypeAlias = str | int
 StoredValue: TypeAlias = str | int | float | None
 """None stands for no value."""
 HELD = "held"
@@ -53,7 +53,7 @@ class OperationLine(
     """An operation that a client invoked."""
 
     client: Annotated[str, Meta(min_length=1)] | int
-    key: Name | None
+    key: KeyName | None
     """Null if the service has no keys."""
     invoked: int | float
     responded: int | float | None = None
@@ -153,7 +153,7 @@ class AppendLine(OperationLine, frozen=True, kw_only=True, tag="append"):
 class AcquireLine(OperationLine, frozen=True, kw_only=True, tag="acquire"):
     """Acquires a mutex that is free."""
 
-    key: Name | None = None
+    key: KeyName | None = None
     result: Literal["OK"] | UnsetType = UNSET
 
     def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
@@ -164,7 +164,7 @@ class AcquireLine(OperationLine, frozen=True, kw_only=True, tag="acquire"):
 class ReleaseLine(OperationLine, frozen=True, kw_only=True, tag="release"):
     """Releases a mutex that is held, by any client."""
 
-    key: Name | None = None
+    key: KeyName | None = None
     result: Literal["OK"] | UnsetType = UNSET
 
     def apply(self, state: StoredValue) -> tuple[StoredValue, object]:
@@ -175,15 +175,15 @@ class ReleaseLine(OperationLine, frozen=True, kw_only=True, tag="release"):
 class TransactionLine(OperationLine, frozen=True, kw_only=True, tag="txn"):
     """Reads and writes several registers at once."""
 
-    key: Name | None = None
+    key: KeyName | None = None
     """The name of the set of registers, if there are several sets."""
-    value: tuple[tuple[Literal["r", "w"], Name, StoredValue], ...]
+    value: tuple[tuple[Literal["r", "w"], KeyName, StoredValue], ...]
     """In order: a read or a write, the register, and the value that was read or written."""
     result: Literal["OK"] | UnsetType = UNSET
 
-    def apply(self, state: Mapping[Name, StoredValue]) -> tuple[Any, object]:
+    def apply(self, state: Mapping[KeyName, StoredValue]) -> tuple[Any, object]:
         """The registers afterwards, and the values that are read."""
-        written: dict[Name, StoredValue] = {}
+        written: dict[KeyName, StoredValue] = {}
         values = []
         for kind, register, value in self.value:
             if kind == "w":

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import Any
 
 import msgspec
 
 from model_check.linearizability.format import DECODER, OPERATIONS, AnyOperationLine
-from raft_ref.files.loggers import is_logger_field, plain
+from raft_ref.files.loggers import has_level, is_logger_field, plain
 from raft_ref.files.records import Loose, RecordFormat, Skipped, as_json, records
 from raft_ref.files.sources import InputFile
 
@@ -21,7 +22,10 @@ def _is_operation(value: dict[str, Any]) -> bool:
     names = set(map(plain, value))
     if "operation" in names and not any(map(is_logger_field, value)):
         return not isinstance(value.get("operation"), dict)
-    return "invoked" in names or len(names & _FIELDS) > 3
+    if "invoked" in names:
+        return len(names & _FIELDS) > 1 or not isinstance(value.get("invoked"), bool)
+    is_timed = "responded" in names or any(each.startswith("invo") for each in names)
+    return len(names & _FIELDS) > 3 and (is_timed or not has_level(value))
 
 
 _FORMAT = RecordFormat(DECODER.decode, _is_operation, re.compile(r'["\']invoked\\*["\']\s*:'))
@@ -39,12 +43,32 @@ def read_lines(source: InputFile, skipped: Skipped) -> list[AnyOperationLine]:
     ]
 
 
+@lru_cache(maxsize=1024)
+def _is_misspelt(name: str) -> bool:
+    """Whether a field resembles one of the format. A logger's context has any other names."""
+    from difflib import get_close_matches  # a clean file does without it
+
+    return bool(get_close_matches(plain(name)[:100], _FIELDS, 1, 0.7))
+
+
+def _respell(fields: dict[str, Any]) -> None:
+    """Rewrite times that are quoted numbers, and results such as ``true`` and ``"ok"``."""
+    for name in "invoked", "responded":
+        if isinstance(time := fields.get(name), str) and re.fullmatch("[0-9]{1,30}", time):
+            fields[name] = int(time)
+    kind, result = fields.get("operation"), fields.get("result")
+    if kind in ("cas", "del"):
+        fields |= {"result": int(result)} if isinstance(result, bool) else {}
+    elif kind != "get" and (result is True or result in ("ok", "Ok")):
+        fields["result"] = "OK"
+
+
 def _mended(record: Loose, source: InputFile, number: int) -> AnyOperationLine:
     fields = {}
     for name, value in record.value.items():
         if name in _FIELDS or (plain(name) in _FIELDS and plain(name) not in record.value):
             fields[plain(name)] = value
-        elif not is_logger_field(name):
+        elif not is_logger_field(name) and (_is_misspelt(name) or not has_level(record.value)):
             fields[name] = value
     if isinstance(kind := fields.get("operation"), str):
         fields["operation"] = _SPELLINGS.get(plain(kind), plain(kind))
@@ -53,6 +77,7 @@ def _mended(record: Loose, source: InputFile, number: int) -> AnyOperationLine:
             raise source.error(cause, PAGE, number, record.line)
     if fields.get("responded") is None and fields.get("result", 0) is None:
         del fields["result"]  # many encoders write null for what is missing
+    _respell(fields)
     try:
         line: AnyOperationLine = DECODER.decode(as_json(fields))
     except (msgspec.DecodeError, ValueError) as error:

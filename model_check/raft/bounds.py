@@ -14,7 +14,7 @@ from model_check.raft.scripts import check_line, script_limit
 from raft_ref import Command, Config, Log, Members, NodeId, Window
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import WAYS_TO_SEND, features_of
-from raft_ref.files.limits import MAX_BOUND, MAX_RUN_SERVERS
+from raft_ref.files.limits import MAX_RUN_SERVERS, MAX_VALUES
 from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
@@ -377,9 +377,8 @@ def bounds_in_file(values: Mapping[str, Any]) -> Bounds:
     Raises:
         ValueError: if they are past a limit, or as `Bounds`.
     """
-    for name in ("servers", "values", "max_term", "max_log", "max_rounds"):
-        most = MAX_RUN_SERVERS if name == "servers" else MAX_BOUND
+    for name, most in ("servers", MAX_RUN_SERVERS), ("values", MAX_VALUES):
         if values.get(name, 0) > most:
-            what = f"{name} is too high" if name.startswith("max") else f"too many {name}"
-            raise ValueError(f"{what}: {values[name]:,}, and the limit is {most:,}; correct it")
+            cause = f"too many {name}: {values[name]:,}, and the limit is {most:,}"
+            raise ValueError(f"{cause}; correct it")
     return Bounds(**values)

@@ -54,11 +54,7 @@ def _as_json(text: str, path: Path) -> bytes:
 def read_json_or_text(path: Path) -> bytes | str:
     """As `read_json` if the file has an object, and otherwise as `read_text`."""
     text = read_text(path, MAX_DOCUMENT)
-    if text.lstrip().startswith("{"):
-        return _as_json(text, path)
-    if len(text) > MAX_TEXT:
-        raise _too_large(InputFile(path), MAX_TEXT)
-    return text
+    return _as_json(text, path) if text.lstrip().startswith("{") else text
 
 
 def _too_large(source: InputFile, most: int) -> InputError:

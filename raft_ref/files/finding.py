@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 from raft_ref.files.errors import InputError
 
-_DATE = r"\d{4}-?[01]\d-?[0-3]\d[-T_.:0-9]*?Z?"
+_DATE = r"\d{4}-?[01]\d-?[0-3]\d[-T_.:0-9]*?Z?|1\d{9}(?:\d{3})?"
 _MARK = rf"(?P<log>.+?)(?:[-._](?P<date>{_DATE})|(?P<sign>[-._])(?P<age>[0-9]{{1,4}}))"
 _AFTER = re.compile(f"{_MARK}(?P<suffix>)")
 """As logrotate, Python, Docker and the kubelet name them: s1.log.2, s1.log-20240131."""

@@ -7,22 +7,23 @@ from itertools import accumulate
 MAX_LINE = 64 << 20
 """The most bytes of a line or a record, unpacked; also of blank lines in a row."""
 MAX_DOCUMENT = 64 << 20
-"""The most bytes of a JSON file that is read whole, unpacked."""
+"""The most bytes of a schedule, or of a JSON file that is read whole, unpacked."""
 MAX_SUITE = 256 << 20
 """The same for a file of test vectors."""
 MAX_TEXT = 4 << 20
-"""The most bytes of a file that people type: a schedule in text, a profile, settings."""
+"""The most bytes of a profile or of settings."""
 MAX_NESTING = 100
 """The most arrays, objects or tables inside one another."""
-MAX_SERVERS = 1000
+MAX_OPAQUE_NESTING = 910
+"""The same for a clean line of a trace or an adapter's reply: messages may have any fields."""
+MAX_SERVERS = 100_000
 """The most servers in a trace."""
-MAX_RUN_SERVERS = 256
+MAX_RUN_SERVERS = 1000
 """The most servers in a schedule or a report. After each step, all pairs of them are compared."""
-MAX_TIMES = 10_000
+MAX_TIMES = 100_000
 """The most repetitions of a line of a schedule."""
-MAX_BOUND = 1000
-"""The most that a file may give as the highest term, the longest log or the number of commands
-of a search."""
+MAX_VALUES = 1_000_000
+"""The most commands that a file may give a search."""
 
 _OTHERS = bytes(set(range(256)) - set(b'"[]{}'))
 _DEPTH = {**dict.fromkeys(b"[{", 1), **dict.fromkeys(b"]}", -1)}
@@ -45,8 +46,8 @@ def open_objects(json: bytes) -> int:
     return outside.count(b"{") - outside.count(b"}")
 
 
-def is_too_deep(json: bytes) -> bool:
-    """Whether a JSON text, which may be incomplete, is nested deeper than `MAX_NESTING`."""
-    if json.count(b"[") + json.count(b"{") <= MAX_NESTING:
+def is_too_deep(json: bytes, most: int = MAX_NESTING) -> bool:
+    """Whether a JSON text, which may be incomplete, is nested deeper than ``most``."""
+    if json.count(b"[") + json.count(b"{") <= most:
         return False
-    return any(map(MAX_NESTING.__lt__, accumulate(map(_DEPTH.__getitem__, _brackets(json)))))
+    return any(map(most.__lt__, accumulate(map(_DEPTH.__getitem__, _brackets(json)))))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import json
 import re
 from collections.abc import Mapping
@@ -27,6 +28,7 @@ LOGGER_FIELDS = frozenset({
 # fmt: on
 """The fields that loggers add to an object, as `plain` spells them."""
 
+_LEVELS = ("level", "lvl", "levelname", "severity", "log.level", "loglevel", "L", "@level")
 _SEPARATORS = str.maketrans("", "", "_-. @")
 _COLOURS = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 _CRI = re.compile(rb"\d{4}-\d\d-\d\dT\S{8,30} (stdout|stderr) ([PF])(?: |$)")
@@ -42,6 +44,11 @@ def plain(name: str) -> str:
     return name.translate(_SEPARATORS).lower()
 
 
+def has_level(value: Mapping[str, Any]) -> bool:
+    """Whether an object has the level of a logger, and so may be any of its lines."""
+    return not value.keys().isdisjoint(_LEVELS)
+
+
 def is_logger_field(name: str) -> bool:
     """Whether loggers add a field of this name."""
     return name in LOGGER_FIELDS or name.startswith("_") or plain(name) in LOGGER_FIELDS
@@ -49,7 +56,9 @@ def is_logger_field(name: str) -> bool:
 
 def cleaned(line: bytes) -> str:
     """A line as text, without colours, and without the zeros that a crash leaves in a file."""
-    text = decoded(line.replace(b"\0", b""))
+    if 0 in line:  # also those of UTF-16, in a file that begins as UTF-8
+        line = line.replace(b"\0", b"").removeprefix(codecs.BOM_UTF16_LE)
+    text = decoded(line)
     return _COLOURS.sub("", text) if "\x1b" in text else text
 
 

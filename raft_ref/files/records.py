@@ -40,6 +40,8 @@ class RecordFormat(Generic[T]):
     """Whether an object is meant as a record, valid or not."""
     hint: re.Pattern[str]
     """Is found in text that is meant as a record. If it has none, that is an error."""
+    nesting: int = MAX_NESTING
+    """The limit on the nesting of a clean record."""
 
 
 class Loose(NamedTuple):
@@ -83,7 +85,7 @@ def records(
             except (ValueError, RecursionError):
                 pass
             else:
-                if len(line) <= shallow or not is_too_deep(line):
+                if len(line) <= shallow or not is_too_deep(line, form.nesting):
                     yield number, record
                     continue
         yield from search.add(number, line)
@@ -163,7 +165,8 @@ class _Search:
             del self.unfinished[piece.stream]
             number, line = begun.number, b"".join(begun.parts)
         try:
-            found = None if is_too_deep(line) else [(number, self._form.decode(line))]
+            is_deep = is_too_deep(line, self._form.nesting)
+            found = None if is_deep else [(number, self._form.decode(line))]
         except (ValueError, RecursionError):
             found = None
         yield from found or self._search(number, line, layer=1)
@@ -219,6 +222,8 @@ class _Search:
                 has_any = True
                 yield each
         rest = self._form.hint.search(text, end)
+        if not has_any and '{""' in text and self._form.hint.search(text.replace('""', '"')):
+            raise NotJson("its quotes are doubled, as in CSV", "export it as text or JSON", text)
         if (rest and "{" in text[end:]) or ((rest or hinted) and not has_any):
             raise syntax_problem(text, end if rest else len(text))
 

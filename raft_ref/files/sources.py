@@ -6,6 +6,7 @@ The contents decide how it is read, not the name, so standard input may be compr
 from __future__ import annotations
 
 import codecs
+import re
 import sys
 import zlib
 from collections.abc import Iterator
@@ -38,6 +39,9 @@ _PACKINGS = (
     (0, _GZIP, "gzip a second time"),
 )
 """The offset and the bytes by which each is known."""
+_NARROW = re.compile(rb'\w\w": ?[\w"{\[]|:(?:invoke|ok|info)[\s,}]')
+"""A part of a record in UTF-8. In UTF-16, it would be characters that no text has together."""
+_ONE_ENCODING = "convert each part to UTF-8, and then join them"
 _CONTROLS = bytes(set(range(1, 32)) - set(b"\a\b\t\n\v\f\r\x1a\x1b\x1e"))
 
 
@@ -170,17 +174,23 @@ class InputFile:
         encoding = _wide_encoding(head)
         if encoding is None:
             self._require_text(head[:1024])
-            yield head.removeprefix(codecs.BOM_UTF8)
-            yield from chunks
+            for chunk in chain([head.removeprefix(codecs.BOM_UTF8)], chunks):
+                if 0x8B in chunk and b"\n" + _GZIP + b"\x08" in chunk:
+                    cause = "it begins as text, but goes on compressed with gzip"
+                    raise self.error(cause, "unpack each part, and then join them")
+                yield chunk
             return
         decoder = codecs.getincrementaldecoder(encoding)()
+        cause, remedy = f"it begins as {encoding.upper()}, but goes on otherwise", _ONE_ENCODING
         try:
-            yield decoder.decode(head).removeprefix("\ufeff").encode()
-            for chunk in chunks:
-                yield decoder.decode(chunk).encode()
+            for chunk in chain([head], chunks):
+                # Two letters of ASCII are mostly a valid character in UTF-16.
+                if any(each in chunk for each in (b'":', b":ok", b":in")) and _NARROW.search(chunk):
+                    raise self.error(cause, remedy)
+                text = decoder.decode(chunk)
+                yield (text.removeprefix("\ufeff") if chunk is head else text).encode()
         except UnicodeDecodeError as error:
-            cause = f"it begins as {encoding.upper()}, but goes on otherwise ({error.reason})"
-            raise self.error(cause, "save it as UTF-8") from None
+            raise self.error(f"{cause} ({error.reason})", remedy) from None
 
     def _require_text(self, head: bytes) -> None:
         for offset, magic, packing in _PACKINGS:

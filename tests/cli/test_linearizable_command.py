@@ -66,7 +66,7 @@ READ: Json = {"operation": "get", "client": "a", "key": "x", "invoked": 1}
         ({**READ, "result": "1"}, "a result, but no time of response"),
         ({**READ, "responded": 2}, "a time of response, but no result"),
         ({**READ, "responded": 0, "result": None}, "use one clock that never goes back"),
-        ({**READ, "operation": "del", "responded": 2, "result": True}, "Expected `int"),
+        ({**READ, "operation": "del", "responded": 2, "result": "yes"}, "Expected `int"),
     ],
 )
 def test_what_is_no_operation_is_said_where(

@@ -355,6 +355,61 @@ def random_value(chance, depth=3):
     return chance.choice((None, -1, 2**70, 1.5, ":a/b", "a ; [é}", ""))
 
 
+@pytest.mark.parametrize("name", ["a.edn", "run/history2.edn", "run/again/history.edn"])
+def test_no_history_in_a_store_is_left_out(name, tmp_path):
+    (tmp_path / "run" / "again").mkdir(parents=True)
+    (tmp_path / "run" / "history.edn").write_text("")
+    (tmp_path / "run" / "history.txt").write_text(columns("write 1"))
+    (tmp_path / "run" / "latency.png").write_bytes(bytes(range(256)))
+    assert run(["linearizable", str(tmp_path)]) == 0
+    (tmp_path / name).write_text(maps(columns("read nil -> ok 1")))
+    assert run(["linearizable", str(tmp_path)]) == 1
+
+
+def test_rotated_edn_is_one_run_unless_its_index_begins_again(tmp_path):
+    calls = columns("write 1", "read nil -> ok 1")
+    lines = maps(calls).splitlines(keepends=True)
+    (tmp_path / "h.edn.1").write_text("".join(lines[:2]))
+    (tmp_path / "h.edn").write_text("".join(lines[2:]))
+    assert run(["linearizable", str(tmp_path)]) == 0
+    (tmp_path / "h.edn").write_text(maps(columns("read nil -> ok 1")))
+    assert run(["linearizable", str(tmp_path)]) == 1
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        lambda text: each_line(text, lambda line: f"level=INFO msg={json.dumps(line)}"),
+        lambda text: each_line(text, lambda line: "j[1]: " + line.replace("\t", "#011")),
+        lambda text: maps(text).replace("\n", "\nINFO all is well\n").replace("\n{", "\nINFO {", 1),
+    ],
+)
+@pytest.mark.parametrize(("read", "code"), [(1, 0), (2, 1)])
+def test_events_among_the_lines_of_other_loggers(form, read, code, judge):
+    assert judge(form(columns("write 1", f"read nil -> ok {read}")))[0] == code
+
+
+@pytest.mark.parametrize(
+    ("calls", "code"),
+    [
+        (["write 1", "cas [7 2] -> ok false", "read nil -> ok 1"], 0),
+        (["write 7", "cas [7 2] -> ok false", "read nil -> ok 2"], 1),
+        (['write "\\ud83d\\ude00"', 'read nil -> ok "😀"'], 0),
+        (["write [0 [nil 1]] -> ok [0 [1 1]]", "read [0 nil] -> ok [0 [1 1]]"], 2),
+    ],
+)
+def test_unusual_completions_are_not_accused(calls, code, judge):
+    assert judge(columns(*calls))[0] == code
+
+
+def test_operations_with_a_loggers_context(judge):
+    request = {"level": "info", "operation": "set", "client": "a", "key": "x", "value": 1}
+    done = request | {"node-id": 3, "invoked": "1", "responded": 2, "result": True}
+    assert judge(f"{json.dumps(request)}\n{json.dumps(done)}\n")[0] == 0
+    code, printed = judge(json.dumps(request | {"invoked": 1, "respnded": 2}))
+    assert (code, "respnded" in printed) == (2, True)
+
+
 def test_a_value_is_read_as_it_was_written():
     chance = random.Random(1)  # noqa: S311
     for value in (random_value(chance) for _ in range(500)):

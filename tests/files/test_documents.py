@@ -24,7 +24,7 @@ from model_check.oracle.vectors.reading import read_suite
 from raft_ref import Entry, Log
 from raft_ref.cluster.io.settings import read_settings
 from raft_ref.entry.github import annotation
-from spec.monitor.profiles import profile_named, read_profile
+from spec.monitor.profiles import parse_profile, profile_named, read_profile
 from spec.observation.shared_log import differences
 from tests.support import in_process
 from tests.support.damaged_files import (
@@ -32,7 +32,6 @@ from tests.support.damaged_files import (
     KINDS,
     PROFILE,
     RELEASED,
-    SCHEDULE,
     command,
     report,
     require_an_answer,
@@ -40,6 +39,7 @@ from tests.support.damaged_files import (
     suite,
 )
 from tests.support.file_variants import ENCODINGS
+from tests.support.paths import TRACES
 
 
 def steps_of(schedule):
@@ -115,9 +115,9 @@ def with_bound(text, **bounds):
         ("schedule", lambda: "deliver 1 -> 2 a=" + "[" * 100_000, "nested more than 100 levels"),
         ("schedule", lambda: "request 1 " + '"\\' * 100_000 + "a", "or text in quotes. The line: "),
         ("schedule", lambda: "request 1 “a”", "typographic quotes"),
-        ("schedule", lambda: "servers 257", "servers must be a number from 1 to 256"),
-        ("schedule", lambda: "timeout 1 x10001", "from 1 to 10000"),
-        ("schedule", lambda: SCHEDULE + "#" * (4 << 20), "longer than 4 MiB"),
+        ("schedule", lambda: "servers 1001", "servers must be a number from 1 to 1000"),
+        ("schedule", lambda: "timeout 1 x100001", "from 1 to 100000"),
+        ("trace - --profile", lambda: PROFILE + "#" * (4 << 20), "longer than 4 MiB"),
         ("trace - --profile", lambda: PROFILE + "a = " + "[" * 999, "nested more than 100"),
         ("cluster node --config", lambda: "a = " + "[" * 999, "nested more than 100"),
     ],
@@ -130,13 +130,41 @@ def test_a_file_past_a_limit_or_mistyped_is_refused_briefly(words, text, complai
     assert len(printed) < 1200
 
 
+def test_a_schedule_may_be_as_large_as_in_the_releases(tmp_path):
+    (tmp_path / "file").write_text("servers 1000\ntimeout 1000 x100000\n#" + "-" * (5 << 20))
+    schedule = read_schedule(tmp_path / "file")
+    assert (schedule.servers, schedule.lines[0].times) == (1000, 100_000)
+
+
+def test_a_report_may_have_any_highest_term(tmp_path):
+    (tmp_path / "file").write_text(with_bound(report(), max_term=10**12, values=2000))
+    assert command("check", "replay", tmp_path / "file")[0] == 1
+
+
+def test_a_profile_on_standard_input(tmp_path, monkeypatch):
+    def judged(profile):
+        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(profile.encode("utf-16"))))
+        return command("trace", TRACES / "raftos.ndjson", "--profile", "-")
+
+    monkeypatch.chdir(tmp_path)
+    code, printed = judged(PROFILE)
+    assert (code, "tolerates stays" in printed) == (1, True)
+    code, printed = judged("a = ")
+    assert (code, "standard input: it is not valid TOML" in printed) == (2, True)
+    unsafe = PROFILE.replace("REMOVED-LEADER", "VOTE-ONCE")
+    code, printed = judged(unsafe)
+    assert (code, "standard input were not shown to be safe" in printed) == (2, True)
+    Path("raft-ref.toml.lock").write_text(parse_profile("", unsafe).digest)
+    assert judged(unsafe)[0] == 1
+
+
 def test_the_bounds_of_a_suite_are_not_explored_if_its_cases_contradict_them(tmp_path):
     for name, text in suite().items():
         (tmp_path / name).write_bytes(text)
     assert list(wrong_cases(read_suite(tmp_path))) == []
-    (tmp_path / "step.json").write_text(with_bound(suite()["step.json"], max_term=999))
+    (tmp_path / "step.json").write_text(with_bound(suite()["step.json"], max_term=10**9))
     (problem,) = wrong_cases(read_suite(tmp_path))
-    assert problem.what == "bounds: max_term is 999, but no case goes beyond 1"
+    assert problem.what == "bounds: max_term is 1000000000, but no case goes beyond 1"
 
 
 @pytest.mark.parametrize("rendering", ["table", "mermaid"])

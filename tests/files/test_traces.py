@@ -75,6 +75,43 @@ def test_every_logger_gives_the_clean_result(judge, form):
         assert result(judge(logger(SAMPLES[form]), "--format", form)) == clean, name
 
 
+@pytest.mark.parametrize("form", SAMPLES)
+def test_a_loggers_object_with_fields_of_the_same_names_is_no_line(judge, form):
+    others = [
+        {"level": "info", "event": "start", "msg": "the HTTP server"},
+        {"level": "info", "format": "json", "servers": ["a"]},
+        {"level": "info", "server": 1, "state": {"goroutines": 3}},
+        {"level": "info", "name": "n1", "role": "leader", "state": "ready"},
+    ]
+    clean = result(judge(SAMPLES[form], "--format", form))
+    assert result(judge(others + SAMPLES[form], "--format", form)) == clean
+
+
+def _as_csv(text):
+    return "".join('INFO,"{}"\n'.format(line.replace('"', '""')) for line in text.splitlines())
+
+
+@pytest.mark.parametrize(
+    ("first", "rest", "cause"),
+    [
+        (lambda text: text.encode("utf-16"), str.encode, "begins as UTF-16"),
+        (str.encode, lambda text: gzip.compress(text.encode()), "goes on compressed"),
+        (str.encode, lambda text: _as_csv(text).encode(), "as in CSV"),
+    ],
+)
+def test_an_end_in_another_form_is_not_skipped(judge, first, rest, cause):
+    report, text = judge(first(text_of(LOST_VOTE[:-1])) + rest(text_of(LOST_VOTE[-1:])))
+    assert (report["verdict"], cause in text) == ("malformed", True)
+
+
+def test_a_trace_may_be_as_wide_and_as_deep_as_in_the_releases(judge):
+    head = {"format": "raft-ref", "version": 1, "servers": list(range(1, 2001))}
+    message = {"from": 1, "to": 2, "kind": "Gossip", "fields": {"a": "deep"}}
+    lines = [{"event": each, "server": 1} for each in ("start", "heartbeat_timeout", "send")]
+    sent = json.dumps(lines.pop() | {"message": message}).replace('"deep"', "[" * 500 + "]" * 500)
+    assert judge([head, *lines, sent])[0]["verdict"] == "conforms"
+
+
 def _camel(found):
     return re.sub("_(.)", lambda each: each[1].upper(), found[0])
 
@@ -89,6 +126,10 @@ SPELLINGS = [
     (r'"voted_for": ?null', '"voted_for":0'),
     (r'"voted_for": ?null', '"voted_for":-1'),
     (r'"voted_for": ?null', '"voted_for":""'),
+    (r'"voted_for": ?null', '"voted_for":"none"'),
+    (r'"voted_for": ?null', '"voted_for":18446744073709551615'),
+    (r'"vote_granted": ?true', '"vote_granted":1'),
+    ("Reply", "RPCReply"),
     (r'("(?:server|to|voted_for)"): ?(\d+)', r'\1:"\2"'),
     (r'("(?:term|current_term|match_index)"): ?(\d+)', r'\1:"\2"'),
     (r'"entries": ?\[\]', '"entries":null'),
@@ -259,7 +300,8 @@ def test_a_line_that_may_be_mistyped_is_shown(judge, line, complaint):
     assert text.endswith(f"The line: {line}\n")
 
 
-def test_many_servers_are_shortened_or_refused(judge):
+def test_many_servers_are_shortened_or_refused(judge, monkeypatch):
+    monkeypatch.setattr("model_check.oracle.traces.native.header.MAX_SERVERS", 1000)
     _, text = judge([SPARSE | {"servers": [*range(1, 1001)]}, START, TIMEOUT])
     assert text.startswith("conforms")
     assert len(text) < 1000

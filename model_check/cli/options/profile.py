@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Callable
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, TypeVar
 
 import click
 
-from spec.monitor.profiles import Profile, ProfileError, profile_named
+from raft_ref.files.documents import read_text
+from raft_ref.files.errors import InputError
+from spec.monitor.profiles import Profile, ProfileError, lock_of, profile_named
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
@@ -30,9 +34,24 @@ class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only i
             click.BadParameter: if there is none, or it was not explored.
         """
         try:
-            return profile_named(value)
-        except ProfileError as error:
+            return _from_standard_input(ctx) if value == "-" else profile_named(value)
+        except (ProfileError, InputError) as error:
             self.fail(str(error), param, ctx)
+
+
+def _from_standard_input(ctx: click.Context | None) -> Profile:
+    """Workers open a profile by its name, so it is kept in a file while the command runs."""
+    directory = TemporaryDirectory()
+    (ctx or click.get_current_context()).find_root().call_on_close(directory.cleanup)
+    path, lock = Path(directory.name, "standard-input"), lock_of(Path(OWN_FILE))
+    path.write_text(read_text(Path("-")), "utf-8")
+    if lock.is_file():
+        shutil.copy(lock, lock_of(path))
+    try:
+        return profile_named(str(path))
+    except ProfileError as error:
+        message = str(error).replace(f"--departure {path}", f"--departure on it, as {OWN_FILE}")
+        raise ProfileError(message.replace(str(path), "standard input")) from None
 
 
 def profile_option(otherwise: str) -> Callable[[_F], _F]:

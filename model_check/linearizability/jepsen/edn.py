@@ -136,7 +136,10 @@ def _unescaped(text: str) -> str:
     def character(found: re.Match[str]) -> str:
         return chr(int(found[1][1:], 16)) if found[1][1:] else _ESCAPED.get(found[1], found[1])
 
-    return _ESCAPE.sub(character, text) if "\\" in text else text
+    if "\\" not in text:
+        return text
+    units = _ESCAPE.sub(character, text).encode("utf-16", "surrogatepass")
+    return units.decode("utf-16", "surrogatepass")  # which joins the halves of a character
 
 
 def atom(token: str) -> Any:

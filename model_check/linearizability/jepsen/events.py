@@ -60,6 +60,9 @@ _MOST_LAYOUTS = 6
 _LEARNT_AFTER = 4
 """So many maps with the same keys are parsed before a pattern is made for them."""
 
+_LOGGED = re.compile(rb"[A-Za-z0-9\x1b]|-- |\[\w")
+_OF_MAP = re.compile(rb":(?:process|type|f|value)\s")
+
 _Layout: TypeAlias = tuple[Callable[[bytes], re.Match[bytes] | None], tuple[int, ...]]
 
 
@@ -76,8 +79,12 @@ def _layout(keys: tuple[str, ...]) -> _Layout:
     return re.compile(pattern.encode(errors="replace")).fullmatch, tuple(numbers)
 
 
-def edn_events(source: InputFile, lines: Iterable[tuple[int, bytes]]) -> Iterator[JepsenEvent]:
+def edn_events(
+    source: InputFile, lines: Iterable[tuple[int, bytes]], skipped: Skipped
+) -> Iterator[JepsenEvent]:
     """The events in lines of EDN: maps, with or without a vector or list around them.
+
+    A logger's lines may stand between them.
 
     Raises:
         InputError: if they have anything else, or end in the middle of a form.
@@ -95,7 +102,12 @@ def edn_events(source: InputFile, lines: Iterable[tuple[int, bytes]]) -> Iterato
                     yield values[process], kind, values[f], values[key], value, time, source, number
                     break
             else:
-                for form in parser.feed(decoded(line)):
+                is_logged = is_between and not parser.wrapper and _LOGGED.match(line)
+                text = _map_in(line) if is_logged else line
+                if is_logged and not text and not _OF_MAP.search(line):
+                    _skip(skipped, number, line)
+                    continue
+                for form in parser.feed(decoded(text or line)):
                     yield _event_of_map(form, source, number, is_first=not seen)
                     seen[keys := tuple(form)] += 1
                     is_common = seen[keys] == _LEARNT_AFTER and len(keys) < 16
@@ -126,15 +138,23 @@ def _event_of_map(form: object, source: InputFile, number: int, *, is_first: boo
 
 _MAP = re.compile(rb"\{:(?=.*\btype :(?:invoke|ok|fail|info)\b)")
 
+_QUOTED = re.compile(rb'(?:^| )msg=("(?:[^"\\]++|\\.)*+")')
+
 
 def maps_in_log(source: InputFile, skipped: Skipped) -> Iterator[tuple[int, bytes]]:
     """The lines of a log that have an event as a map, without what the logger has added."""
     for number, line in source.lines():
-        message = _message(line)
-        if (start := message.find(b"{:")) >= 0 and _MAP.match(message, start):
-            yield number, message[start:]
+        if found := _map_in(line):
+            yield number, found
         else:
             _skip(skipped, number, line)
+
+
+def _map_in(line: bytes) -> bytes:
+    """A logger's line from its event on; empty if it has none."""
+    message = _message(line)
+    start = message.find(b"{:")
+    return message[start:] if start >= 0 and _MAP.match(message, start) else b""
 
 
 def _message(line: bytes) -> bytes:
@@ -147,6 +167,10 @@ def _message(line: bytes) -> bytes:
                 line = piece.text
             elif isinstance(text, str):
                 line = text.encode(errors="replace")
+    elif quoted := _QUOTED.search(line):
+        with suppress(ValueError):
+            line = json.loads(quoted[1]).encode(errors="replace")
+    line = line.replace(b"#011", b"\t")  # as rsyslog writes a tab
     return cleaned(line).encode() if b"\x1b" in line or b"\0" in line else line
 
 
@@ -183,7 +207,7 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
     Raises:
         InputError: if one is malformed.
     """
-    form = RecordFormat(_decode_event, _is_event, re.compile(r'"f\\*"\s*:'))
+    form = RecordFormat(_decode_event, _is_event, re.compile(r"""["']f\\*["']\s*:"""))
     for count, (number, record) in enumerate(records(source, form, skipped)):
         fields = _as_edn(record.value if isinstance(record, Loose) else record)
         if fields.get(":process") == "nemesis":
@@ -210,7 +234,8 @@ def column_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
     values, search, has_any = _Values(), _COLUMNS.search, False
     for number, raw in source.lines():
         line = _message(raw) if raw[0] == 123 or 27 in raw or 0 in raw else raw
-        found = search(line)
+        if (found := search(line)) is None:
+            found = search(line := _message(raw))
         before = line[: found.start()] if found else b""
         process = before.rsplit(None, 1)[-1] if before.strip() else b""
         if found is None or not (process.isdigit() or _is_name(process, before)):

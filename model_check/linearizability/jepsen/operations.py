@@ -115,6 +115,10 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
             # Only the completion of a read has its value.
             if ok and (value is None or name == "read" or name == "txn"):
                 value = answer
+            elif answer != value and answer is not None:
+                if name == "cas" and answer == "false":
+                    continue  # like a :fail
+                _require_plain(name, value, answer)
             if has_lists:
                 value = _as_items(name, value)
             if type(client) is not int:
@@ -137,6 +141,13 @@ def _without_key(name: str | None, value: Any, answer: Any) -> tuple[Any, Any, A
     if answer is not None and name in ("read", "txn"):
         raise _Unfit("it is not completed with its key and a value", "correct the completion")
     return value[0], value[1], None
+
+
+def _require_plain(name: str | None, value: Any, answer: Any) -> None:
+    """Refuse a value that its completion fills in, such as ``[version value]``."""
+    if name in ("write", "cas") and _is_pair(value) and _is_pair(answer) and value[0] is None:
+        cause = "its completion fills in a part of its value, such as a version; no model has that"
+        raise _Unfit(cause, "leave that part out of all values")
 
 
 def _as_items(name: str | None, value: Any) -> Any:

@@ -19,7 +19,7 @@ from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref.entry.systems import require
 from raft_ref.files.errors import TOO_DEEP
-from raft_ref.files.limits import MAX_LINE, is_too_deep
+from raft_ref.files.limits import MAX_LINE, MAX_OPAQUE_NESTING, is_too_deep
 
 STEP_TIMEOUT = 10.0
 """Seconds within which an adapter must answer each request, by default."""
@@ -128,11 +128,12 @@ class AdapterProcess:
             line = self._read_line(len(replies), text)
             self._exchanged.append((text, line))
             try:
-                if is_too_deep(line):
+                if is_too_deep(line, MAX_OPAQUE_NESTING):
                     raise AdapterProtocolError("; ".join(TOO_DEEP))
                 replies.append(decode_reply(line, request))
             except AdapterProtocolError as error:
                 hint = "" if looks_like_reply(line) else f"; {STDOUT_IS_FOR_REPLIES}"
+                hint += "; write null for no vote" * str(error).endswith(".voted_for`")
                 raise self._failed(f"{error}{hint}", text, line) from None
         return replies
 

@@ -163,7 +163,10 @@ class _TraceFiles:
                 line = each.file.recent_line(int(number))
             else:
                 continue
-            cause += f" (or is it --format {other}?)" * (mark in line)
+            if mark in line:
+                cause += f" (or is it --format {other}?)"
+            elif "the first line must" in cause and each is not self._files[0]:
+                cause += " (if the file goes on from another, join them, the oldest first)"
             return str(each.file.error(cause, "", int(number), line))
         return f"{listed([each.file.name for each in self._files], 3)}: {abridged(message)}"
 

@@ -20,7 +20,8 @@ _NUMBER = re.compile(r"-?[0-9]{1,20}")
 _KIND = re.compile(
     r"(?:msg|message|rpc)?(?:(?P<pre>(?:request)?prevote|prerequestvote)|(?P<vote>(?:request)?vote)"
     r"|(?P<snapshot>(?:install)?snap(?:shot)?)|(?P<now>timeoutnow)|app(?:end(?:entries|entry)?)?)"
-    r"(?:request|req|args)?(?P<reply>reply|response|resp|res|rsp|result)?(?:msg|message|rpc)?"
+    r"(?:rpc)?(?:request|req|args)?(?P<reply>reply|response|resp|res|rsp|result)?"
+    r"(?:msg|message|rpc)?"
 )
 _KINDS = {
     "pre": "PreVote",
@@ -131,6 +132,8 @@ def _respelt_scalar(value: Any, shape: inspect.Type) -> Any:
             return str(value)
         case inspect.BoolType(), str() if value.lower() in ("true", "false"):
             return value.lower() == "true"
+        case inspect.BoolType(), 0 | 1:
+            return bool(value)
         case _:
             return value
 

@@ -14,7 +14,7 @@ from model_check.oracle.traces.etcd.lines import EVENT_WORDS, ROLES, TYPE_OF, TY
 from model_check.oracle.traces.steps import Place, TraceError
 from model_check.oracle.wire.spelling import kind_spelt, respelt, shape_of, word_among
 from raft_ref.files.limits import MAX_SERVERS
-from raft_ref.files.loggers import plain
+from raft_ref.files.loggers import has_level, plain
 from raft_ref.files.records import Loose, RecordFormat, as_json
 from raft_ref.files.text import shortened
 
@@ -36,6 +36,8 @@ def _decode(line: bytes) -> EtcdEvent:
 
 def _is_record(value: dict[str, Any]) -> bool:
     names = set(map(plain, value))
+    if "nid" not in names and has_level(value) and not isinstance(value.get("state"), dict):
+        return False
     return len(names & {"nid", "name", "state", "role"}) >= (2 if "nid" in names else 3)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TypeVar
 
 import msgspec
@@ -40,7 +41,7 @@ def header_in(place: Place, line: bytes) -> Header:
             "only those of one Raft group"
         )
     if len(set(names)) < len(names):
-        twice = next(name for name in names if names.count(name) > 1)
+        twice = Counter(names).most_common(1)[0][0]
         raise TraceError(
             f"{place}: server {twice} is named twice among the servers and learners "
             '(1 and "1" are the same name)'

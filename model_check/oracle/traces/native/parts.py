@@ -86,7 +86,11 @@ _REPLIES: dict[type, str] = {
     AppendEntries: "AppendEntriesReply",
     ElidedEntries: "AppendEntriesReply",
 }
-_NOBODY = frozenset({0, -1, "", "0", "-1"})
+_NOBODY = frozenset(
+    {"", "none", "None", "NONE", "null", "nil", "<nil>", "undefined"}
+    | {form(number) for number in (0, -1, 2**32 - 1, 2**64 - 1) for form in (int, str)}
+)
+"""With -1 as an unsigned number."""
 _NUMERAL = re.compile(r"0|-?[1-9][0-9]{0,19}")
 
 UNMODELLED_KINDS = {

@@ -19,7 +19,8 @@ from model_check.oracle.traces.native.lines import (
     ObservedMessagePart,
 )
 from model_check.oracle.wire.spelling import required_word, respelt, shape_of, word_among
-from raft_ref.files.loggers import is_logger_field, plain
+from raft_ref.files.limits import MAX_OPAQUE_NESTING
+from raft_ref.files.loggers import has_level, is_logger_field, plain
 from raft_ref.files.records import RecordFormat, as_json
 
 LINE = msgspec.json.Decoder(AnyTraceLine)
@@ -30,8 +31,6 @@ _TYPES: dict[str, type[Struct]] = {
 """The type of a line, by its event."""
 _EVENTS = tuple(_TYPES)
 _PLAIN_EVENTS = frozenset(map(plain, _EVENTS))
-_LEVELS = ("level", "lvl", "levelname", "severity", "log.level", "loglevel")
-"""With one of these fields, an unknown event is a logger's text."""
 
 
 def _names(*types: type[Struct]) -> frozenset[str]:
@@ -64,15 +63,26 @@ def _is_record(value: dict[str, Any]) -> bool:
     found = value if "event" in value else {plain(key): each for key, each in value.items()}
     event = found.get("event")
     has_part = any(isinstance(found.get(each), dict) for each in ("state", "message"))
+    is_logged = not has_part and (has_level(value) or has_level(found))
     if isinstance(event, str):
         if word_among(event, _EVENTS):
-            return True
-        is_logged = not has_part and not found.keys().isdisjoint(_LEVELS)
+            return not is_logged or not all(map(_is_of_any_logger, value))
         return "server" in found and (not is_logged or _is_like(event, _PLAIN_EVENTS, 0.85))
     if "server" in found:
+        parts = (found.get(each) for each in ("state", "message"))
+        has_part = has_part and (not has_level(value) or any(map(_has_our_fields, parts)))
         return has_part or any(_is_like(key, frozenset({"event"})) for key in found)
     is_etcd = "nid" in found and "state" in found
-    return is_etcd or found.get("format") == "raft-ref" or found.keys() >= {"format", "servers"}
+    is_first = found.keys() >= {"format", "servers"} and not is_logged
+    return is_etcd or is_first or found.get("format") == "raft-ref"
+
+
+def _is_of_any_logger(name: str) -> bool:
+    return is_logger_field(name) or plain(name) == "event"
+
+
+def _has_our_fields(value: object) -> bool:
+    return isinstance(value, dict) and not _INNER.isdisjoint(map(plain, value))
 
 
 @lru_cache(maxsize=1024)
@@ -88,7 +98,7 @@ class Variants:
         """The fields that it has left out."""
         self._harmless: set[str] = set()
         """Those of them that mean nothing in any line."""
-        self.format = RecordFormat(self._decode, _is_record, _HINT)
+        self.format = RecordFormat(self._decode, _is_record, _HINT, MAX_OPAQUE_NESTING)
 
     def _decode(self, text: bytes) -> AnyTraceLine:
         line: AnyTraceLine
@@ -139,7 +149,7 @@ class Variants:
 
 def _is_added(name: str, value: object, own: frozenset[str], *, is_wary: bool) -> bool:
     """Whether a field is a logger's, and not one of the format that is misspelt or misplaced."""
-    has_ours = isinstance(value, dict) and not _INNER.isdisjoint(map(plain, value))
+    has_ours = _has_our_fields(value)
     if is_logger_field(name):
         return not has_ours or name != "message"
     is_ours = plain(name) in _INNER or plain(name) in _OF_LINES or _is_like(name, own)
