@@ -119,9 +119,9 @@ def inferred_model(
         initial = 0 if is_jepsens and 0 in read and None not in read else None
     else:
         may_be_porcupines = is_jepsens or AppendLine in kinds
-        read = (
-            {line.result for line in lines if type(line) is GetLine} if may_be_porcupines else set()
-        )
+        read = set()
+        if may_be_porcupines and "" in map(attrgetter("result"), lines):
+            read = {line.result for line in lines if type(line) is GetLine}
         if "" in read and None not in read:
             is_like_porcupines = is_jepsens and not _writes_empty(lines)
             initial = "" if is_like_porcupines or AppendLine in kinds else None

@@ -7,7 +7,6 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from functools import cache
 from typing import Any, TypeAlias
 
 import msgspec
@@ -29,6 +28,7 @@ _TYPES = {
 }
 _FIELDS = (":process", ":type", ":f", ":key", ":value", ":time")
 _SECOND_RUN = "a second run begins here", "put each run in a file of its own"
+_WORD = re.compile(rb":?[a-z][a-z-]*")
 _FLAT = re.compile(rb'\[[^"\[\](){};#\\]*\]')
 
 
@@ -37,7 +37,7 @@ class _Values(dict[bytes, Any]):
 
     def __missing__(self, text: bytes) -> Any:
         value: Any
-        if text.isdigit():
+        if text.isdigit() or _WORD.fullmatch(text):
             value = atom(text.decode())
         elif text[:1] == b'"' and text.find(b'"', 1) == len(text) - 1 and b"\\" not in text:
             value = decoded(text[1:-1])
@@ -65,8 +65,10 @@ _OF_MAP = re.compile(rb":(?:process|type|f|value)\s")
 
 _Layout: TypeAlias = tuple[Callable[[bytes], re.Match[bytes] | None], tuple[int, ...]]
 
+_LAYOUTS: dict[tuple[str, ...], _Layout] = {}
+"""Those that were made so far. The next file mostly has the same."""
 
-@cache
+
 def _layout(keys: tuple[str, ...]) -> _Layout:
     """The pattern of a line with one map that has these keys and simple values, and the numbers of
     its groups for `_FIELDS`. It is ten times as fast as the parser."""
@@ -77,6 +79,14 @@ def _layout(keys: tuple[str, ...]) -> _Layout:
     pattern = rf"\s*+(?:#[a-z][\w.]*+ ?)?\{{{fields}\}}[\s,]*+(x(?!))?"
     numbers = (keys.index(each) + 1 if each in keys else len(keys) + 1 for each in _FIELDS)
     return re.compile(pattern.encode(errors="replace")).fullmatch, tuple(numbers)
+
+
+def _learn(layouts: list[_Layout], keys: tuple[str, ...], count: int) -> None:
+    """Add the layout of maps with these keys, if it is at hand or ``count`` makes it worthwhile."""
+    if keys not in _LAYOUTS and count == _LEARNT_AFTER and len(keys) < 16:
+        _LAYOUTS[keys] = _layout(keys)
+    if keys in _LAYOUTS and _LAYOUTS[keys] not in layouts:
+        layouts.append(_LAYOUTS[keys])
 
 
 def edn_events(
@@ -110,9 +120,8 @@ def edn_events(
                 for form in parser.feed(decoded(text or line)):
                     yield _event_of_map(form, source, number, is_first=not seen)
                     seen[keys := tuple(form)] += 1
-                    is_common = seen[keys] == _LEARNT_AFTER and len(keys) < 16
-                    if is_common and len(layouts) < _MOST_LAYOUTS:
-                        layouts.append(_layout(keys))
+                    if len(layouts) < _MOST_LAYOUTS:
+                        _learn(layouts, keys, seen[keys])
                 is_between = parser.is_between_forms
     except NotEdn as error:
         raise source.error(error.args[0], error.args[1], number, line) from None

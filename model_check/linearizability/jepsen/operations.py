@@ -66,8 +66,8 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool:
     The alternative is one register whose values are pairs. Its reads are invoked with nil, and its
     compare-and-set has two values of one kind.
     """
-    reads = (each[4] for each in invocations if each[3] is None and _function(each[2]) == "read")
-    if any(_is_pair(value) and value[1] is None for value in reads):
+    open_ended = (each for each in invocations if type(each[4]) is tuple and None in each[4][1:])
+    if any(e[3] is None and len(e[4]) == 2 and _function(e[2]) == "read" for e in open_ended):
         return True  # so a value without its key is an error, and changes no other
     has_keyless_read = has_keyed_swap = False
     for _, _, f, key, value, _, _, _ in invocations:
