@@ -91,7 +91,16 @@ def test_a_claim_cannot_be_tied_to_the_state_before() -> None:
 def test_every_built_in_profile_was_explored(name: str) -> None:
     assert profile_named(name) is PROFILES[name]
     lock = tomllib.loads(lock_of(BUILT_IN / f"{name}.toml").read_text())
-    assert lock["scopes"] == [*map(str, scopes_for(PROFILES[name]))]
+    scopes, implied = scopes_for(PROFILES[name]), lock.get("implied", [])
+    assert lock["scopes"] == [str(each) for each in scopes if str(each) not in implied]
+    if implied:
+        other = PROFILES[lock["implied_by"]]
+        explored = tomllib.loads(lock_of(BUILT_IN / f"{other.name}.toml").read_text())["scopes"]
+        assert {*implied} <= {*explored}
+        for each in {*PROFILES[name].safety_departures} - {*other.departures}:
+            needs_changes = each.keeps.needs & {"configurations", "joint"}
+            assert needs_changes or each.rule.group in ("snapshot", "read")
+        assert not any(it.configurations or it.features for it in scopes if str(it) in implied)
 
 
 def test_the_file_in_the_current_directory_is_the_default(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import tomllib
 from dataclasses import replace
 from pathlib import Path
 
@@ -103,7 +104,9 @@ def test_the_lock_of_a_built_in_profile_is_true(lock: Path, tmp_path: Path) -> N
     path = tmp_path / lock.stem
     path.write_bytes(lock.with_suffix("").read_bytes())
     assert run(["rules", "sufficient", "--departure", str(path)]) == 0
-    assert lock_of(path).read_text() == lock.read_text()
+    found, recorded = (tomllib.loads(each.read_text()) for each in (lock_of(path), lock))
+    assert found["digest"] == recorded["digest"]
+    assert sorted(found["scopes"]) == sorted([*recorded["scopes"], *recorded.get("implied", [])])
 
 
 @pytest.mark.parametrize("rule", ["SNAPSHOT-AHEAD", "READ-CONFIRMED"])
