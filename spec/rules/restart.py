@@ -16,15 +16,26 @@ from spec.rule_text import (
     cites="§5.1; Fig. 2, Persistent state: currentTerm",
     observes="current_term",
     concerns="Restart",
+    allowed_by="snapshot_at_start",
     exercised_by="restart_in_a_term",
     implemented_by=node.restart,
 )
 def restart_term(step: ObservedStep) -> Mismatch | None:
     """A server keeps its current term across a restart."""
     before, after = step.before.state.current_term, step.after.state.current_term
-    if not step.is_restart or before == after:
+    if not step.is_restart:
         return None
-    return Mismatch("the term after a restart", str(before), str(after))
+    if before != after:
+        return Mismatch("the term after a restart", str(before), str(after))
+    # A crash may lose a term that was not written yet, but not that of a commit which it keeps.
+    # The snapshot with which a cluster begins is no commit: in etcd, it is of term 1 in term 0.
+    log = step.after.state.log
+    if step.after.disk is None or after >= log.snapshot_term:
+        return None
+    if log.snapshot_index <= step.before.evidence.snapshot_at_start:
+        return None
+    least = f"at least {log.snapshot_term}, that of its snapshot"
+    return Mismatch("the term after a restart", least, str(after))
 
 
 @rule(

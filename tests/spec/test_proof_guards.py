@@ -233,12 +233,14 @@ def test_each_rule_has_a_guard_or_a_reason_to_have_none() -> None:
 
 def test_the_state_of_the_proof_lacks_what_rules_without_a_guard_are_about() -> None:
     """It records neither in which order entries were applied, nor what clients were answered, nor
-    what a disk has yet to write, nor leases, nor configurations."""
+    what a disk has yet to write, nor leases, nor configurations, nor requests for a read index."""
     of_groups = {rule.id for rule in SAFETY_RULES if rule.group in ("disk", "membership")}
     of_leases = {rule.id for rule in SAFETY_RULES if rule.id.startswith("LEASE-")}
     assert (
         set(WITHOUT_GUARD)
-        == {"APPLY-ORDER", "REDIRECT-LEADER", "SNAPSHOT-APPLIED"} | of_groups | of_leases
+        == {"APPLY-ORDER", "REDIRECT-LEADER", "SNAPSHOT-APPLIED", "READ-REPLY"}
+        | of_groups
+        | of_leases
     )
     parts = {each.name for each in fields(ClusterState)}
     applied = {"applied", "applied_term", "ever_applied", "last_applied"}
