@@ -19,7 +19,7 @@ from model_check.cli.options.groups import (
     parameter_field,
     pass_options,
 )
-from model_check.cli.options.profile import profile_option
+from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import readable
 from model_check.cli.schedule import read_schedule, schedule_in
@@ -103,7 +103,7 @@ class _Subject:
         default="raft-ref",
         help="Format of the trace.",
     )
-    profile: Profile | None = parameter_field(profile_option("paper, which allows nothing"))
+    profile: Profile | None = parameter_field(profile_option(PAPER_OR_HARMLESS))
     option: tuple[tuple[str, str], ...] = option_field(
         "--option",
         metavar="NAME=VALUE",
@@ -229,7 +229,8 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     schedule = replace(schedule, options=schedule.options | dict(subject.option))
     setup = setup_for(schedule, subject.command, subject.profile or PAPER)
     learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))
-    pages = ExplorerPages(given={"adapter": adapter_subject(setup, learner)}, arguments=arguments)
+    servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks_for(subject.profile))
+    pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)
     return pages, pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
 
 

@@ -10,6 +10,7 @@ from model_check.explorer.address import VIEWS, RunAddress, branch_tree
 from model_check.explorer.choices import Choice, events_at
 from model_check.explorer.comparison import core_beside
 from model_check.explorer.exports import replay_of
+from model_check.explorer.fallbacks import as_needed_for
 from model_check.explorer.inbox import Arrivals, inbox_of
 from model_check.explorer.moves import AddressError, Moves
 from model_check.explorer.run import LivePosition, RunAlarm, RunPosition, take
@@ -89,7 +90,10 @@ class RunPage:
     def __init__(self, address: RunAddress, source: ExploredSubject | TracedRun) -> None:
         self.address, self.name = address, source.name
         self.trace = source if isinstance(source, TracedRun) else None
-        self.subject = source if isinstance(source, ExploredSubject) else None
+        self.subject = None if isinstance(source, TracedRun) else as_needed_for(source, address.run)
+        given = source.checker.profile.departures if isinstance(source, ExploredSubject) else ()
+        in_force = self.subject.checker.profile.departures if self.subject else ()
+        self.tolerated = [each for each in in_force if each not in given]
         self.hidden = source.hidden if isinstance(source, TracedRun) else source.checker.unobserved
         if self.trace and (address.run or address.branches):
             raise AddressError("a trace has no other run than its own")

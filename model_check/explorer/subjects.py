@@ -23,6 +23,7 @@ from model_check.raft.most_general import most_general_system
 from model_check.rules.necessity import NECESSITY
 from raft_ref import NodeId
 from spec.monitor.checker import RuleChecker
+from spec.monitor.fallbacks import Fallbacks
 from spec.most_general.server import GUARDS
 from spec.properties import properties_of
 from spec.property_forms import Property
@@ -45,6 +46,8 @@ class ExploredSubject:
     checker: RuleChecker
     foreign: ForeignSetup | None = None
     """The adapter, for another implementation."""
+    fallbacks: Fallbacks = ()
+    """The departures that are added to the checker's profile if a run needs them."""
 
     @property
     def is_ours(self) -> bool:

@@ -20,6 +20,7 @@ from model_check.cli import explore
 from model_check.cli.main import run
 from model_check.explorer.address import RunAddress
 from model_check.explorer.answers import ExplorerPages
+from model_check.oracle.adapter.core import COMMAND
 from tests.oracle.small import small_oracle
 from tests.support.explorer import PAGES, explorer
 from tests.support.paths import PEERS, ROOT
@@ -63,6 +64,18 @@ def test_a_counterexample_of_check(opened: Opened, tmp_path: Path, option: str) 
     page = opened("--replay", file, mutant)
     assert "This action violates ElectionSafety" in page
     assert "network fifo" in page
+
+
+def test_a_departure_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -> None:
+    file = tmp_path / "run.txt"
+    file.write_text(
+        "option mutant=candidate-retries-without-pre-vote\nmanual raft.PreVote raft.PreVoteReply\n"
+        "timeout 1\ndeliver raft.PreVote 1 -> 2\ndeliver raft.PreVoteReply 2 -> 1\ntimeout 1\n"
+    )
+    page = opened("--replay", str(file), "--", *COMMAND)
+    assert "needs the departure retries-without-pre-vote" in page
+    assert "breaks PREVOTE-QUORUM" not in page
+    assert "breaks PREVOTE-QUORUM" in opened(f"--replay={file}", "--profile=paper", "--", *COMMAND)
 
 
 def test_a_finding_of_conform(opened: Opened, tmp_path: Path) -> None:
