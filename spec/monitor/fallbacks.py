@@ -34,6 +34,8 @@ class Accusation(NamedTuple):
     name: str
     is_cleared_by: Callable[[Profile], bool]
     """Whether a profile fits the servers, and the run obeys the `rules_behind` the name with it."""
+    causes: frozenset[str] = frozenset()
+    """The ids of other rules, from which a departure may only seem to violate this."""
 
 
 def rules_behind(name: str, profile: Profile) -> frozenset[str]:
@@ -59,12 +61,16 @@ def clearing(
         if not left:
             yield from filter(None, [extended(start, added)])
             return
-        name, is_cleared_by = left[0]
-        for wider in (added, *_with_one_more(added, name, fallbacks)):
+        name, is_cleared_by, causes = left[0]
+        more = (
+            it for each in (name, *sorted(causes)) for it in _with_one_more(added, each, fallbacks)
+        )
+        for wider in dict.fromkeys((added, *more)):
             if (profile := extended(start, wider)) is None:
                 continue
             # A rule may also be broken by a promise, which another choice does not make.
-            if (name in profile.weakened or name in RULES_BY_ID) and is_cleared_by(profile):
+            may_clear = name in RULES_BY_ID or profile.weakened & {name, *causes}
+            if may_clear and is_cleared_by(profile):
                 yield from extensions(wider, left[1:])
                 if wider is added:
                     return

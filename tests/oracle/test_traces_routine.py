@@ -14,7 +14,7 @@ from model_check.oracle.traces.routine import cluster
 from model_check.oracle.traces.routine.server import IMPLIED_RULES, ROUTINE_ASPECTS
 from model_check.oracle.traces.steps import Place
 from raft_ref.tracing import header
-from spec.monitor.profiles import ETCD
+from spec.monitor.profiles import ETCD, PAPER, PROFILES
 from spec.observation.evidence import Evidence
 from spec.rules import ALL_RULES
 from tests.support.recorded_runs import CALM, placed, random_trace
@@ -27,11 +27,11 @@ from tests.support.routine_steps import (
 )
 
 
-def checked_by_rules(monkeypatch, lines):
+def checked_by_rules(monkeypatch, lines, profile=PAPER):
     """The number of steps of a trace, which conforms, that are not routine."""
     checked, check = [], TraceMonitor.check
     monkeypatch.setattr(TraceMonitor, "check", lambda *each: checked.append(1) or check(*each))
-    assert judge_trace(read(lines)).verdict == "conforms"
+    assert judge_trace(read(lines), profile).verdict == "conforms"
     return len(checked)
 
 
@@ -164,3 +164,9 @@ def test_a_routine_commit_is_compared_with_those_of_other_terms(roles):
     found = outcome(lines)[1]
     assert found == outcome(lines, by_rules_alone=True)[1]
     assert found.violation.name == "StateMachineSafety"
+
+
+@pytest.mark.parametrize(("name", "is_routine"), [("hashicorp", True), ("ra", False)])
+def test_only_a_promise_about_replication_ends_routine_steps(name, is_routine, monkeypatch):
+    lines = placed(random_trace(3, 60, 1, CALM))
+    assert (checked_by_rules(monkeypatch, lines, PROFILES[name]) < 63) == is_routine

@@ -37,6 +37,6 @@ the snapshots that a state machine loads with what it has applied (`state_machin
 
 Read the modules in this order: `claims`, `steps`, `native.lines`, `native.reader`, `delivery`,
 `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`,
-`promises`, `server`, `inconclusive`, `cluster_properties`, `reads`, `state_machines`,
+`promises`, `refusals`, `server`, `inconclusive`, `cluster_properties`, `reads`, `state_machines`,
 `single_steps`, `property_checks`, `monitor`, `judge`, `fallbacks`.
 """

@@ -41,6 +41,7 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk
 from raft_ref.types import Members
 from spec.describe import describe_undecidable
+from spec.extensions.disk.evidence import last_common_index
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence
@@ -172,6 +173,26 @@ class EstimatedServer:
                 role="follower",
                 commit_index=min(belief.commit_index, log.last_index),
                 evidence=belief.evidence.in_next_term().up_to(log.last_index),
+            )
+
+        return replace(self, beliefs=tuple(dict.fromkeys(map(left, self.beliefs))))
+
+    def with_only(self, durable: PersistentState) -> EstimatedServer:
+        """The server after a crash that has left nothing but ``durable``."""
+        log = durable.log
+        assert isinstance(log, SharedLog)
+
+        def left(belief: Belief) -> Belief:
+            kept = last_common_index(belief.state.log, log)
+            return replace(
+                belief,
+                log=log.chain,
+                base=min(belief.base, log.snapshot_index),
+                current_term=durable.current_term,
+                voted_for=durable.voted_for,
+                role="follower",
+                commit_index=min(belief.commit_index, kept),
+                evidence=belief.evidence.in_next_term().up_to(kept),
             )
 
         return replace(self, beliefs=tuple(dict.fromkeys(map(left, self.beliefs))))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import cache, partial
 
 from model_check.kernel.deadline import Deadline
@@ -10,7 +10,7 @@ from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.steps import Trace
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits
-from spec.monitor.profiles import Profile
+from spec.monitor.profiles import Departure, Profile
 
 
 def judge_with_fallbacks(
@@ -24,22 +24,32 @@ def judge_with_fallbacks(
     deadline = deadline or Deadline()
     judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress))
 
-    def is_cleared(fault: TraceViolation, checked: int, other: Profile) -> bool:
-        if not fits(other, trace.features):
+    def is_cleared(fault: TraceViolation, found_in: TraceVerdict, other: Profile) -> bool:
+        old, new = {*found_in.profile.departures}, {*other.departures}
+        if not fits(other, trace.features) or (new >= old and _is_hopeless(fault, new - old)):
             return False
         verdict = judged(other)
         is_back = any(_is_same(each, fault) for each in _faults(verdict))
         # If time runs out before that step, the trace is inconclusive.
-        return not is_back and (_checked(verdict) >= checked or deadline.ended is not None)
+        is_reached = _checked(verdict) >= _checked(found_in) or deadline.ended is not None
+        return is_reached and not is_back
 
     choice = FallbackChoice(profile, fallbacks)
     while True:
         verdict: TraceVerdict = judged(choice.profile)
         first_by_name = {each.name: each for each in reversed(_faults(verdict))}
         for fault in () if deadline.ended else reversed(first_by_name.values()):
-            choice.clears(Accusation(fault.name, partial(is_cleared, fault, _checked(verdict))))
+            causes = frozenset(each.rule.id for each in fault.suspected)
+            if fault.name in verdict.profile.promised or not _is_hopeless(fault, fallbacks):
+                choice.clears(Accusation(fault.name, partial(is_cleared, fault, verdict), causes))
         if choice.profile == verdict.profile:
             return verdict
+
+
+def _is_hopeless(fault: TraceViolation, added: Collection[Departure]) -> bool:
+    """Whether it stays with these further departures, so that no other check is needed."""
+    is_named = fault.name in Profile("", tuple(added)).weakened
+    return fault.suspected.isdisjoint(added) and (fault.has_all_suspects or not is_named)
 
 
 def _faults(verdict: TraceVerdict) -> tuple[TraceViolation, ...]:

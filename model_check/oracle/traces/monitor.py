@@ -300,6 +300,8 @@ class TraceMonitor:
             found = TraceViolation(step, THE_LOG, describe_impossible_log(step))
         else:
             found = TraceViolation(step, broken.rule.id, str(broken.mismatch))
+        suspected = server.refusals.tolerating()
+        found = replace(found, suspected=suspected, has_all_suspects=server.is_exact)
         if not (server.is_exact if broken is None else broken.is_proven):
             self._note_potential(found, context.event)
             return None

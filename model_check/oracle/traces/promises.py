@@ -60,12 +60,12 @@ class Promises:
                 self._begin(message.term)
                 if message.term == self.term:
                     self.voted_for = message.destination
-            case AppendEntriesReply(success=True):
+            case AppendEntriesReply(success=True) if message.match_index:
                 self._begin(message.term)
                 if message.term == self.term:
                     self.acknowledged = max(self.acknowledged, message.match_index)
             case _:
-                pass  # a rejection promises nothing
+                pass  # a rejection promises nothing, nor does an answer that acknowledges nothing
 
     def add_stored(self, stored: ObservedFields) -> None:
         """Add a term and a vote that a disk has stored: they, too, outlast a crash."""

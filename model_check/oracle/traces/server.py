@@ -14,6 +14,7 @@ from model_check.oracle.traces.claims import WHOLE_STEP_RULES, Claims
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.late import VOTES_LATER, Past, is_late, may_only_be_late
 from model_check.oracle.traces.promises import Promises, last_index, last_term
+from model_check.oracle.traces.refusals import Refusals
 from model_check.oracle.traces.steps import (
     NOTHING_OBSERVED,
     ElidedEntries,
@@ -94,6 +95,7 @@ class TracedServer:
     promises: Promises = field(default_factory=Promises)
     offered: Index = 0
     """The highest index of a snapshot that has arrived."""
+    refusals: Refusals = field(default_factory=Refusals)
     _past: Past = field(default_factory=Past)
     _running: RuleChecker | None = None
     """While it is shut down: the checker for its next run."""
@@ -135,9 +137,17 @@ class TracedServer:
         """The ways to take a step that obey the rules."""
         possible = self.estimated.possible_steps(context, self.checker)
         allowed = [each for each in possible if not each.broken]
-        if allowed or self.claims.is_synchronous:
+        if len(allowed) < len(possible):
+            self.refusals.add(possible)
+        if allowed:
             return allowed
-        return self._past.explanations(self.estimated, context, self.checker)
+        if not self.claims.is_synchronous:
+            return self._past.explanations(self.estimated, context, self.checker)
+        if self.durable is None or not isinstance(context.event, Restart):
+            return []
+        # No message has promised what the crash has lost: see `premature`.
+        possible = self.estimated.with_only(self.durable).possible_steps(context, self.checker)
+        return [each for each in possible if not each.broken]
 
     def broken_rule(self, context: StepContext) -> BrokenRule | None:
         """The rule that a step breaks which has no allowed way; None if no event leads to its log.

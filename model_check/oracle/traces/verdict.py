@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from model_check.oracle.traces.steps import Place, Trace, TraceStep
-from spec.monitor.profiles import Profile
+from spec.monitor.profiles import Departure, Profile
 
 TraceJudgement: TypeAlias = Literal["conforms", "violates", "inconclusive"]
 
@@ -35,6 +35,10 @@ class TraceViolation:
     """The possible states of the server before the step."""
     allowed: tuple[str, ...] = ()
     """The changes of state that Raft would have allowed."""
+    suspected: frozenset[Departure] = frozenset()
+    """The built-in departures that may explain it, from whatever rule; see `refusals`."""
+    has_all_suspects: bool = False
+    """Whether no other can."""
 
 
 @dataclass(frozen=True)

@@ -170,6 +170,8 @@ class PersistLine(TraceLine, frozen=True, kw_only=True, tag="persist"):
 
     durable: ObservedFieldsPart
     """The state that is on the disk now, as far as the write has changed it."""
+    state: ObservedFieldsPart | UnsetType = UNSET
+    """The state of the server, if it acts on that, such as by starting an election."""
 
 
 class SendLine(TraceLine, frozen=True, kw_only=True, tag="send"):

@@ -38,7 +38,7 @@ _KIND = re.compile(r"(?:msg)?readindex(?:request|req|args|(reply|response|resp|r
 
 
 class _ReadFields(ProtocolPart, frozen=True, kw_only=True):
-    term: Annotated[int, Meta(ge=1, le=MOST)]
+    term: Annotated[int, Meta(ge=0, le=MOST)]
     id: int | str
     index: Natural | UnsetType = UNSET
 
@@ -152,7 +152,7 @@ class ReadRequests:
             fields = decode_strictly(bytes(part.fields), _FIELDS)
         except AdapterProtocolError:
             return None  # its fields may mean anything
-        is_whole = is_reply == (fields.index is not UNSET)
+        is_whole = is_reply == (fields.index is not UNSET) and (fields.term or not is_reply)
         if not is_whole or self._parts.address(place, own) != server:
             return None
         self._parts.kinds.understood.add(kind_name(ReadIndexReply if is_reply else ReadIndex))
@@ -202,6 +202,7 @@ class ReadRequests:
 def _message(
     source: NodeId, destination: NodeId, fields: _ReadFields, number: ReadRequestId
 ) -> ReadIndex | ReadIndexReply:
-    way = {"source": source, "destination": destination, "term": fields.term, "id": number}
+    term = max(fields.term, 1)  # etcd and raft-rs forward a request without a term
+    way = {"source": source, "destination": destination, "term": term, "id": number}
     index = fields.index
     return ReadIndex(**way) if isinstance(index, UnsetType) else ReadIndexReply(**way, index=index)

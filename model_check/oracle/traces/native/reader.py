@@ -275,7 +275,11 @@ class _Reader:
         if server not in self._last:
             self._require_no_start(place, server, line)
         stored = self._parts.state(place, line.durable, is_start=False)
-        self._begin(TraceStep(place, server, WriteCompleted(), stored=stored))
+        step = TraceStep(place, server, WriteCompleted(), stored=stored)
+        if line.state is not UNSET:
+            step = replace(step, observed=self._parts.state(place, line.state, is_start=False))
+            self._require_log(place, server, line.server, step.observed)
+        self._begin(step)
 
     def _require_no_start(self, place: Place, server: NodeId, line: AnyTraceLine) -> None:
         """The start of a server may lack a line, unless the first line says that it has one."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 
 from model_check.oracle.traces.cluster_properties import ClusterProperties
 from model_check.oracle.traces.routine.server import (
+    ABSENT_QUANTITIES,
     IMPLIED_RULES,
     ROUTINE_ASPECTS,
     RoutineServer,
@@ -78,5 +79,7 @@ def _is_covered(server: TracedServer) -> bool:
     """Whether the conditions of a routine step imply all that is checked of this server."""
     checker = server.checker
     concerned = {rule.id for rule in checker.rules if rule.concerns & ROUTINE_ASPECTS}
-    has_more = checker.profile.promised or checker.incomplete or server.durable is not None
-    return concerned <= IMPLIED_RULES and not has_more
+    promises = (it for each in checker.profile.departures for it in each.promises.parts)
+    keeps_promises = all(each.left in ABSENT_QUANTITIES for each in promises)
+    has_more = checker.incomplete or server.durable is not None
+    return concerned <= IMPLIED_RULES and keeps_promises and not has_more

@@ -43,6 +43,14 @@ ROUTINE_ASPECTS = frozenset(
     }
 )
 """All that a routine step can have; see `spec.observation.aspects`."""
+ABSENT_QUANTITIES = frozenset(
+    {
+        *("sent.candidate", "sent.grant_is_due", "change.is_settled_in_term"),
+        *("sent.commit_index", "sent.commit_is_in_log", "sent.commit_message_term"),
+        *("election.refusal_keeps_term", "election.learns_term"),
+    }
+)
+"""Those of votes and changes, which a routine step lacks. It keeps every promise about them."""
 
 
 def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
