@@ -60,10 +60,13 @@ def test_a_change_takes_effect_only_once_it_is_committed() -> None:
 
 
 def test_a_second_change_waits_for_the_first() -> None:
+    assert outcome(events_of("disable_validation")) == "MEMBERS-ONE"
+
+
+def test_a_second_change_that_changes_no_voter_need_not_wait() -> None:
     events = events_of("v1_remove_leader")
     events[58] |= {"name": "ChangeConf", "prop": events[54]["prop"]}
-    assert outcome(events) == "MEMBERS-ONE"
-    assert outcome(events_of("disable_validation")) == "MEMBERS-ONE"
+    assert outcome(events) == "conforms"
 
 
 def test_a_candidate_has_applied_the_committed_changes() -> None:
