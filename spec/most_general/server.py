@@ -132,6 +132,8 @@ class MostGeneralServer:
         read = (rule.allowed_by - {"arrival"} for rule in guards)
         on_apply = {"effective_index"} if scope.on_apply else ()
         self._evidence = MESSAGE_EVIDENCE.union(APPLY_EVIDENCE, on_apply, *read) - unused
+        if "confirmed_index" in self._evidence:
+            self._evidence |= {"confirmed_earlier"}  # a crash may return it to an earlier term
         self.initial_evidence = NO_EVIDENCE.recording(self._evidence)
         self._spontaneous = cache(self._find_spontaneous)
         self._stages = [

@@ -88,6 +88,7 @@ def test_the_report_says_the_same_in_json(capsys: pytest.CaptureFixture[str]) ->
         "transfer": False,
         "snapshots": False,
         "reads": "none",
+        "follower_reads": False,
         "max_rounds": 1,
         "clocks": "assumed",
         "max_compactions": None,

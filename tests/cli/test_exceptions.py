@@ -19,6 +19,7 @@ SAMPLES: dict[str, object] = {
     "str": "a reason",
     "bytes": b"a line",
     "int": 3,
+    "str | None": "a reason",
     "ScheduleVerdict": "unexpected",
     "NodeId": 2,
     "bool": True,

@@ -226,9 +226,9 @@ def test_a_trace_may_begin_at_any_moment(servers: int, number: int, length: int 
 # --- what real implementations do ----------------------------------------------------------------
 
 
-def judged(*lines: Json) -> str:
+def judged(*lines: Json, profile: str = "paper") -> str:
     head = SPARSE | {"features": ALL, "complete": [*SPARSE["complete"], *events_of(ALL)]}
-    verdict = verdict_on(encoded([head, START, *lines]))
+    verdict = verdict_on(encoded([head, START, *lines]), profile)
     return verdict.verdict if verdict.violation is None else verdict.violation.name
 
 
@@ -237,7 +237,9 @@ def test_a_follower_may_vote_for_its_own_leader(candidate: int, verdict: str) ->
     """As in hashicorp's Raft."""
     follows = showing(request(1, [], 0), current_term=1, role="follower")
     asked = receives("RequestVote", candidate, term=2, last_log_index=0, last_log_term=0)
-    assert judged(follows, showing(asked, current_term=2, role="follower")) == verdict
+    lines = follows, showing(asked, current_term=2, role="follower")
+    assert judged(*lines, profile="elections") == verdict
+    assert judged(*lines) == "CONTACT-VOTE"
 
 
 @pytest.mark.parametrize(
@@ -249,6 +251,6 @@ def test_a_pre_vote_for_the_current_term_may_count(term: int, verdict: str) -> N
     asks = showing(TIMEOUT, current_term=2, role="pre_candidate")
     granted = receives("raft.PreVoteReply", term=term, vote_granted=True)
     stands = showing(granted, current_term=3, role="candidate")
-    assert (
-        judged(follows, asks, stands, showing(TIMEOUT, current_term=4, role="candidate")) == verdict
-    )
+    lines = follows, asks, stands, showing(TIMEOUT, current_term=4, role="candidate")
+    assert judged(*lines, profile="retries-without-pre-vote+counts-a-late-pre-vote") == verdict
+    assert judged(*lines) == "PREVOTE-QUORUM"

@@ -68,7 +68,7 @@ def escalated(
         ("READ-LEADER", Bounds(), False),
         ("MEMBERS-ADJACENT", Bounds(membership="single"), True),
         ("MEMBERS-ADJACENT", Bounds(membership="both"), True),
-        ("MEMBERS-ADJACENT", Bounds(membership="joint"), False),
+        ("MEMBERS-ADJACENT", Bounds(membership="joint"), True),
         ("MEMBERS-ADJACENT", Bounds(membership="single", effective="apply"), False),
         ("MEMBERS-ADJACENT", Bounds(), False),
         pytest.param("VOTE-DURABLE", Bounds(), False, id="no-recorded-run"),

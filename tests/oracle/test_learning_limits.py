@@ -53,7 +53,9 @@ from tests.support.observed_steps import LEADER, append
 
 ELECTION = Bounds(servers=2, max_log=0, only_timeout=(1,), heartbeats=False)
 TOY = setup_of("toy", ELECTION)
-FAILED = SimpleNamespace(is_failure=True)
+FAILED = SimpleNamespace(
+    is_failure=True, violation=SimpleNamespace(property="Totality"), breach=None
+)
 EVENTS = ElectionTimeout(), HeartbeatTimeout(), Restart()
 
 

@@ -10,7 +10,7 @@ from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.native import reader
 from model_check.oracle.traces.verdict import TraceVerdict
 from raft_ref.tracing import EVENTS
-from spec.monitor.profiles import PROFILES
+from spec.monitor.profiles import profile_named
 from tests.support.recorded_runs import placed
 
 Json: TypeAlias = dict[str, Any]
@@ -28,7 +28,7 @@ GRANT = {"kind": "RequestVoteReply", "fields": {"term": 1, "vote_granted": True}
 
 def verdict_on(lines: list[bytes], profile: str = "paper") -> TraceVerdict:
     """The verdict on a trace."""
-    return judge_trace(reader.read(placed(lines)), PROFILES[profile])
+    return judge_trace(reader.read(placed(lines)), profile_named(profile))
 
 
 def changed(lines: list[bytes], change: Callable[[int, Json], Json | None]) -> list[bytes]:

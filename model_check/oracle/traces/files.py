@@ -26,6 +26,8 @@ OnBytesRead: TypeAlias = Callable[[int, int | None], None]
 """Gets the bytes that were read so far, and those of all files; None with a pipe among them."""
 
 _RECORDS_PER_UPDATE = 1024
+_LONGEST_PATH = 300
+"""In a message. The end of a path says the most, so it should rarely be cut off."""
 _SET_ASIDE = ".incomplete"
 """The suffix of a trace that a live server has given up, and that does not go with others."""
 _NO_LOGS = frozenset(
@@ -168,7 +170,8 @@ class _TraceFiles:
             elif "the first line must" in cause and each is not self._files[0]:
                 cause += " (if the file goes on from another, join them, the oldest first)"
             return str(each.file.error(cause, "", int(number), line))
-        return f"{listed([each.file.name for each in self._files], 3)}: {abridged(message)}"
+        names = listed([each.file.name for each in self._files], 3, _LONGEST_PATH)
+        return f"{names}: {abridged(message)}"
 
     def added_to(self, trace: Trace) -> Trace:
         """The trace of these files, with what was read of them."""
