@@ -14,6 +14,7 @@ from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.traces import TraceSpeed
+from model_check.bench.wires import WireSpeed
 from model_check.present.json.report import Report
 
 
@@ -48,6 +49,13 @@ class TraceBenchReport(MeasuredReport, frozen=True, kw_only=True):
 
     command: Literal["bench trace"] = "bench trace"
     traces: Annotated[Sequence[TraceSpeed], Meta(min_length=1)]
+
+
+class WireBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """`raft-ref wire`, measured on a short wire and on a long one."""
+
+    command: Literal["bench wire"] = "bench wire"
+    wires: Annotated[Sequence[WireSpeed], Meta(min_length=1)]
 
 
 class HistoryBenchReport(MeasuredReport, frozen=True, kw_only=True):

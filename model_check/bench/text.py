@@ -12,6 +12,7 @@ from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.traces import TraceSpeed
+from model_check.bench.wires import WireSpeed
 
 LEAST_STORED = 10_000
 """With fewer states than this, bytes per state are not shown."""
@@ -126,6 +127,15 @@ def traces_table(speeds: Sequence[TraceSpeed]) -> Table:
         rates = (f"{each.lines / seconds:,.0f}" for seconds in each.processor_seconds)
         ratios = (*(other / own for other in rest), own / each.processor_seconds_of_a_tenth)
         table.add_row(each.workload, *rates, *map(_times, ratios))
+    return table
+
+
+def wires_table(speeds: Sequence[WireSpeed]) -> Table:
+    """The lines judged in a processor second, and the peak memory."""
+    table = Table("lines", "lines a second", "MiB")
+    for each in speeds:
+        rate = each.lines / each.processor_seconds
+        table.add_row(f"{each.lines:,}", f"{rate:,.0f}", f"{each.memory_bytes / 2**20:.0f}")
     return table
 
 

@@ -21,6 +21,7 @@ from model_check.bench.report import (
     HistoryBenchReport,
     RayBenchReport,
     TraceBenchReport,
+    WireBenchReport,
 )
 from model_check.bench.text import (
     conform_table,
@@ -30,9 +31,11 @@ from model_check.bench.text import (
     ray_table,
     tlc_table,
     traces_table,
+    wires_table,
 )
 from model_check.bench.tlc import TlcMissing, require_tlc
 from model_check.bench.traces import measure_traces
+from model_check.bench.wires import measure_wires
 from model_check.cli.cluster.commands import complaining
 from model_check.cli.options.common import json_option
 from model_check.cli.options.values import POSITIVE
@@ -194,6 +197,27 @@ def traces_command(*, against: str | None, lines: int, json_path: Path | None) -
         speeds = list(measure_traces(_installations(against), lines, on_progress))
     if write_json(TraceBenchReport(traces=speeds), json_path):
         show_table(traces_table(speeds))
+    return 0
+
+
+@bench_command.command("wire")
+@click.option(
+    "--lines", type=click.IntRange(1000), default=1_000_000, help="The length of the longer wire."
+)
+@json_option
+def wires_command(*, lines: int, json_path: Path | None) -> int:
+    """Measure how fast wire judges recorded messages, and in how much memory.
+
+    Every AppendEntries has a new entry, which all three servers apply. The times are processor
+    seconds of the whole command. A wire of a tenth of the lines shows how the memory grows.
+
+    Exit codes: 0 measured; 2 usage, or it could not be measured.
+    """
+    require_writable(json_path)
+    with _measuring() as on_progress:
+        speeds = list(measure_wires(lines, on_progress))
+    if write_json(WireBenchReport(wires=speeds), json_path):
+        show_table(wires_table(speeds))
     return 0
 
 

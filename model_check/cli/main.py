@@ -35,6 +35,7 @@ _PLACES = {
     "adapter": "model_check.cli.adapter:adapter_command",
     "toy": "model_check.cli.toy:toy_command",
     "trace": "model_check.cli.trace:trace_command",
+    "wire": "model_check.cli.wire:wire_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",
     "mutants": "model_check.cli.mutants:mutants_command",
     "mutants detection": "model_check.cli.ladder:detection_command",

@@ -1,5 +1,5 @@
-"""The formats that others read and write, each as a page and a JSON schema: adapters, traces, test
-vectors, client histories, schedules, and the reports of all commands."""
+"""The formats that others read and write, each as a page and a JSON schema: adapters, traces,
+wires, test vectors, client histories, schedules, and the reports of all commands."""
 
 from __future__ import annotations
 

@@ -29,6 +29,7 @@ from model_check.bench.report import (
     HistoryBenchReport,
     RayBenchReport,
     TraceBenchReport,
+    WireBenchReport,
 )
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
@@ -82,6 +83,8 @@ from model_check.rules.report import (
     RulesReport,
     SufficiencyReport,
 )
+from model_check.wiretap.format import WireRecord
+from model_check.wiretap.report import WireReport
 from spec import formats
 
 DIRECTORY = Path(formats.__file__).parent / "schemas"
@@ -140,9 +143,15 @@ SCHEMAS: Mapping[str, Schema] = {
         description="Explained in spec/formats/vectors.md. A field of a part of the core that is "
         "not required belongs to an extension, which is off where the field is missing.",
     ),
+    "wire": Schema(
+        "A line of a wire: the recorded messages of an unchanged Raft",
+        (WireRecord,),
+        description="Explained in spec/formats/wire_format.md.",
+    ),
     "adapter_test_report": Schema("Report of raft-ref adapter test", (SelfTestReport,)),
     "bench_cluster_report": Schema("Report of raft-ref bench cluster", (ClusterBenchReport,)),
     "bench_trace_report": Schema("Report of raft-ref bench trace", (TraceBenchReport,)),
+    "bench_wire_report": Schema("Report of raft-ref bench wire", (WireBenchReport,)),
     "bench_conform_report": Schema("Report of raft-ref bench conform", (ConformBenchReport,)),
     "bench_linearizable_report": Schema(
         "Report of raft-ref bench linearizable", (HistoryBenchReport,)
@@ -193,6 +202,7 @@ SCHEMAS: Mapping[str, Schema] = {
     "torture_report": Schema("Report of raft-ref cluster torture", (TortureReport,)),
     "trace_report": Schema("Report of raft-ref trace", (TraceReport, MalformedTraceReport)),
     "vectors_report": Schema("Report of raft-ref vectors, or vectors check", (VectorsReport,)),
+    "wire_report": Schema("Report of raft-ref wire", (WireReport,)),
 }
 """By the name of the file."""
 

@@ -1,0 +1,102 @@
+"""How fast ``raft-ref wire`` judges a long wire, and in how much memory, as a whole process."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from itertools import count, islice
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from model_check.bench.installations import THIS, BenchFailed, timed
+
+ROUNDS_PER_TERM = 1000
+_PEAK = (
+    "import resource, subprocess, sys; code = subprocess.call(sys.argv[1:]); "
+    "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss); sys.exit(code)"
+)
+"""A child inherits the peak memory of its parent, so a small process starts the command."""
+
+
+@dataclass(frozen=True, slots=True)
+class WireSpeed:
+    """What the command takes for one wire, with its start."""
+
+    lines: int
+    processor_seconds: float
+    memory_bytes: int
+
+
+def measure_wires(lines: int, on_progress: Callable[[str], None]) -> Iterator[WireSpeed]:
+    """Judge a wire of a tenth of the lines, and one of all.
+
+    Raises:
+        BenchFailed: if one is not found to conform.
+    """
+    for length in (lines // 10, lines):
+        with TemporaryDirectory() as directory:
+            on_progress(f"{length:,} lines")
+            path = Path(directory, "wire.ndjson")
+            with path.open("w", encoding="utf-8") as file:
+                file.writelines(f"{json.dumps(each)}\n" for each in islice(busy_wire(), length))
+            done = timed([sys.executable, "-c", _PEAK, *THIS, "wire", str(path)])
+        said = done.output.decode(errors="replace").splitlines()
+        if done.exit_code != 0:
+            raise BenchFailed(f"wire has exit code {done.exit_code}: {done.complaint or said[0]}")
+        unit = 1 if sys.platform == "darwin" else 1024
+        yield WireSpeed(length, done.processor_seconds, int(said[-1]) * unit)
+
+
+def busy_wire() -> Iterator[dict[str, Any]]:
+    """Three correct servers that lead in turn. Each AppendEntries brings a new entry, and each
+    server applies it."""
+    numbers, lives, index, last_term = count(1), (1, 2, 3), 0, 0
+
+    def calls(leader: int, method: str, request: object, reply: object) -> Iterator[dict[str, Any]]:
+        for life in lives:
+            if life != leader:
+                n = next(numbers)
+                yield {
+                    "e": "send",
+                    "id": n,
+                    "life": leader,
+                    "to": life,
+                    "method": method,
+                    "v": request,
+                }
+                yield {"e": "deliver", "id": n, "call": n, "life": life}
+                yield {"e": "handled", "call": n, "v": reply}
+                yield {"e": "return", "call": n}
+
+    yield from ({"e": "up", "server": life, "life": life} for life in lives)
+    for term in count(1):
+        leader = lives[term % 3]
+        vote = {
+            "Term": term,
+            "CandidateId": leader,
+            "LastLogIndex": index,
+            "LastLogTerm": last_term,
+        }
+        yield from calls(leader, "Raft.RequestVote", vote, {"Term": term, "VoteGranted": True})
+        for turn in range(ROUNDS_PER_TERM):
+            yield {"e": "item", "n": index, "v": {"Term": term, "Command": f"put {index}"}}
+            append = {
+                "Term": term,
+                "LeaderId": leader,
+                "PrevLogIndex": index,
+                "PrevLogTerm": last_term,
+                "Entries": [[index, index]],
+                "LeaderCommit": index if turn else max(index - 1, 0),
+            }
+            yield from calls(leader, "Raft.AppendEntries", append, {"Term": term, "Success": True})
+            if index > 1:
+                applied = {
+                    "CommandValid": True,
+                    "Command": f"put {index - 2}",
+                    "CommandIndex": index - 1,
+                }
+                yield from ({"e": "apply", "life": life, "v": applied} for life in lives)
+            index, last_term = index + 1, term

@@ -1,0 +1,83 @@
+"""``raft-ref wire``: judge an unchanged Raft by its recorded messages."""
+
+from __future__ import annotations
+
+import sqlite3
+from pathlib import Path
+
+import click
+
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import files_argument, json_option
+from model_check.cli.output import live_status, readable, require_writable, usable, write_json
+from model_check.kernel.deadline import enforced
+from model_check.wiretap.corrections import read_corrections
+from model_check.wiretap.files import judge_file
+from model_check.wiretap.report import WireVerdict, wire_report
+from model_check.wiretap.text import wire_lines
+
+
+@click.command("wire")
+@files_argument
+@click.option(
+    "--fields",
+    "fields_path",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="A TOML file that corrects how methods, fields and indexes are read.",
+)
+@max_seconds_option
+@json_option
+@click.option(
+    "--html",
+    "html_path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write an HTML page to this file: each finding with the messages that prove it.",
+)
+def wire_command(
+    *,
+    paths: tuple[Path, ...],
+    fields_path: Path | None,
+    max_seconds: float | None,
+    json_path: Path | None,
+    html_path: Path | None,
+) -> int:
+    """Judge an unchanged Raft by its recorded messages.
+
+    Each FILE is one run of a new cluster, as its network saw it; see spec/formats/wire_format.md.
+    - is standard input. Fields are recognised by their names, and the reading is printed. A finding
+    names the rule, and shows the messages that prove it.
+
+    Exit codes: 0 conforms, 1 violates, 2 usage or malformed input, 4 inconclusive.
+    """
+    require_writable(json_path, html_path)
+    corrections, deadline = None, deadline_of(max_seconds)
+    if fields_path is not None:
+        with readable(fields_path):
+            corrections = read_corrections(fields_path)
+    wires: list[WireVerdict] = []
+    try:
+        with live_status("judging") as update, enforced(deadline):
+            for number, path in enumerate(paths, start=1):
+                update(f"judging run {number:,} of {len(paths):,}")
+                with readable(path):
+                    wires.append(judge_file(path, corrections))
+    except sqlite3.OperationalError as error:
+        raise click.ClickException(f"cannot write a temporary file: {error}; set TMPDIR") from None
+    except KeyboardInterrupt as interrupt:
+        if not wires:
+            raise
+        reasons = [f"stopped by {deadline.interrupted(interrupt)}"]
+        left = map(str, paths[len(wires) :])
+        wires += [WireVerdict(file=each, verdict="inconclusive", reasons=reasons) for each in left]
+    report = wire_report(wires)
+    has_stdout = write_json(report, json_path)
+    if html_path is not None:
+        from model_check.pages.wires import write_wires  # it takes long to import
+
+        with usable(html_path):
+            write_wires(report, html_path)
+    is_error = len(wires) == 1 and report.verdict == "malformed"
+    if has_stdout or is_error:
+        click.echo("\n".join(wire_lines(report)), err=is_error)
+    return EXIT_CODES[report.verdict]

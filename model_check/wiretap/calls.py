@@ -1,0 +1,113 @@
+"""Requests and replies in the terms of Figure 2, with the numbers that the wire has."""
+
+from __future__ import annotations
+
+from typing import Any, Final, TypeAlias
+
+from msgspec import Struct
+
+from model_check.wiretap.format import ServerLabel
+
+NO_TERM: Final = -(1 << 62)
+"""Below every term, wherever an implementation begins to count."""
+
+EntryPlace: TypeAlias = tuple[int, int]
+"""The index and the term of an entry."""
+
+
+class _Tapped(Struct, array_like=True, tag=True, gc=False):
+    pass
+
+
+class TappedRequest(_Tapped):
+    """A request of a candidate or a leader."""
+
+    kind: str
+    """`vote`, `append`, `heartbeat` or `snapshot`."""
+    method: str
+    line: int
+    time: float | None
+    sender: ServerLabel
+    life: int
+    receiver: ServerLabel
+    is_posthumous: bool
+    """Whether it left after its sender's crash. It may allow a step, but proves nothing."""
+    term: int
+    index: int
+    """That of the entry that it names: the last, the previous, or the last included."""
+    index_term: int
+    commit: int | None
+    has_commit_term: bool
+    """Whether it names the committed entry, so that the receiver can confirm it by itself."""
+    snapshot_index: int | None
+    runs: tuple[tuple[int, int], ...]
+    """Its entries, as runs of item numbers."""
+    end: int
+    """The index of its last entry; ``index`` if it has none."""
+    end_term: int
+
+
+class TappedCall(_Tapped):
+    """One delivery of a request."""
+
+    request: TappedRequest
+    life: int
+    line: int
+    time: float | None
+
+
+class TappedReply(_Tapped):
+    """The result of a call."""
+
+    call: TappedCall
+    line: int
+    is_posthumous: bool
+    term: int
+    """A lower bound of the term of the server: many reply with the term from before the request."""
+    success: bool
+    is_plain: bool
+    """Whether no further flag qualifies its success."""
+    match_index: int | None
+    next_index: int | None
+    commit: int | None
+
+
+class TappedApply(Struct, tag=True, gc=False):
+    """A command that a server applies."""
+
+    server: ServerLabel
+    line: int
+    index: int
+    command: Any
+
+
+class UnansweredCall(_Tapped):
+    """A call that has ended without a reply that could be read."""
+
+    call: TappedCall
+
+
+class TappedStart(Struct, tag=True, gc=False):
+    """A server starts."""
+
+    server: ServerLabel
+    line: int
+    has_async_disk: bool
+
+
+class TappedItem(_Tapped):
+    """An element of a list, read as an entry of a log."""
+
+    value: Any
+    problem: str = ""
+    """Why it is no entry, if it is none."""
+    term: int = NO_TERM
+    command: Any = None
+    """None if it has none, or if it is not known."""
+    own_index: int | None = None
+
+
+SEND, DELIVER, HANDLED, RETURN = range(4)
+TappedMoment: TypeAlias = tuple[int, int, int]
+"""One of these four, the number of its request or call, and its line."""
+TappedEvent: TypeAlias = TappedMoment | TappedApply | TappedStart

@@ -1,0 +1,81 @@
+"""What a wire can prove: each check with its rule of the specification, and its reason."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple, TypeAlias
+
+Citation: TypeAlias = tuple[int, str]
+"""The number of a line, and what it shows."""
+
+_OR_MISSTATES = "The server has lost entries, or misstates its log"
+
+REASONS: Mapping[str, str] = {
+    "ElectionSafety": "Only the one leader of a term sends entries and snapshots of that term "
+    "(§5.2). Two senders can put different entries at one index.",
+    "APPEND-LEADER": "Only the leader of a term sends entries and snapshots of that term (§5.2). "
+    "A former leader that builds a request with its new term overwrites the real leader's entries.",
+    "ELECT-QUORUM": "A candidate leads only with the votes of a majority, granted for its current "
+    "term (§5.2). With fewer, or with votes of an earlier term, two servers can win one term.",
+    "VOTE-ONCE": "A server votes for at most one candidate in a term, and a candidate has voted "
+    "for itself (§5.2). A second vote can give a majority to two candidates.",
+    "RESTART-VOTE": "A server stores its vote before it replies, and keeps it across a restart "
+    "(§5.2, Figure 2). If it forgets the vote, it can elect a second leader of that term.",
+    "RESTART-TERM": "A server stores its term before it shows it, and keeps it across a restart "
+    "(§5.1, Figure 2). If it falls back, it can vote twice, or follow a deposed leader.",
+    "VOTE-GRANT-TERM": "A server refuses a candidate whose term is below its own (§5.1). It no "
+    "longer knows how it voted in that term.",
+    "FOLLOWER-CURRENT-TERM": "A server refuses a leader whose term is below its own (§5.1). "
+    "Otherwise a deposed leader can commit entries that its successor lacks.",
+    "LogMatching": "An index and a term identify one entry, and all entries before it (§5.3). "
+    "Followers compare only these two numbers, so they cannot notice the difference.",
+    "LEADER-APPEND-ONLY": "A leader never changes an entry of its log, and its requests show that "
+    "log (§5.3). This one has changed an entry, or misstates its term.",
+    "APPEND-TRUTHFUL": "A request shows the log that its sender had as leader, in which terms "
+    "never fall and none is above the leader's (§5.3). A request that is built, or shares memory "
+    "with the log, after its sender was deposed can show another.",
+    "COMMIT-QUORUM": "A leader commits an entry only when a majority has acknowledged it in the "
+    "leader's term (§5.3). A reply acknowledges the entries of its own request, and no later ones.",
+    "COMMIT-CURRENT-TERM": "A leader commits entries of earlier terms only together with one of "
+    "its own term (§5.4.2). Until then, a later leader can overwrite them even though a majority "
+    "holds them, as in Figure 8.",
+    "LeaderCompleteness": "Every later leader has every committed entry (§5.4). Here an entry was "
+    "committed too early, was lost, or a server with a stale log won an election.",
+    "FOLLOWER-PREV-MATCH": "A follower accepts entries only if it has the entry before them "
+    "(§5.3). Otherwise the leader counts it for entries that it does not hold.",
+    "FOLLOWER-SPLICE-CONFLICT": "A follower deletes entries only if they conflict with the "
+    "leader's, since a commit may rest on those that it has acknowledged (§5.3). "
+    f"{_OR_MISSTATES}: a late AppendEntries may have truncated it.",
+    "SNAPSHOT-KEEPS": "A snapshot keeps the index and term of its last entry, and the entries "
+    f"after it stay (§7). {_OR_MISSTATES}, through a snapshot or a late AppendEntries.",
+    "RESTART-LOG": "A server stores entries before it acknowledges them, and keeps them across a "
+    f"restart (§5.3, Figure 2). {_OR_MISSTATES}, in the restart or before it.",
+    "VOTE-UP-TO-DATE": "A server votes only for a log that is at least as up-to-date as its own "
+    "(§5.4.1). This one compares the logs wrongly, or has lost entries that it acknowledged.",
+    "StateMachineSafety": "All servers apply the same command at an index (§5.4.3). These state "
+    "machines have diverged.",
+    "APPLY-COMMITTED": "A server applies only entries that it knows to be committed (§5.3). Any "
+    "other entry can still be overwritten.",
+    "COMMIT-CONFIRMED": "A follower commits only up to the last entry that a request has matched "
+    "with the leader's log (§5.3, Figure 2). Its later entries may be those of another leader.",
+}
+"""By the name of a rule or a property of the specification: two sentences."""
+
+
+class WireBreach(NamedTuple):
+    """A rule that the wire breaks."""
+
+    rule: str
+    line: int
+    summary: str
+    citations: tuple[Citation, ...]
+
+
+class FirstBreaches(dict[str, WireBreach]):
+    """The first breach of each rule."""
+
+    def add(self, rule: str, line: int, summary: str, *citations: Citation | None) -> None:
+        """Note a breach at ``line``, unless the rule is broken earlier."""
+        if rule not in self or line < self[rule].line:
+            by_line = dict(each for each in reversed(citations) if each and each[0])
+            self[rule] = WireBreach(rule, line, summary, tuple(sorted(by_line.items())))

@@ -1,0 +1,250 @@
+"""The tree of all entries that leaders have shown, built from the whole wire.
+
+The entries of one term are a run with one parent, so a log is known by its last entry. A leader's
+log only grows, so the order of its requests does not matter. Where the tree has a gap, nothing is
+concluded.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from model_check.oracle.traces.spilling import NumberedDict
+from model_check.wiretap.calls import NO_TERM, EntryPlace, TappedItem, TappedRequest
+from model_check.wiretap.checks import FirstBreaches
+from model_check.wiretap.origins import WireOrigins
+from model_check.wiretap.recording import WireRecording
+from model_check.wiretap.shapes import NotUnderstood
+
+_MOST_REMEMBERED = 4096
+
+
+@dataclass(slots=True)
+class ShownRun:
+    """The lowest and the highest index at which a term was shown, each with its line."""
+
+    low: int
+    low_line: int
+    high: int
+    high_line: int
+
+
+@dataclass(slots=True)
+class ShownLog:
+    """The log of the leader of a term."""
+
+    first: TappedRequest
+    runs: dict[int, ShownRun] = field(default_factory=dict)
+    """By the term of the entries."""
+    last_term: int = NO_TERM
+
+
+class RunStart(NamedTuple):
+    """The first entry of a term."""
+
+    first: int
+    parent: int
+    """The term of the entry before it."""
+    line: int
+
+
+class EntryTree:
+    """All logs of leaders. Contradictions between them go to ``breaches``."""
+
+    def __init__(self, wire: WireRecording, origins: WireOrigins, breaches: FirstBreaches) -> None:
+        self._wire, self._origins, self._breaches = wire, origins, breaches
+        self.leaders: dict[int, ShownLog] = {}
+        self._starts: dict[int, RunStart] = {}
+        self._lowest: dict[int, tuple[int, int]] = {}
+        """By term: the lowest index at which any leader has shown it, and the line."""
+        self._commands: NumberedDict[EntryPlace, tuple[Any, int]] = NumberedDict()
+        self._checked: dict[tuple[int, int], tuple[int, int]] = {}
+        """Leaders repeat their logs. By term and offset from item to index: the items seen."""
+        self._index_offset: int | None = None
+        for request in wire.of_leaders():
+            try:
+                self._add(request)
+            except NotUnderstood as problem:
+                wire.doubt(request.method, request.line, problem)
+
+    def is_of_leader(self, request: TappedRequest) -> bool:
+        """Whether a request is part of the tree."""
+        log = self.leaders.get(request.term)
+        return log is not None and log.first.sender == request.sender and not request.is_posthumous
+
+    def term_at(self, leader_term: int, index: int) -> tuple[int, int] | None:
+        """The term of a leader's entry, with a line that shows it; None if it is not known."""
+        for high, term, line in self._ends(leader_term):
+            if index > high:
+                break
+            if index >= self._lowest[term][0]:
+                return term, line
+        return None
+
+    def shared(self, position: EntryPlace, leader_term: int) -> EntryPlace | None:
+        """The last entry that the log up to ``position`` is known to share with a leader's."""
+        index, term = position
+        for high, leaders, _ in self._ends(leader_term):
+            while term > leaders:
+                if term not in self._starts:
+                    return None
+                index, term = self._starts[term].first - 1, self._starts[term].parent
+            if term == leaders:
+                return min(index, high), term
+        return None
+
+    def _ends(self, leader_term: int) -> Iterator[tuple[int, int, int]]:
+        """The last known index of each term in a leader's log, with the term and a line, from the
+        end of the log."""
+        log = self.leaders.get(leader_term)
+        if log is None or not log.runs:
+            return
+        term = log.last_term
+        high, line = log.runs[term].high, log.runs[term].high_line
+        while True:
+            yield high, term, line
+            if start := self._starts.get(term):
+                high, term = start.first - 1, start.parent
+                line = log.runs[term].high_line if term in log.runs else line
+            else:
+                term = max((each for each in log.runs if each < term), default=NO_TERM)
+                if term != NO_TERM:
+                    high, line = log.runs[term].high, log.runs[term].high_line
+            if term not in self._lowest:
+                return
+
+    def _add(self, request: TappedRequest) -> None:
+        log = self.leaders.get(request.term)
+        if log is None:
+            log = self.leaders[request.term] = ShownLog(request)
+        first, origins = log.first, self._origins
+        if first.sender != request.sender:
+            self._breaches.add(
+                "ElectionSafety",
+                request.line,
+                f"servers {first.sender} and {request.sender} both lead term {request.term}",
+                (first.line, f"server {first.sender} leads"),
+                (request.line, f"server {request.sender} leads"),
+            )
+            return
+        index, before = request.index, request.index_term
+        if request.kind == "snapshot":
+            if origins.snapshot.least != origins.snapshot.most:
+                return
+            index += origins.snapshot.least
+        elif origins.names_no_entry(request):
+            return
+        if index > origins.empty:
+            self._show(log, request, index, before)
+        for run in request.runs:
+            before = self._add_run(log, request, index + 1 - run[0], run, before)
+            index += run[1] - run[0] + 1
+
+    def _add_run(
+        self, log: ShownLog, request: TappedRequest, offset: int, run: tuple[int, int], before: int
+    ) -> int:
+        """Add the items of a run, and return the term of the last."""
+        (number, high), key = run, (request.term, offset)
+        seen_low, seen_high = self._checked.get(key, (0, -1))
+        while number <= high:
+            entry = self._wire.entry(number, request.line)
+            if number + offset > self._origins.empty:
+                self._add_entry(log, request, number + offset, entry, before)
+            if seen_low <= number < seen_high:
+                number = min(seen_high, high)
+                entry = self._wire.entry(number, request.line)
+            number, before = number + 1, entry.term
+        if len(self._checked) > _MOST_REMEMBERED:
+            self._checked.clear()
+        is_joined = run[0] <= seen_high and seen_low <= high
+        self._checked[key] = (min(run[0], seen_low), max(high, seen_high)) if is_joined else run
+        return before
+
+    def _add_entry(
+        self, log: ShownLog, request: TappedRequest, index: int, entry: TappedItem, before: int
+    ) -> None:
+        term, line = entry.term, request.line
+        if entry.own_index is not None and self._is_calm(request):
+            self._require_offset(entry.own_index - index)
+        if not self._show(log, request, index, term):
+            return
+        if index == self._origins.empty + 1:
+            before = NO_TERM
+        if term > before:
+            start = self._starts.setdefault(term, RunStart(index, before, line))
+            if start[:2] != (index, before):
+                self._differ(start.line, line, f"the entries of term {term} begin in two ways")
+            elif self._lowest[term][0] < index:
+                self._differ(self._lowest[term][1], line, f"term {term} begins at two indexes")
+        if entry.command is not None:
+            command, earlier = self._commands.setdefault((index, term), (entry.command, line))
+            if command != entry.command:
+                if self._is_calm(request):
+                    raise NotUnderstood(
+                        f"it has another command at index {index} than line {earlier}, before "
+                        "any failure; its entries may not be those after the previous index"
+                    )
+                self._differ(earlier, line, f"entry {index} of term {term} has two commands")
+
+    def _require_offset(self, offset: int) -> None:
+        if self._index_offset is None:
+            self._index_offset = offset
+        elif offset != self._index_offset:
+            raise NotUnderstood("by their own indexes, its entries do not follow the previous one")
+
+    def _is_calm(self, request: TappedRequest) -> bool:
+        """Whether nothing has happened yet that could confuse a leader. A contradiction is then
+        more likely one of the reading."""
+        crash = self._wire.first_crash
+        return len(self.leaders) == 1 and (crash is None or request.line < crash)
+
+    def _differ(self, one: int, other: int, summary: str) -> None:
+        citations = (one, "one version"), (other, "another version")
+        self._breaches.add("LogMatching", max(one, other), summary, *citations)
+
+    def _show(self, log: ShownLog, request: TappedRequest, index: int, term: int) -> bool:
+        """Note that a leader has this entry, and return whether that is possible."""
+        run, line = log.runs.get(term), request.line
+        if run and run.low <= index <= run.high:
+            return True
+        is_growth = run is not None and term == log.last_term and index > run.high
+        if not is_growth and self._contradicts(log, request, index, term):
+            return False
+        if run is None:
+            log.runs[term] = ShownRun(index, line, index, line)
+            log.last_term = max(log.last_term, term)
+        elif index > run.high:
+            run.high, run.high_line = index, line
+        else:
+            run.low, run.low_line = index, line
+        if term not in self._lowest or index < self._lowest[term][0]:
+            if start := self._starts.get(term):
+                self._differ(start.line, line, f"term {term} begins at two indexes")
+            else:
+                self._lowest[term] = index, line
+        return True
+
+    def _contradicts(self, log: ShownLog, request: TappedRequest, index: int, term: int) -> bool:
+        shows = f"server {request.sender}, leader of term {request.term}, shows term {term}"
+        shows, here = f"{shows} at index {index}", (request.line, f"term {term} at index {index}")
+        for other, run in log.runs.items():
+            if (other < term and run.high >= index) or (other > term and run.low <= index):
+                at, line = (run.high, run.high_line) if other < term else (run.low, run.low_line)
+                self._breaches.add(
+                    "LEADER-APPEND-ONLY" if run.low <= index <= run.high else "APPEND-TRUTHFUL",
+                    request.line,
+                    f"{shows}, and term {other} at index {at}",
+                    here,
+                    (line, f"term {other} at index {at}"),
+                    (log.first.line, "it leads") if line == request.line else None,
+                )
+                return True
+        if self._origins.first_term <= term <= request.term:
+            return False
+        summary = f"{shows}, which no entry of its log can have"
+        self._breaches.add(
+            "APPEND-TRUTHFUL", request.line, summary, here, (log.first.line, "it leads")
+        )
+        return True

@@ -1,0 +1,183 @@
+"""The names that implementations give to the methods and fields of Figures 2 and 13.
+
+Patterns match whole names, in lower case and without separators. The patterns of a role are tried
+in order, from the strictest. If one fits two fields, the message is not understood.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Literal, NamedTuple, TypeAlias
+
+MethodKind: TypeAlias = Literal["vote", "pre-vote", "append", "heartbeat", "snapshot", "other"]
+"""`heartbeat`: a leader's request that names no entry. `other`: it has no bearing on safety."""
+
+
+class FieldRole(NamedTuple):
+    """How the field with some meaning is found."""
+
+    type: type
+    """That of its values; `object` for any."""
+    patterns: tuple[str, ...]
+    is_required: bool = True
+
+
+METHODS: tuple[tuple[MethodKind, str], ...] = (
+    ("pre-vote", r"pre(request)?(vote|elect)"),
+    ("other", r"timeoutnow|readindex|^putappend$"),
+    ("snapshot", r"snap"),
+    ("vote", r"vote|voting|elect|ballot"),
+    ("append", r"append|entr(y|ies)|replicat|log|beat|sync"),
+)
+"""By a part of the method's name. With another name, the fields decide."""
+
+OF_RAFT = re.compile(r"term|epoch|commit|entries|(log|prev|last)(index|idx)")
+"""Is found in the name of some field of any message that may be one of Raft."""
+OF_MEMBERSHIP = re.compile(r"(new|old)?(members(hip)?|config(uration)?|voters|peers|servers)")
+HARMLESS_FLAG = re.compile(r".*(transfer|force|disrupt).*")
+"""A flag of a vote request that does not make it a pre-vote."""
+AFFIRMING_FLAG = re.compile(
+    r"(?!.*(mis|in(?=cons)|un|no|need)).*(match|consist|append|accept|ok).*"
+)
+"""A further flag of a reply that is true, not false, in a plain acknowledgement."""
+
+_INDEX = r"(index|idx|ind|id|pos|position|no|num|seq)"
+_TERM = r"(term|epoch)"
+_OWN = r"(cur|curr|current|my|self|own|node|server|peer|sender|req|request|args?|msg|new)"
+_PREV = r".*(pre|prior).*"
+_SNAPSHOT = r".*(snap|includ).*"
+
+
+def _term(owners: str) -> FieldRole:
+    owner = f"({owners}|{_OWN})s?"
+    return FieldRole(int, (_TERM, f"({owner}){{1,2}}{_TERM}", f"{_TERM}({owner}|id|num|number|no)"))
+
+
+def _optional(role: FieldRole) -> FieldRole:
+    return role._replace(is_required=False)
+
+
+_LEADER_TERM = _term("leader|master|l")
+_COMMIT = FieldRole(
+    int,
+    (f"(leaders?)?commit(t?ed)?(log)?({_INDEX}|length|len)?", r"(?!.*(term|pre)).*comm?it.*"),
+)
+_ENTRIES = FieldRole(
+    list,
+    (r"(log)?entr(ies|ys|y)", r".*(entr(ies|ys|y)|logs?|suffix|records).*"),
+    is_required=False,
+)
+_VOTE = {
+    "term": _term("candidate|cand|c|vote|election"),
+    "last_log_index": FieldRole(
+        int,
+        (
+            f"lastlog{_INDEX}",
+            f"(?!.*(commit|appl|snap|includ|cand.*id$)).*(last|latest|log|pre).*{_INDEX}",
+            r".*log(length|len|size)",
+        ),
+    ),
+    "last_log_term": FieldRole(
+        int, (f"lastlog{_TERM}", f"(?!.*(commit|snap|includ)).*(last|latest|log|pre).*{_TERM}")
+    ),
+    "pre_vote": FieldRole(bool, (r".*pre(vote|elect).*|(is)?(pre|trial|probe|dryrun)",), False),
+    "commit": _optional(_COMMIT),
+}
+_REPLY = {
+    "term": _optional(_term("follower|voter|receiver|reply|rply|resp|response|res|ret|f")),
+    "commit": _optional(_COMMIT),
+}
+_PROGRESS = {
+    "match_index": FieldRole(
+        int,
+        (f"match(ed)?{_INDEX}?", f"(?!.*(mis|un|term)).*(match|acked|agree).*|ack{_INDEX}"),
+        False,
+    ),
+    "next_index": FieldRole(int, (f"next{_INDEX}", f".*(next|expect).*{_INDEX}"), False),
+}
+
+ROLES: Mapping[str, Mapping[str, FieldRole]] = {
+    "vote": _VOTE,
+    "pre-vote": {},
+    "other": {},
+    "append": {
+        "term": _LEADER_TERM,
+        "prev_log_index": FieldRole(
+            int,
+            (
+                f"prevlog{_INDEX}",
+                f"{_PREV}({_INDEX}|length|len)",
+                f"(?!.*(commit|appl|snap|includ)).*last.*{_INDEX}",
+            ),
+        ),
+        "prev_log_term": FieldRole(
+            int,
+            (f"prevlog{_TERM}", f"{_PREV}{_TERM}", f"(?!.*(commit|snap|includ)).*last.*{_TERM}"),
+        ),
+        "entries": _ENTRIES,
+        "commit": _COMMIT,
+        "commit_term": FieldRole(int, (f".*commit.*{_TERM}",), False),
+        "last_included_index": FieldRole(int, (f"{_SNAPSHOT}{_INDEX}",), False),
+    },
+    "heartbeat": {"term": _LEADER_TERM, "commit": _optional(_COMMIT)},
+    "snapshot": {
+        "term": _LEADER_TERM,
+        "last_included_index": FieldRole(
+            int,
+            (
+                f"lastincluded?{_INDEX}",
+                f"{_SNAPSHOT}(index|idx)",
+                f"(?!.*commit).*(last|base).*{_INDEX}|index",
+            ),
+        ),
+        "last_included_term": FieldRole(
+            int, (f"lastincluded?{_TERM}", f"{_SNAPSHOT}{_TERM}", f".*(last|base).*{_TERM}")
+        ),
+        "entries": _ENTRIES,
+        "commit": _optional(_COMMIT),
+    },
+    "vote reply": {
+        **_REPLY,
+        "success": FieldRole(
+            bool,
+            (
+                r"votegranted",
+                r".*grant.*",
+                r"(is)?(vote[ds]?|agreed?|accept(ed)?|approved?|support)",
+                r".*succ.*|(is)?ok|result",
+            ),
+            False,
+        ),
+    },
+    "append reply": {
+        **_REPLY,
+        **_PROGRESS,
+        "success": FieldRole(
+            bool,
+            (r"success", r"(?!un).*suc+e?.*", r"(is)?(ok|accept(ed)?|appended|ack|agreed?|result)"),
+            False,
+        ),
+    },
+    "snapshot reply": {**_REPLY, **_PROGRESS},
+    "heartbeat reply": _REPLY,
+    "entry": {
+        "term": FieldRole(int, (_TERM, f"(?!.*(snap|includ|pre|commit)).*{_TERM}.*")),
+        "index": FieldRole(int, (r"(log|entry)?(index|idx)",), False),
+        "command": FieldRole(
+            object,
+            (
+                r"command|cmd",
+                r"(log|entry)?(command|cmd|op|operation|data|entry|content|value|val|payload|msg)",
+            ),
+            False,
+        ),
+    },
+    "apply": {
+        "index": FieldRole(int, (r"(command|cmd)(index|idx)", r"(log)?(index|idx)")),
+        "command": FieldRole(object, (r"command|cmd", r"op|operation|data|value|payload")),
+        "is_command": FieldRole(bool, (r"(command|cmd)?valid",), False),
+        "is_snapshot": FieldRole(bool, (r"snapshotvalid", r"(use|is)snap(shot)?"), False),
+    },
+}
+"""For each kind of value, its roles."""

@@ -1,0 +1,369 @@
+"""The first pass: pairs the records of each call, and reads their values.
+
+Everything that grows with the wire is kept in collections that spill to a file.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain, islice
+from typing import Any, Literal, TypeAlias
+
+import msgspec
+
+from model_check.wiretap.calls import (
+    DELIVER,
+    HANDLED,
+    NO_TERM,
+    RETURN,
+    SEND,
+    TappedApply,
+    TappedCall,
+    TappedEvent,
+    TappedItem,
+    TappedReply,
+    TappedRequest,
+    TappedStart,
+    UnansweredCall,
+)
+from model_check.wiretap.corrections import FieldCorrections
+from model_check.wiretap.format import (
+    ApplyRecord,
+    DeliverRecord,
+    DownRecord,
+    HandledRecord,
+    ItemRecord,
+    MalformedWire,
+    ReturnRecord,
+    SendRecord,
+    ServerLabel,
+    UpRecord,
+    WireRecord,
+)
+from model_check.wiretap.origins import OriginSurvey
+from model_check.wiretap.shapes import NotUnderstood, ShapeTable
+from model_check.wiretap.starts import after_starts
+from model_check.wiretap.storage import BLOCK_BITS, PAGE, PackedList, PackedTable
+from raft_ref.files.limits import MAX_SERVERS
+
+_INLINE = 1 << 62
+"""The first number of the entries that are written out in their requests."""
+_IN_ORDER = "record every moment, in the order of time"
+_MOST_DOUBTS = 20
+_CallState: TypeAlias = TappedCall | TappedReply | UnansweredCall | Literal[False]
+
+
+class WireRecording:
+    """A wire that has been read.
+
+    Raises:
+        MalformedWire: if a record refers to something that is not there.
+    """
+
+    def __init__(
+        self, records: Iterable[tuple[int, WireRecord]], corrections: FieldCorrections
+    ) -> None:
+        self.shapes, self.survey = ShapeTable(corrections), OriginSurvey()
+        self.events: PackedList[TappedEvent] = PackedList(TappedEvent)
+        self._of_leaders: PackedList[int] = PackedList(int)
+        self.servers: dict[ServerLabel, int | None] = {}
+        """Each with its present life."""
+        self.owners: dict[int, ServerLabel] = {}
+        """By life."""
+        self.doubts: dict[str, str] = {}
+        """By kind of value, why the first was not understood."""
+        self.notes: list[str] = []
+        self.counts: Counter[str] = Counter()
+        self.first_crash: int | None = None
+        self.lines = 0
+        self._items: PackedTable[TappedItem] = PackedTable(TappedItem)
+        self._item_count = 0
+        self._records: PackedTable[WireRecord] = PackedTable(WireRecord)
+        # False stands for a message that is left out.
+        self._requests: PackedTable[TappedRequest | Literal[False]] = PackedTable(
+            TappedRequest | bool
+        )
+        self._calls: PackedTable[_CallState] = PackedTable(
+            TappedCall | TappedReply | UnansweredCall | bool
+        )
+        self._read(records)
+
+    def request(self, number: int) -> TappedRequest:
+        """The request of a `SEND`."""
+        found = self._requests[number >> BLOCK_BITS][number]
+        assert found
+        return found
+
+    def call(self, number: int) -> TappedCall:
+        """The call of a `DELIVER`."""
+        found = self._calls[number >> BLOCK_BITS][number]
+        assert found
+        return found if isinstance(found, TappedCall) else found.call
+
+    def reply(self, number: int) -> TappedReply:
+        """The reply of a `HANDLED` or a `RETURN`."""
+        found = self._calls[number >> BLOCK_BITS][number]
+        assert isinstance(found, TappedReply)
+        return found
+
+    def of_leaders(self) -> Iterator[TappedRequest]:
+        """The requests that living leaders have sent."""
+        return map(self.request, self._of_leaders)
+
+    def entry(self, number: int, line: int) -> TappedItem:
+        """The item with this number, which the request in ``line`` names.
+
+        Raises:
+            NotUnderstood: if it is no entry.
+        """
+        item = self._items.at(number)
+        if item is None:
+            raise MalformedWire(line, f"there is no item {number}", "write it before the request")
+        if item.problem:
+            raise NotUnderstood(f"an entry is not understood: {item.problem}")
+        return item
+
+    def items(self, request: TappedRequest) -> Iterator[Any]:
+        """The entries of a request, as they were recorded."""
+        return (item and item.value for item in map(self._items.at, _numbers(request)))
+
+    def record(self, line: int) -> dict[str, Any]:
+        """The record in a line."""
+        return dict(msgspec.to_builtins(self._records.at(line) or {}))
+
+    def request_of(self, record: dict[str, Any]) -> TappedRequest | None:
+        """The request that a record is about, if any."""
+        if "id" in record:
+            return self._requests.at(record["id"]) or None
+        found = self._calls.at(record["call"]) if "call" in record else None
+        call = found.call if isinstance(found, TappedReply | UnansweredCall) else found
+        return call.request if call else None
+
+    def doubt(self, what: str, line: int, why: object) -> None:
+        """Note that something was not understood."""
+        if len(self.doubts) < _MOST_DOUBTS:
+            self.doubts.setdefault(what, f"line {line}, {what}: {why}")
+
+    def _read(self, records: Iterable[tuple[int, WireRecord]]) -> None:
+        readers: dict[type, Callable[[int, Any], None]] = {
+            UpRecord: self._up,
+            DownRecord: self._down,
+            SendRecord: self._send,
+            DeliverRecord: self._deliver,
+            HandledRecord: self._handled,
+            ReturnRecord: self._return,
+            ApplyRecord: self._apply,
+            ItemRecord: self._item,
+        }
+        kept, events = self._records, self.events.recent
+        for line, record in after_starts(records, self.notes):
+            self.lines += 1
+            kept[line >> BLOCK_BITS][line] = record
+            readers[type(record)](line, record)
+            if len(events) >= PAGE:
+                self.events.pack()
+                self._of_leaders.pack()
+        for table in (self._items, self._requests, self._calls):
+            table.freeze()
+        self._require_roles()
+
+    def _require_roles(self) -> None:
+        """Encoders may leave out an empty list or a false flag, but not from every message."""
+        needed = {"append": "entries", "append reply": "success", "vote reply": "success"}
+        reading = self.shapes.reading
+        has_entries = any("entries" in reading[each] for each in reading if each[1] == "append")
+        for (method, kind), names in reading.items():
+            is_heartbeat = has_entries and "beat" in method.lower() and kind == "append"
+            if kind in needed and needed[kind] not in names and not is_heartbeat:
+                what = f"the reply to {method}" if kind.endswith("reply") else method
+                self.doubts.setdefault(what, f"{what}: no field is known as {needed[kind]}")
+
+    def _server(self, line: int, server: ServerLabel) -> None:
+        self.servers.setdefault(server, None)
+        if len(self.servers) > MAX_SERVERS:
+            cause = f"more than {MAX_SERVERS:,} servers, which is the limit"
+            raise MalformedWire(line, cause, "name each server in one way")
+
+    def _up(self, line: int, record: UpRecord) -> None:
+        if record.life in self.owners:
+            raise MalformedWire(line, f"life {record.life} begins twice", "give each run a file")
+        self._server(line, record.server)
+        if record.server in self.owners.values():
+            self.counts["restarts"] += 1
+            self.first_crash = self.first_crash or line
+        self.owners[record.life], self.servers[record.server] = record.server, record.life
+        self.events.recent.append(TappedStart(record.server, line, record.async_disk))
+
+    def _down(self, line: int, record: DownRecord) -> None:
+        self._server(line, record.server)
+        self.servers[record.server] = None
+
+    def _item(self, line: int, record: ItemRecord) -> None:
+        if self._items.at(record.n) is not None:
+            raise MalformedWire(line, f"item {record.n} is written twice", "give it a new number")
+        self._store(record.n, record.v)
+
+    def _store(self, number: int, value: Any) -> None:
+        self._item_count += 1
+        try:
+            if not isinstance(value, dict):
+                raise NotUnderstood("it is no object")
+            roles = self.shapes.shape("", "entry", value).read(value)
+        except NotUnderstood as problem:  # it matters only if it is sent as an entry
+            self._items[number >> BLOCK_BITS][number] = TappedItem(value, str(problem))
+        else:
+            self._items[number >> BLOCK_BITS][number] = TappedItem(
+                value, "", roles["term"], roles.get("command"), roles.get("index")
+            )
+
+    def _send(self, line: int, record: SendRecord) -> None:
+        sender = self.owners[record.life]
+        block = self._requests[record.id >> BLOCK_BITS]
+        if record.id in block:
+            raise MalformedWire(line, f"request {record.id} is sent twice", "give it a new id")
+        if record.to not in self.servers:
+            self._server(line, record.to)
+        try:
+            request = sender != record.to and self._request(line, record, sender)
+        except NotUnderstood as problem:
+            self.doubt(record.method, line, problem)
+            request = False
+        block[record.id] = request or False
+        if request and not request.is_posthumous:
+            self.counts[request.kind] += 1
+            self.events.recent.append((SEND, record.id, line))
+            if request.kind != "vote":
+                self._of_leaders.recent.append(record.id)
+
+    def _request(self, line: int, record: SendRecord, sender: ServerLabel) -> TappedRequest | None:
+        shape = self.shapes.shape(record.method, "", record.v)
+        roles, kind = shape.read(record.v), shape.kind
+        if kind in ("other", "pre-vote") or roles.get("pre_vote"):
+            self.counts["other" if kind == "other" else "pre-vote"] += 1
+            return None
+        if kind == "append":
+            index, term = roles["prev_log_index"], roles["prev_log_term"]
+        elif kind == "vote":
+            index, term = roles["last_log_index"], roles["last_log_term"]
+        else:
+            index = roles.get("last_included_index", NO_TERM)
+            term = roles.get("last_included_term", NO_TERM)
+        runs, count = self._runs(line, roles["entries"]) if roles.get("entries") else ((), 0)
+        request = TappedRequest(
+            kind,
+            record.method,
+            line,
+            record.t,
+            sender,
+            record.life,
+            record.to,
+            self.servers[sender] != record.life,
+            roles["term"],
+            index,
+            term,
+            roles.get("commit"),
+            "commit_term" in roles,
+            roles.get("last_included_index"),
+            runs,
+            index + count,
+            self.entry(runs[-1][1], line).term if runs else term,
+        )
+        self.survey.request(request)
+        if runs and index <= 1 and kind == "append":
+            entries = (self.entry(number, line) for number in islice(_numbers(request), 3))
+            for placeholders, entry in enumerate(entries):
+                if entry.term >= self.survey.first_term:
+                    self.survey.entries(request, placeholders, entry.command)
+                    break
+        return request
+
+    def _runs(self, line: int, entries: list[Any]) -> tuple[tuple[tuple[int, int], ...], int]:
+        """A list as runs of item numbers, and its length."""
+        if isinstance(entries[0], dict):
+            first = _INLINE + self._item_count
+            for number, entry in enumerate(entries, first):
+                self._store(number, entry)
+            return ((first, first + len(entries) - 1),), len(entries)
+        runs, count = [], 0
+        for run in entries:
+            first, last = run if type(run) is list and len(run) == 2 else (1, 0)
+            if type(first) is not int or type(last) is not int or first > last:
+                raise NotUnderstood("its entries are neither objects nor runs of item numbers")
+            if last - first >= self._item_count:
+                raise MalformedWire(line, f"there are no items {run}", "write them first")
+            runs.append((first, last))
+            count += last - first + 1
+        return tuple(runs), count
+
+    def _deliver(self, line: int, record: DeliverRecord) -> None:
+        request, server = self._requests.at(record.id), self.owners[record.life]
+        if request is None:
+            raise MalformedWire(line, f"request {record.id} has not been sent", _IN_ORDER)
+        block = self._calls[record.call >> BLOCK_BITS]
+        if record.call in block:
+            raise MalformedWire(line, f"call {record.call} begins twice", "give it a new number")
+        if not request:
+            block[record.call] = False
+            return
+        if request.receiver != server:
+            cause = f"a request to {request.receiver!r} is delivered to {server!r}"
+            raise MalformedWire(line, cause, 'name a server in "to" as in its line "up"')
+        block[record.call] = TappedCall(request, record.life, line, record.t)
+        self.events.recent.append((DELIVER, record.call, line))
+
+    def _handled(self, line: int, record: HandledRecord) -> None:
+        block = self._calls[record.call >> BLOCK_BITS]
+        call, value = block.get(record.call), record.v
+        if call is not False and not isinstance(call, TappedCall):
+            raise MalformedWire(line, f"call {record.call} is not being handled", _IN_ORDER)
+        if not call or value is None or value.get("type") == "error":
+            block[record.call] = call and UnansweredCall(call)
+            return
+        request = call.request
+        shape = self.shapes.shape(request.method, f"{request.kind} reply", value)
+        try:
+            roles = shape.read(value)
+        except NotUnderstood as problem:
+            self.doubt(f"the reply to {request.method}", line, problem)
+            block[record.call] = UnansweredCall(call)
+            return
+        term = roles.get("term", NO_TERM)
+        block[record.call] = TappedReply(
+            call,
+            line,
+            self.servers[request.receiver] != call.life,
+            term,
+            roles.get("success", request.kind == "snapshot" and term <= request.term),
+            not shape.flags or all(value[name] == usual for name, usual in shape.flags),
+            roles.get("match_index"),
+            roles.get("next_index"),
+            roles.get("commit"),
+        )
+        self.events.recent.append((HANDLED, record.call, line))
+
+    def _return(self, line: int, record: ReturnRecord) -> None:
+        reply = self._calls.at(record.call)
+        if reply is None or isinstance(reply, TappedCall):
+            raise MalformedWire(line, f"call {record.call} has not been handled", _IN_ORDER)
+        if isinstance(reply, TappedReply):
+            self.events.recent.append((RETURN, record.call, line))
+
+    def _apply(self, line: int, record: ApplyRecord) -> None:
+        server = self.owners[record.life]
+        shape = self.shapes.shape("", "apply", record.v)
+        try:
+            roles = shape.read(record.v)
+        except NotUnderstood as problem:
+            self.doubt("an applied value", line, problem)
+            return
+        is_command = roles.get("is_command", True) and not roles.get("is_snapshot")
+        if is_command and self.servers[server] == record.life:
+            applied = TappedApply(server, line, roles["index"], roles["command"])
+            self.counts["applied"] += 1
+            self.survey.applied(applied)
+            self.events.recent.append(applied)
+
+
+def _numbers(request: TappedRequest) -> Iterator[int]:
+    return chain.from_iterable(range(first, last + 1) for first, last in request.runs)

@@ -1,0 +1,214 @@
+"""Gives each field of a value its role, once for all values with the same names and types."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field
+from operator import itemgetter
+from typing import Any, TypeAlias
+
+from model_check.wiretap.corrections import FieldCorrections
+from model_check.wiretap.names import (
+    AFFIRMING_FLAG,
+    HARMLESS_FLAG,
+    METHODS,
+    OF_MEMBERSHIP,
+    OF_RAFT,
+    ROLES,
+    FieldRole,
+)
+from raft_ref.files.loggers import plain
+from raft_ref.files.text import listed
+
+FieldPath: TypeAlias = tuple[str, ...]
+FieldGetter: TypeAlias = Callable[[Mapping[str, Any]], Any]
+
+_MOST_SHAPES = 4096
+
+
+class NotUnderstood(Exception):
+    """A value cannot be read without a guess. The argument says why."""
+
+
+@dataclass(slots=True)
+class ValueShape:
+    """How to read the values with certain names and types."""
+
+    kind: str
+    getters: dict[str, FieldGetter] = field(default_factory=dict)
+    names: dict[str, str] = field(default_factory=dict)
+    """By role, the field."""
+    flags: list[tuple[str, bool]] = field(default_factory=list)
+    """The other flags, each with the value that it has in a plain message."""
+    must_be_empty: list[str] = field(default_factory=list)
+    """Fields that may be entries, a configuration, or the mark of a pre-vote."""
+    unread_lists: list[str] = field(default_factory=list)
+    problem: str = ""
+
+    def read(self, value: Mapping[str, Any]) -> dict[str, Any]:
+        """The contents of ``value`` by role.
+
+        Raises:
+            NotUnderstood: if it lacks a role, or has more than the roles account for.
+        """
+        if self.problem:
+            raise NotUnderstood(self.problem)
+        for name in self.must_be_empty:
+            if value[name]:
+                raise NotUnderstood(f"its field {name} is not understood")
+        roles = {}
+        for role, get in self.getters.items():  # faster than a comprehension
+            roles[role] = get(value)
+        return roles
+
+
+class ShapeTable:
+    """The shapes of a wire."""
+
+    def __init__(self, corrections: FieldCorrections) -> None:
+        self._corrections = corrections
+        self._known: dict[tuple[object, ...], ValueShape] = {}
+        self.reading: dict[tuple[str, str], dict[str, str]] = {}
+        """By method and kind of value, the field of each role."""
+        self.unread_lists: dict[str, None] = {}
+
+    def shape(self, method: str, kind: str, value: Mapping[str, Any]) -> ValueShape:
+        """The shape of a value. The kind of a request is given as empty, and found here."""
+        key = (method, kind, *value, *map(type, value.values()))
+        found = self._known.get(key)
+        if found is None:
+            if len(self._known) > _MOST_SHAPES:
+                self._known.clear()
+            found = self._shape(kind, value) if kind else self._request(method, value)
+            self._known[key] = found
+            if not found.problem and len(self.reading) < _MOST_SHAPES:
+                self.reading.setdefault((method, found.kind), {}).update(found.names)
+                self.unread_lists |= dict.fromkeys(found.unread_lists)
+        return found
+
+    def _request(self, method: str, value: Mapping[str, Any]) -> ValueShape:
+        if given := self._corrections.methods.get(method):
+            return self._shape(given, value)
+        name = plain(method.rpartition(".")[2])
+        kind = next((kind for kind, pattern in METHODS if re.search(pattern, name)), None)
+        names = [plain(path[-1]) for path, _ in _leaves(value)]
+        if kind is None and not any(map(OF_RAFT.search, names)):
+            return ValueShape("other")
+        if kind is None:
+            return self._by_fields(value)
+        found = self._shape(kind, value)
+        # A heartbeat that has more than a term and a commit index may confirm entries.
+        is_bare = not any(re.search(r"pre|last|log.", each) for each in names)
+        if found.problem and re.search("beat|appendentr", name) and is_bare:
+            return self._shape("heartbeat", value)
+        return found
+
+    def _by_fields(self, value: Mapping[str, Any]) -> ValueShape:
+        """Only the fields of an AppendEntries leave no doubt about a method of another name."""
+        found = self._shape("append", value)
+        if found.problem or "entries" not in found.names:
+            return ValueShape("other", problem="it may be a message of Raft, but of no known kind")
+        return found
+
+    def _shape(self, kind: str, value: Mapping[str, Any]) -> ValueShape:
+        found, ignored = ValueShape(kind), self._corrections.ignore
+        free = {path: each for path, each in _leaves(value) if ignored.isdisjoint(path)}
+        given = self._corrections.fields.get(kind, {})
+        try:
+            for role, text in given.items():
+                self._take_given(found, role, text, free)
+            for role, wanted in ROLES[kind].items():
+                if role not in given and (path := _recognised(role, wanted, free)):
+                    found.getters[role] = _getter(path, wanted.type)
+                    found.names[role] = ".".join(path)
+                    del free[path]
+                if wanted.is_required and role not in found.getters:
+                    raise NotUnderstood(f"none of its fields ({listed(value)}) is known as {role}")
+        except NotUnderstood as problem:
+            found.problem = str(problem)
+        if ROLES[kind]:
+            _note_others(found, {path[0]: each for path, each in free.items() if not path[1:]})
+        return found
+
+    def _take_given(
+        self, shape: ValueShape, role: str, text: str, free: dict[FieldPath, Any]
+    ) -> None:
+        name, is_test, literal = text.partition("=")
+        path, wanted = tuple(name.split(".")), ROLES[shape.kind][role].type
+        if path not in free:
+            return
+        if is_test and wanted is bool:
+            get, expected = _getter(path, object), _literal(literal)
+            shape.getters[role] = lambda value: get(value) == expected
+        elif _fits(free[path], wanted) and not is_test:
+            shape.getters[role] = _getter(path, wanted)
+        else:
+            raise NotUnderstood(f"its field {name} has the wrong type for {role}")
+        shape.names[role] = text
+        del free[path]
+
+
+def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
+    is_request = shape.kind in ("vote", "append", "heartbeat", "snapshot")
+    for name, value in others.items():
+        if type(value) is bool and shape.kind == "append reply":
+            shape.flags.append((name, bool(AFFIRMING_FLAG.fullmatch(plain(name)))))
+        elif type(value) is bool and shape.kind == "vote":
+            if not HARMLESS_FLAG.fullmatch(plain(name)):
+                shape.must_be_empty.append(name)
+        elif OF_MEMBERSHIP.fullmatch(plain(name)):
+            if shape.kind == "entry":
+                shape.must_be_empty.append(name)
+        elif type(value) is list and is_request and not re.search("snap|data", plain(name)):
+            is_harmless = "entries" in shape.names or shape.kind == "vote"
+            (shape.unread_lists if is_harmless else shape.must_be_empty).append(name)
+
+
+def _leaves(value: Mapping[str, Any]) -> Iterator[tuple[FieldPath, Any]]:
+    """The fields of a value, and those of the objects in it."""
+    for name, each in value.items():
+        yield (name,), each
+        if isinstance(each, dict):
+            yield from (((name, inner), part) for inner, part in each.items())
+
+
+def _recognised(role: str, wanted: FieldRole, free: Mapping[FieldPath, Any]) -> FieldPath | None:
+    # A command is the client's, so its fields are no part of an entry.
+    depths = (1, 2) if wanted.is_required or wanted.type in (list, bool) else (1,)
+    for depth in depths:
+        fitting = [path for path in free if len(path) == depth and _fits(free[path], wanted.type)]
+        for pattern in wanted.patterns:
+            found = [path for path in fitting if re.fullmatch(pattern, plain(path[-1]))]
+            found = found or [p for p in fitting if re.fullmatch(pattern, plain("".join(p)))]
+            if found[1:]:
+                names = " and ".join(".".join(each) for each in found)
+                raise NotUnderstood(f"each of {names} may be its {role}")
+            if found:
+                return found[0]
+    return None
+
+
+def _fits(value: object, wanted: type) -> bool:
+    return wanted is object or type(value) is wanted or (wanted is list and value is None)
+
+
+def _getter(path: FieldPath, wanted: type) -> FieldGetter:
+    if not path[1:]:  # its type is part of the shape
+        return itemgetter(path[0])
+
+    def get(value: Mapping[str, Any]) -> Any:
+        found = value[path[0]].get(path[1])
+        if not _fits(found, wanted):
+            raise NotUnderstood(f"its field {'.'.join(path)} changes its type")
+        return found
+
+    return get
+
+
+def _literal(text: str) -> object:
+    try:
+        return json.loads(text)
+    except (ValueError, RecursionError):
+        return text
