@@ -34,9 +34,8 @@ describe({append_entries_rpc, Term, _, Commit, Prev, PrevTerm, Entries}) ->
 describe({_, {append_entries_reply, Term, Success, _, Last, _}}) ->
     {'AppendEntriesReply', #{term => Term, success => Success,
                              match_index => if Success -> Last; true -> 0 end}};
-describe({heartbeat_rpc, _, Term, _}) ->
-    {'AppendEntries', #{term => Term, prev_log_index => 0, prev_log_term => 0, entries => [],
-                        leader_commit => 0}};
+%% This is no AppendEntries, since in ra one without entries truncates the log.
+describe({heartbeat_rpc, _, Term, _}) -> {'Heartbeat', #{term => Term}};
 describe({install_snapshot_rpc, Term, _, #{index := Index, term := Last, cluster := Ids}, _, _}) ->
     {'raft.InstallSnapshot', #{term => Term, last_included_index => Index,
                                last_included_term => Last, members => members(Ids)}};
