@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.raft.bounds import Bounds
+from spec.monitor.profiles import PROFILES, profile_named
 from tests.support.paths import PEERS
 from tests.support.peers import PRE_VOTE, Build, explore, play
 from tests.support.record_traces import trace_of
@@ -47,7 +48,8 @@ def test_etcd_may_count_a_late_pre_vote(build: Build) -> None:
         "manual raft.PreVote raft.PreVoteReply; timeout 1; deliver 1 -> 2; deliver 1 -> 3; "
         "deliver 2 -> 1; timeout 1; deliver 3 -> 1 term=1; expect term 1 = 2"
     )
-    assert played(with_options(PRE_VOTE, steps), build("etcd")).verdict == "played"
+    text = with_options(PRE_VOTE, steps)
+    assert played(text, build("etcd"), PROFILES["etcd"]).verdict == "played"
 
 
 @pytest.mark.parametrize(
@@ -61,7 +63,8 @@ def test_etcd_may_count_a_late_pre_vote(build: Build) -> None:
     ],
 )
 def test_the_features_of_canonical_raft(steps: str, rule: str | None, build: Build) -> None:
-    result = played(with_options(ALL_FEATURES[:3], steps), build("canonical_raft"))
+    retries = profile_named("retries-without-pre-vote")
+    result = played(with_options(ALL_FEATURES[:3], steps), build("canonical_raft"), retries)
     breach = result.replay.breach
     assert (result.verdict, breach and breach.rule.id) == ("violates" if rule else "played", rule)
 
