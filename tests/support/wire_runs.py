@@ -50,7 +50,7 @@ WEIGHTS = {
 }
 
 
-@dataclass
+@dataclass(eq=False)
 class Sent:
     """A request, and the steps at which things happened to it."""
 
@@ -60,7 +60,7 @@ class Sent:
     calls: list = field(default_factory=list)
 
 
-@dataclass
+@dataclass(eq=False)
 class Call:
     sent: Sent
     life: int
