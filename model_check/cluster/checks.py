@@ -19,7 +19,8 @@ from model_check.linearizability.check import (
 from model_check.linearizability.explanation import explain, headline
 from model_check.linearizability.models import KeyValueStore
 from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.steps import Trace, TraceError
+from model_check.oracle.traces.steps import TraceError
+from model_check.oracle.traces.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.types import NodeId
 from spec.monitor.profiles import PAPER

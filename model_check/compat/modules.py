@@ -214,7 +214,8 @@ MOVED: dict[str, Homes] = {
         "counted=elided Told=ObservedMessage from_whom=source_of Arrived=MessageArrival "
         "Beyond=UnmodelledEvent Spliced=LogChange Base=LogBase Seen=ObservedFields "
         "NOTHING_SEEN=NOTHING_OBSERVED Sending=MessageSent Applying=EntryApplied "
-        "Happening=TraceStep"
+        "Happening=TraceStep",
+        "model_check.oracle.traces.whole: Trace",
     ),
     "model_check.traces.ledger": (
         "model_check.oracle.traces.cluster_properties: * Violated=PropertyViolation "

@@ -29,10 +29,10 @@ from model_check.oracle.traces.steps import (
     ObservedMessage,
     OpaqueMessage,
     Start,
-    Trace,
     TraceStep,
     UnmodelledEvent,
 )
+from model_check.oracle.traces.whole import Trace
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.pages.states import MOST_CELLS
 from raft_ref import (

@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterator
 
 from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.native.reader import read as read_native
-from model_check.oracle.traces.steps import PlacedLines, Trace, TraceError
+from model_check.oracle.traces.steps import PlacedLines, TraceError
+from model_check.oracle.traces.whole import Trace
 from spec.monitor.profiles import PAPER, Profile
 from tests.support.alterations import (
     NATIVE,

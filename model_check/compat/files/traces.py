@@ -24,8 +24,9 @@ from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.native.lines import AnyTraceLine, ObservedFieldsPart, StartLine
 from model_check.oracle.traces.native.reader import PlacedRecords, read_records
 from model_check.oracle.traces.native.variants import Variants, is_header
-from model_check.oracle.traces.steps import Place, Trace, TraceError
+from model_check.oracle.traces.steps import Place, TraceError
 from model_check.oracle.traces.verdict import TraceVerdict
+from model_check.oracle.traces.whole import Trace
 from raft_ref.files.records import Loose
 
 _IMPLIED = STEP_NAMES | {"send"}

@@ -8,9 +8,9 @@ accusation.
 **Files.** `files` finds the lines of a trace among others, and keeps an account of what was read
 (`reading`). Lines that are spelt otherwise than the format says are rewritten (`wire.spelling`).
 
-**Steps.** A reader turns lines into a `Trace` of steps (`steps`). Each step has a cause, and what
-was observed of the server's state, messages and applied entries. `order` puts the steps of all
-servers in an order in which each message is sent before it arrives; `delivery` detects messages
+**Steps.** A reader turns lines into a `Trace` of steps (`whole`, `steps`). Each step has a cause,
+and what was observed of the server's state, messages and applied entries. `order` puts the steps of
+all servers in an order in which each message is sent before it arrives; `delivery` detects messages
 that were never sent.
 
 **Beliefs.** For each server, a set of possible states is estimated: the *beliefs* (`belief`,
@@ -35,8 +35,8 @@ the snapshots that a state machine loads with what it has applied (`state_machin
 
 **Memory.** Steps, messages and old entries are kept in temporary files (`spilling`).
 
-Read the modules in this order: `claims`, `steps`, `native.lines`, `native.reader`, `delivery`,
-`order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`, `late`,
-`promises`, `refusals`, `server`, `inconclusive`, `cluster_properties`, `reads`, `state_machines`,
-`single_steps`, `property_checks`, `monitor`, `judge`, `fallbacks`.
+Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `native.reader`,
+`delivery`, `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`,
+`late`, `promises`, `refusals`, `server`, `inconclusive`, `cluster_properties`, `reads`,
+`state_machines`, `single_steps`, `property_checks`, `monitor`, `judge`, `fallbacks`.
 """

@@ -16,12 +16,12 @@ from model_check.oracle.traces.steps import (
     MessageSent,
     ObservedMessage,
     OpaqueMessage,
-    Trace,
     endpoints_of,
     is_elided,
     source_of,
     term_of,
 )
+from model_check.oracle.traces.whole import Trace
 from raft_ref import (
     AppendEntries,
     Message,

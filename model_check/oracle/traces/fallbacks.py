@@ -7,8 +7,8 @@ from functools import cache, partial
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.steps import Trace
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
+from model_check.oracle.traces.whole import Trace
 from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits
 from spec.monitor.profiles import Departure, Profile
 

@@ -14,7 +14,8 @@ from model_check.oracle.traces.etcd import variants as etcd
 from model_check.oracle.traces.etcd.reader import read_records as read_etcd
 from model_check.oracle.traces.native.variants import Variants, is_header
 from model_check.oracle.traces.reading import FileRead
-from model_check.oracle.traces.steps import EmptyTrace, Place, Trace, TraceError
+from model_check.oracle.traces.steps import EmptyTrace, Place, TraceError
+from model_check.oracle.traces.whole import Trace
 from raft_ref.files.errors import InputError, NotText, PackedFile, excerpt
 from raft_ref.files.finding import logs_of
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records

@@ -11,8 +11,9 @@ from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.candidates import MAX_GROWTH, StepContext
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.lookahead import log_ends
-from model_check.oracle.traces.steps import ElidedEntries, MessageArrival, Trace, TraceStep
+from model_check.oracle.traces.steps import ElidedEntries, MessageArrival, TraceStep
 from model_check.oracle.traces.verdict import InconclusiveStep
+from model_check.oracle.traces.whole import Trace
 from raft_ref import AppendEntries, InstallSnapshot, NodeId, Receive
 from spec.extensions.membership.unique_ids import UNIQUE_IDS, staying
 from spec.monitor.checker import RuleChecker

@@ -8,8 +8,9 @@ from model_check.kernel.deadline import Deadline
 from model_check.oracle.traces.delivery import Delivery
 from model_check.oracle.traces.monitor import TraceMonitor
 from model_check.oracle.traces.order import NextStep, in_order_with_plain
-from model_check.oracle.traces.steps import Trace, TraceStep
+from model_check.oracle.traces.steps import TraceStep
 from model_check.oracle.traces.verdict import InconclusiveStep, TraceVerdict, TraceViolation
+from model_check.oracle.traces.whole import Trace
 from spec.monitor.profiles import PAPER, Profile
 
 

@@ -21,16 +21,14 @@ from model_check.oracle.traces.steps import (
     MessageArrival,
     ObservedMessage,
     OpaqueMessage,
-    PackedSteps,
     Place,
     Shutdown,
     Start,
-    Trace,
     TraceStep,
     UnmodelledEvent,
     term_of,
-    unpacked,
 )
+from model_check.oracle.traces.whole import PackedSteps, Trace, unpacked
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

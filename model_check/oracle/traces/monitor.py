@@ -44,7 +44,6 @@ from model_check.oracle.traces.steps import (
     OpaqueMessage,
     Shutdown,
     Start,
-    Trace,
     TraceStep,
     UnmodelledEvent,
     source_of,
@@ -58,6 +57,7 @@ from model_check.oracle.traces.verdict import (
     InconclusiveStep,
     TraceViolation,
 )
+from model_check.oracle.traces.whole import Trace
 from raft_ref import (
     Compact,
     ElectionTimeout,

@@ -15,14 +15,8 @@ from model_check.oracle.traces.routine.steps import (
     plain_message,
 )
 from model_check.oracle.traces.spilling import Blocks, SpillingDict
-from model_check.oracle.traces.steps import (
-    MessageArrival,
-    ObservedMessage,
-    Trace,
-    TraceStep,
-    source_of,
-    unpacked,
-)
+from model_check.oracle.traces.steps import MessageArrival, ObservedMessage, TraceStep, source_of
+from model_check.oracle.traces.whole import Trace, unpacked
 from raft_ref import NodeId
 
 NextStep: TypeAlias = tuple[int, int, str, NodeId, TraceStep, PlainStep | None]

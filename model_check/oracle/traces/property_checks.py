@@ -21,13 +21,13 @@ from model_check.oracle.traces.steps import (
     LogBase,
     MessageArrival,
     ObservedMessage,
-    Trace,
     TraceStep,
     is_elided,
     is_to_itself,
     source_of,
 )
 from model_check.oracle.traces.verdict import TraceViolation
+from model_check.oracle.traces.whole import Trace
 from raft_ref import (
     AppendEntries,
     Apply,

@@ -25,11 +25,11 @@ from model_check.oracle.traces.steps import (
     OpaqueMessage,
     Shutdown,
     Start,
-    Trace,
     TraceStep,
     is_to_itself,
     term_of,
 )
+from model_check.oracle.traces.whole import Trace
 from raft_ref import (
     AppendEntriesReply,
     Index,

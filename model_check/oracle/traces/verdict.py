@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
-from model_check.oracle.traces.steps import Place, Trace, TraceStep
+from model_check.oracle.traces.steps import Place, TraceStep
+from model_check.oracle.traces.whole import Trace
 from spec.monitor.profiles import Departure, Profile
 
 TraceJudgement: TypeAlias = Literal["conforms", "violates", "inconclusive"]

@@ -14,13 +14,14 @@ from model_check.oracle.traces.describe import (
     describe_step,
 )
 from model_check.oracle.traces.files import TraceFormat
-from model_check.oracle.traces.steps import Place, Trace
+from model_check.oracle.traces.steps import Place
 from model_check.oracle.traces.verdict import (
     InconclusiveStep,
     TraceJudgement,
     TraceVerdict,
     TraceViolation,
 )
+from model_check.oracle.traces.whole import Trace
 from model_check.present.json.report import Count, Positive, Report, ReportPart
 from raft_ref import NodeId
 from spec.rules import RULES_BY_ID

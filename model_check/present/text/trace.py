@@ -12,8 +12,9 @@ from model_check.oracle.traces.describe import (
     describe_sent,
     describe_step,
 )
-from model_check.oracle.traces.steps import Place, Trace
+from model_check.oracle.traces.steps import Place
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
+from model_check.oracle.traces.whole import Trace
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows

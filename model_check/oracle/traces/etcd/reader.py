@@ -36,14 +36,8 @@ from model_check.oracle.traces.etcd.steps import StepAssembler
 from model_check.oracle.traces.etcd.variants import EtcdWords, event_in
 from model_check.oracle.traces.reading import Reading
 from model_check.oracle.traces.spilling import SpillingDict, SpillingList
-from model_check.oracle.traces.steps import (
-    EmptyTrace,
-    Place,
-    PlacedLines,
-    Trace,
-    TraceStep,
-    TraceSteps,
-)
+from model_check.oracle.traces.steps import EmptyTrace, Place, PlacedLines, TraceStep
+from model_check.oracle.traces.whole import Trace, TraceSteps
 from raft_ref import (
     Index,
     NodeId,

@@ -47,12 +47,11 @@ from model_check.oracle.traces.steps import (
     ReadEnded,
     SnapshotLoaded,
     Start,
-    Trace,
     TraceError,
     TraceStep,
-    TraceSteps,
     UnmodelledEvent,
 )
+from model_check.oracle.traces.whole import Trace, TraceSteps
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.spelling import UnknownWord
 from raft_ref import HeartbeatTimeout, Index, NodeId, ReadIndexReply, ReadLost, ReadReady

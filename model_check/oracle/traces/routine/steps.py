@@ -22,10 +22,10 @@ from model_check.oracle.traces.steps import (
     MessageArrival,
     MessageSent,
     ObservedMessage,
-    PackedSteps,
     Place,
     TraceStep,
 )
+from model_check.oracle.traces.whole import PackedSteps
 from model_check.oracle.wire.values import Natural
 from raft_ref import (
     AppendEntries,
