@@ -9,7 +9,7 @@ import click
 
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import json_option
+from model_check.cli.options.common import json_option, note_hidden
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
@@ -124,6 +124,7 @@ def linearizable_command(
     runs: list[list[HistoryFile]] = []
     try:
         with live_status("reading") as update, enforced(deadline), without_collection():
+            note_hidden(paths)
             runs = find_runs(paths, merge)
             outcomes += (judged(each, len(runs) - number) for number, each in enumerate(runs))
     except InputError as error:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import TypeAlias
@@ -38,6 +39,19 @@ def files_in(paths: Iterable[Path]) -> list[Path]:
     return list(found.values())
 
 
+def hidden_in(paths: Iterable[Path]) -> list[Path]:
+    """The hidden files and directories that `files_in` leaves out.
+
+    Raises:
+        OSError: if a directory cannot be read.
+    """
+    hidden: list[Path] = []
+    for path in paths:
+        if str(path) != "-" and path.is_dir():
+            deque(_descend(path, hidden.append), maxlen=0)
+    return sorted(hidden)
+
+
 def _identity(path: Path) -> object:
     if str(path) == "-":
         return None
@@ -45,15 +59,17 @@ def _identity(path: Path) -> object:
     return (status.st_dev, status.st_ino) if status.st_ino else path.resolve()
 
 
-def _descend(top: Path) -> Iterator[Path]:
+def _descend(top: Path, on_hidden: Callable[[Path], None] = lambda _: None) -> Iterator[Path]:
     seen, waiting = {_identity(top)}, [top]
     while waiting:
-        entries = [each for each in waiting.pop().iterdir() if not each.name.startswith(".")]
+        entries = list(waiting.pop().iterdir())
         entries.sort(key=lambda each: (each.is_symlink(), _natural(each.name)))
         inner = []
         for each in entries:
+            if each.name.startswith("."):
+                on_hidden(each)
             # Links within a directory, such as "latest", are no mistake.
-            if (each.is_file() or each.is_dir()) and _identity(each) not in seen:
+            elif (each.is_file() or each.is_dir()) and _identity(each) not in seen:
                 seen.add(_identity(each))
                 if each.is_dir():
                     inner.append(each)

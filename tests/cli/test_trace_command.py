@@ -198,3 +198,13 @@ def test_a_budget(
     code, report = report_on(capsys, str(path))
     assert (code, report["verdict"]) == (4, "inconclusive")
     assert "the budget of" in report["inconclusive"]["reason"]
+
+
+@pytest.mark.parametrize("command", ["trace", "linearizable"])
+def test_a_hidden_file_is_named(command, tmp_path, capsys):
+    (tmp_path / "inner").mkdir()
+    for name in ("shown", "inner/.s2.log"):
+        (tmp_path / name).write_text("x\n")
+    run([command, str(tmp_path)])
+    note = f"note: hidden, and so not read: {tmp_path / 'inner' / '.s2.log'}\n"
+    assert capsys.readouterr().err.startswith(note)

@@ -12,7 +12,8 @@ import click
 from model_check.cli.options.usage import refuse
 from model_check.cli.options.values import CountOption
 from raft_ref.files.errors import InputError
-from raft_ref.files.finding import files_in
+from raft_ref.files.finding import files_in, hidden_in
+from raft_ref.files.text import listed
 
 if TYPE_CHECKING:
     from model_check.present.text.runs import Rendering
@@ -54,8 +55,15 @@ def with_ids(ids: tuple[str, ...], known: Mapping[str, _T], kind: str, listed_by
     return [known[each] for each in ids or known]
 
 
+def note_hidden(paths: Sequence[Path]) -> None:
+    """Say which hidden files the directories among ``paths`` have, since these are not read."""
+    if hidden := hidden_in(paths):
+        click.echo(f"note: hidden, and so not read: {listed(hidden, 3, 300)}", err=True)
+
+
 def _files(_context: object, _argument: object, paths: Sequence[Path]) -> tuple[Path, ...]:
     try:
+        note_hidden(paths)
         return tuple(files_in(paths))
     except InputError as error:
         raise click.UsageError(str(error)) from None
