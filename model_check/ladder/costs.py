@@ -18,10 +18,16 @@ from model_check.ladder.rungs import Depth
 from model_check.ladder.subject import F, RungFault, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.consequences.causes import blamed, grouped, routine_rules, serve_liveness
+from model_check.oracle.consequences.causes import (
+    blamed,
+    grouped,
+    precursors,
+    routine_rules,
+    serve_liveness,
+)
 from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of, known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
-from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost, FailOn, rank
+from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, Cost, FailOn, rank
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Servers
 from model_check.oracle.guided.shortening import shortened
@@ -116,7 +122,11 @@ class _Costs(Generic[F]):
         """The rules to blame; without any, what is violated."""
         # Another rule in the run may be a harmless departure that no rung has met.
         known = [each for each in case.breaches if each.rule.id in self._of_rungs]
-        return blamed(case.name, known or case.breaches, self._routine) or (case.name,)
+        rules = blamed(case.name, known or case.breaches, self._routine)
+        if not rules and case.name in SAFETY:  # the rungs have met only rules of liveness
+            early = (it for it in precursors(case.breaches, self._routine) if it in self._of_rungs)
+            rules = (*early, *blamed(case.name, case.breaches, self._routine))
+        return rules or (case.name,)
 
     def _causes(self) -> list[list[_Case[F]]]:
         groups = grouped(map(self._blame, self._cases))

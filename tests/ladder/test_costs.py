@@ -18,11 +18,12 @@ from model_check.ladder import costs
 from model_check.ladder.climb import climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
+from model_check.ladder.detection import KNOWN_BUGS
 from model_check.ladder.rungs import DEPTHS
 from model_check.ladder.subject import RungFault, RungResult
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.consequences.causes import blamed, grouped
+from model_check.oracle.consequences.causes import blamed, grouped, precursors
 from model_check.oracle.consequences.guides import known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
@@ -36,9 +37,11 @@ from model_check.raft.check import Setup
 from raft_ref import ClientRequest, ElectionTimeout, TransferRequest, TransferTimeout
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
+from tests.detection import consequences
 from tests.detection.consequences import setup_of
 from tests.ladder.test_ladder import FILES, PLAIN, TOY, Prepared, only, rung_named, written
 from tests.support import in_process
+from tests.support.paths import ROOT
 
 __all__ = ["only"]  # fixtures
 
@@ -136,6 +139,12 @@ def test_a_rule_that_every_run_breaks_is_blamed_only_if_no_other_is():
     assert blamed("ElectionSafety", both[:1], routine) == ("VOTE-SELF",)
     assert blamed("Totality", both[:1], routine) == ()
     assert blamed("Progress", both, ()) == ("VOTE-SELF",)
+
+
+def test_a_rule_of_liveness_is_blamed_for_damage_only_if_its_server_goes_on_to_do_it():
+    run = breaches((1, 1, "MEMBERS-APPLIED"), (2, 2, "REJOIN"), (3, 1, "COMMIT-QUORUM"))
+    assert precursors(run, ()) == ("MEMBERS-APPLIED",)
+    assert precursors(run, {"MEMBERS-APPLIED"}) == precursors(run[:2], ()) == ()
 
 
 def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():
@@ -270,3 +279,12 @@ def test_a_rule_that_is_violated_is_not_called_unjudged():
 def test_every_property_has_a_consequence():
     assert CONSEQUENCES.keys() - RULES_BY_ID.keys() == STATEMENTS.keys()
     assert DAMAGE.keys() - STATEMENTS.keys() <= RULES_BY_ID.keys()
+
+
+def test_nine_of_ten_known_bugs_are_recorded_with_their_consequence():
+    """``.ci/slow ladder`` measures a sample of the record again."""
+    lines = consequences.read()
+    shown = [each for each in lines if consequences.is_shown(each.bug, each.violated)]
+    assert {each.bug for each in lines} <= {*KNOWN_BUGS}
+    assert len(shown) >= 0.9 * len(KNOWN_BUGS)
+    assert "\n".join(consequences.table(lines)) in (ROOT / "docs/reference/ladder.md").read_text()

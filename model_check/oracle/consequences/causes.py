@@ -63,6 +63,16 @@ def blamed(
     return tuple(dict.fromkeys(each.rule.id for each in found))
 
 
+def precursors(breaches: Sequence[RuleViolation], routine: Collection[str]) -> tuple[str, ...]:
+    """The rules of liveness that a server breaks before it breaks one of safety. A server that
+    counts by the wrong members shows that first in a way that does no harm."""
+    last = {each.node: each.action for each in breaches if not each.rule.serves_liveness}
+    early = (each.rule for each in breaches if each.action <= last.get(each.node, 0))
+    return tuple(
+        dict.fromkeys(it.id for it in early if it.serves_liveness and it.id not in routine)
+    )
+
+
 def _is_incidental(breach: RuleViolation, routine: Collection[str]) -> bool:
     return breach.rule.serves_liveness or breach.rule.id in routine
 

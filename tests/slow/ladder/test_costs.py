@@ -1,0 +1,38 @@
+"""The large cases of `tests.ladder.test_costs`."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.costs import with_costs
+from model_check.ladder.detection import KNOWN_BUGS
+from model_check.oracle.adapter.core import COMMAND
+from tests.detection.consequences import is_shown, measured, read
+from tests.ladder.test_costs import first_finding
+
+OF_NOTE = ["vote-requested-before-own-is-durable", "change-before-own-term-commit"]
+
+
+@pytest.mark.parametrize("bug", KNOWN_BUGS[::6])
+def test_a_sample_has_its_recorded_consequence(bug):
+    recorded = {each.bug: is_shown(each.bug, each.violated) for each in read()}
+    assert is_shown(bug, measured(bug).violated) == recorded.get(bug, True)
+
+
+@pytest.mark.parametrize("bug", OF_NOTE)
+def test_the_plain_command_finds_the_lost_commit(bug, tmp_path):
+    path = tmp_path / "report.json"
+    options = ["--depth", "quick", "--option", f"mutant={bug}", "--json", str(path)]
+    assert run(["conform", *options, "--fail-on", "safety", "--", *COMMAND]) == 1
+    (cause,) = json.loads(path.read_text())["causes"]
+    assert cause["consequence"] == "loses a committed entry"
+
+
+def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
+    result = with_costs(first_finding("transfer-blocks-forever", 3000), Deadline())
+    assert [each.names[0] for each in result.findings] == ["Progress", "TRANSFER-TARGET"]
+    assert result.costs[0].consequence == "can stop progress"
