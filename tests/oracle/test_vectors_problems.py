@@ -14,7 +14,7 @@ from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.vectors import check
 from model_check.oracle.vectors.bugs import BUGS, BugAnswers, bugs_within, remembers
 from model_check.oracle.vectors.cases import CaseMaker, rules_within
-from model_check.oracle.vectors.format import parse_file
+from model_check.oracle.vectors.format import bounds_part, parse_file
 from model_check.oracle.vectors.reading import NoSuite, Written, read_suite, read_traces
 from model_check.oracle.vectors.taken_steps import event_of
 from model_check.oracle.wire.decoding import AdapterProtocolError
@@ -161,3 +161,16 @@ def test_a_bug_that_remembers_shows_only_once_its_memory_matters():
     taken = maker.taken([Occur(1, Restart()), Occur(1, ElectionTimeout()), Occur(1, Restart())])
     assert answers.showing_in(taken[:2]) == set() < answers.showing_in(taken) < {*bugs}
     assert not any(answers.answers(each.local) for each in taken)
+
+
+@pytest.mark.parametrize(("text", "words"), [("", "it is empty"), ("{} {}", "more follows")])
+def test_a_file_that_is_no_json_is_refused_with_the_reason(text, words, suite, tmp_path):
+    (write(suite, tmp_path) / "step.json").write_text(text)
+    with pytest.raises(NoSuite, match=words):
+        read_suite(tmp_path)
+
+
+def test_the_envelope_keeps_the_bounds_of_features():
+    features = {"reads": "lease", "max_rounds": 2, "snapshots": True, "membership": "joint"}
+    bounds = Bounds(voters=2, learners=True, pre_vote=True, **features)
+    assert bounds_part(bounds).as_bounds() == bounds
