@@ -39,6 +39,8 @@ from model_check.linearizability.stores.steps import (
 PATIENCE = 1 / 128
 """Dead ends for each operation, after which it pays to build the tables of the lookahead. They help
 less, and so are built later, if each value is written many times."""
+_ALWAYS_TRIED = 64
+"""The configurations that are visited whatever the time, so that a tiny history gets a verdict."""
 _STRIDE = 256
 """The most points that are passed between two checks of the budget."""
 
@@ -87,7 +89,8 @@ class StoreSearch:
             self.configurations += 1 + (len(at.reads) + len(at.changers) >> 2)
             if max_states is not None and self.configurations > max_states:
                 return Exhausted("states")
-            if deadline is not None and time.monotonic() > deadline:
+            may_stop = self.configurations > _ALWAYS_TRIED
+            if may_stop and deadline is not None and time.monotonic() > deadline:
                 return Exhausted("seconds")
             if at.first not in self._failed or not self._has_failed(at):
                 stack.append((at, chooser.moves(at), chooser.lacked))

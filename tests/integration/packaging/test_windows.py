@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import pytest
 
 from model_check.cli.main import cli
 from raft_ref.entry.systems import NEEDS_POSIX
+from spec import formats
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.paths import TESTS, TRACES
 
@@ -31,6 +33,7 @@ WORK = {
     f"trace {TRACES / 'raftos.ndjson'}": 1,
     "cluster simulate --runs 2 --jobs 2 --seconds 0.5 --dir simulated": 0,
     "linearizable simulated/history.ndjson": 0,
+    "wire wire.ndjson": 1,
     "vectors --out vectors --servers 1": 0,
     "vectors check vectors": 0,
     "rules": 0,
@@ -83,6 +86,8 @@ def ends(tmp_path_factory):
     """For each command line: its exit code, and its lines on standard error."""
     directory, lines = tmp_path_factory.mktemp("windows"), [*WORK, *REFUSED]
     (directory / "each.py").write_text(EACH_IN_TURN)
+    example = re.findall(r'^{"e":.*\n', formats.page("wire_format"), re.MULTILINE)
+    (directory / "wire.ndjson").write_text("".join(example))
     done = attempt([sys.executable, "each.py", *lines], directory, **WINDOWS)
     found, printed = [], []
     for line in done.stderr.splitlines():
