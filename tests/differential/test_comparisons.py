@@ -15,7 +15,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
-from spec.monitor.profiles import PROFILES, Departure, Profile
+from spec.monitor.profiles import Departure, Profile
 from spec.proof.guards import GUARDS
 from spec.rules import RULES_BY_ID
 from tests.differential import explorers, guards, traces
@@ -106,6 +106,6 @@ def test_a_trace_checker_that_misses_a_broken_rule_is_found(
     assert traces.compare(case)["broken rules"] == 1
     rule = RULES_BY_ID[MUTANTS[name].breaks or ""]
     lenient = Profile("lenient", (Departure(rule.id, rule, "", lambda _: True),))
-    monkeypatch.setattr("tests.support.trace_lines.PROFILES", {**PROFILES, "paper": lenient})
+    monkeypatch.setattr("tests.support.trace_lines.profile_named", lambda _: lenient)
     with pytest.raises(AssertionError, match="trace: None"):
         traces.compare(case)
