@@ -108,7 +108,7 @@ class HistorySpeed:
     history: str
     operations: int
     processor_seconds: Sequence[float]
-    """Of the whole process."""
+    """Measured for the whole process."""
     verdicts: Sequence[str]
 
 

@@ -51,7 +51,7 @@ _KEPT_ENTRIES = 500
 
 @dataclass(frozen=True, slots=True)
 class TracedWorkload:
-    """What the clients and the faults of a recorded run are like."""
+    """The clients and the faults of a recorded run."""
 
     name: str
     clients: int

@@ -18,9 +18,9 @@ class TraceSpeed:
     workload: str
     lines: int
     processor_seconds: Sequence[float]
-    """Of this installation, and then that of `--against`."""
+    """The time of this installation, and then that of `--against`."""
     processor_seconds_of_a_tenth: float
-    """Of this installation, for a trace of a tenth of the lines."""
+    """The time of this installation for a trace with a tenth of the lines."""
 
 
 def measure_traces(

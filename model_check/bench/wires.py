@@ -23,7 +23,7 @@ _PEAK = (
 
 @dataclass(frozen=True, slots=True)
 class WireSpeed:
-    """What the command takes for one wire, with its start."""
+    """The time and memory of the command for one wire, with its start."""
 
     lines: int
     processor_seconds: float

@@ -59,7 +59,7 @@ def rank(name: str) -> int:
 
 @dataclass(frozen=True, kw_only=True)
 class Cost:
-    """What one cause of findings was shown to lead to."""
+    """The consequences that were found for one cause of findings."""
 
     cause: int = 1
     """Its number in a report, from 1."""

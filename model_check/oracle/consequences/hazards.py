@@ -61,7 +61,7 @@ class Hazards(NamedTuple):
 
 
 def durable(state: NodeState) -> PersistentState:
-    """What a crash would leave."""
+    """The state that a crash would leave."""
     disk = disk_of(state)
     return state.persistent if disk is None else disk.durable
 

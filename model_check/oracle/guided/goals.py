@@ -56,7 +56,7 @@ class Lack(NamedTuple):
 
 
 class Asked(NamedTuple):
-    """What clients have asked of the leader of a term."""
+    """The requests of clients to the leader of a term."""
 
     term: Term = -1
     last_index: Index | None = None

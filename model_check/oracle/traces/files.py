@@ -80,7 +80,7 @@ class _OpenFile:
 
     @property
     def account(self) -> FileRead:
-        """What was read of it."""
+        """The account of reading it."""
         first, unread = self.skipped.first, self.unread
         if not self.records:  # its lines are not shown, since it may be any file, such as a key
             has_lines = self.skipped.count or self.skipped.cut

@@ -66,7 +66,7 @@ class RoutineCluster:
         return followed
 
     def _trunk_with(self, log: Chain) -> Trunk:
-        """Of the trunks that have ``log`` as a prefix, the one that has got the furthest."""
+        """The most up-to-date trunk that has ``log`` as a prefix; a new one if none has."""
         trunks = sorted(
             dict.fromkeys(self._trunks.values()),
             key=lambda each: (each.prefix(each.last).last_term, each.last),

@@ -112,7 +112,7 @@ class RoutineServer:
         self._quorums: dict[frozenset[NodeId], bool] = {}
         self.has_stepped = False
         self.promised: PlainMessage | None = None
-        """Of the messages that it has sent, one that promises the most."""
+        """Its highest acknowledgement; for a leader, one of its requests."""
 
     def _expected_senders(self) -> frozenset[NodeId]:
         """The servers whose next message changes no evidence but the numbers."""
