@@ -166,6 +166,7 @@ class CoreSubject(Subject[CheckResult]):
             profile=self.profile.name,
             core=self.core,
             mutant=self.mutant,
+            has_fallbacks=True,
         )
 
     def _explore(self, rung: Rung, setup: Setup, deadline: Deadline) -> RungResult[CheckResult]:

@@ -147,7 +147,8 @@ def _name_of(violation: Violation | None) -> str:
 
 def _setup_code(setup: Setup) -> str:
     """An expression for ``setup``, without arguments that have their default."""
-    plain = Setup(bounds=setup.bounds)
+    # A run that violates something after all fallbacks does so with the default departures, too.
+    plain = Setup(bounds=setup.bounds, has_fallbacks=setup.has_fallbacks)
     given = [
         f"{field.name}={getattr(setup, field.name)!r}"
         for field in fields(Setup)

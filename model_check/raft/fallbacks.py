@@ -29,6 +29,7 @@ def check_with_fallbacks(
 ) -> CheckResult:
     """The result of ``check``, which is repeated as long as another fallback clears its finding."""
     choice = FallbackChoice(profile_named(setup.profile), fallbacks)
+    setup = replace(setup, has_fallbacks=bool(fallbacks))
     while True:
         profile, result = choice.profile, check(setup)
         if setup.rules and (violation := result.exploration.violation):

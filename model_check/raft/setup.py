@@ -14,7 +14,7 @@ from model_check.raft.monitored import monitored_system, rule_properties
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
-from spec.monitor.profiles import PAPER, profile_named
+from spec.monitor.profiles import PAPER, Profile, profile_named, with_defaults
 from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
 from spec.property_forms import Property
 
@@ -67,6 +67,9 @@ class Setup:
     any_events: bool = False
     """Whether a run that is replayed may have any timeout, request and restart at any server, as a
     guided run does. An exploration still has only those within ``bounds``."""
+    has_fallbacks: bool = False
+    """Whether the caller adds a default departure to ``profile`` once a run needs it, so as to name
+    it in a note. Otherwise these are in force from the start."""
 
     def __post_init__(self) -> None:
         check_least(self)
@@ -94,6 +97,13 @@ class Setup:
             names -= profile_named(self.profile).replaced_properties
         return tuple(item for item in properties_of(self.bounds.features) if item.name in names)
 
+    @property
+    def tolerated(self) -> Profile:
+        """The departures that are in force."""
+        named = profile_named(self.profile)
+        is_as_named = self.has_fallbacks or not self.rules
+        return named if is_as_named else with_defaults(named, self.bounds.features)
+
     def network_object(self) -> RaftNetwork:
         """The network of that name."""
         networks: dict[NetworkName, object] = {
@@ -109,7 +119,7 @@ class Setup:
         node = self.node()
         if not self.rules:
             return disk_system(node, self.network_object(), self.chosen_properties)
-        checker = replace(self.bounds.checker, profile=profile_named(self.profile))
+        checker = replace(self.bounds.checker, profile=self.tolerated)
         rules = (
             each
             for each in rule_properties(self.bounds.servers, checker)
@@ -130,7 +140,8 @@ class Setup:
         """All that must be the same to resume a check: see `Checkpoints.subject`."""
         named = asdict(self)
         named["ignored"] = sorted(self.ignored)
-        del named["any_events"]
+        named["profile"] = self.tolerated.name
+        del named["any_events"], named["has_fallbacks"]
         bounds = named.pop("bounds")
         return {**bounds, **named, **code_identity(self.core or self.mutant)}
 

@@ -18,9 +18,9 @@ from model_check.rules.necessity import (
     SearchScope,
     explore_most_general,
 )
+from spec.monitor.departures import Departure
 from spec.monitor.profiles import (
     ON_APPLY,
-    Departure,
     Profile,
 )
 from spec.monitor.run import MonitoredStep

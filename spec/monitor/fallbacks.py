@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
-from spec.monitor.profiles import DEPARTURES, PROFILES, Departure, Profile, extended
+from spec.monitor.departures import Departure
+from spec.monitor.profiles import DEFAULT_DEPARTURES, DEPARTURES, PROFILES, Profile, extended
 from spec.rules import RULES_BY_ID
 from spec.rules.restart import restart_vote
 
@@ -21,11 +22,14 @@ FALLBACKS: Fallbacks = tuple(DEPARTURES.values())
 
 
 def fallbacks_for(given: Profile | None) -> Fallbacks:
-    """Those that may be added to the user's profile. One without departures means the paper to the
-    letter; any other settles the rules of safety."""
+    """Those that may be added to the user's profile. One with departures settles the rules of
+    safety, one without all but the default departures, and a strict one everything."""
     if given is None:
         return FALLBACKS
-    return tuple(each for each in FALLBACKS if given.departures and each.rule.serves_liveness)
+    if given.is_strict:
+        return ()
+    of_liveness = tuple(each for each in FALLBACKS if each.rule.serves_liveness)
+    return of_liveness if given.departures else DEFAULT_DEPARTURES
 
 
 class Accusation(NamedTuple):

@@ -15,19 +15,19 @@ import json
 import os
 import shlex
 import tomllib
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from raft_ref.features import MEMBERSHIP
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
-from spec.monitor.conditions import StepCondition, StepConditions, parse_condition
+from spec.monitor.conditions import StepCondition
+from spec.monitor.departures import Departure, departures_in
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, NotDecidable, Rule
-from spec.rules import RULES_BY_ID
 from spec.rules.vote import vote_once
 
 ON_APPLY = "members_on_apply"
@@ -37,40 +37,6 @@ VARIANT_FEATURES = MEMBERSHIP | {ON_APPLY}
 
 class ProfileError(ValueError):
     """A profile is not valid, or cannot be used; the message says where and why."""
-
-
-@dataclass(frozen=True, slots=True)
-class Departure:
-    """Something that a rule forbids and an implementation does on purpose."""
-
-    id: str
-    rule: Rule
-    """The rule that it departs from."""
-    statement: str
-    """The behaviour of the implementation, and why it is safe."""
-    tolerates: Callable[[ObservedStep], bool]
-    """Whether a step that breaks the rule does no more than that."""
-    promises: StepConditions = field(default_factory=StepConditions)
-    """Conditions on all steps, without which the departure would not be safe."""
-
-    @property
-    def keeps(self) -> StepConditions:
-        """`tolerates`, as far as it is stated in conditions."""
-        return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
-
-    @property
-    def observes(self) -> frozenset[str]:
-        """The observations that its conditions need."""
-        return self.keeps.observes | self.promises.observes
-
-    def broken_promise(self, step: ObservedStep) -> Mismatch | None:
-        """How ``step`` breaks a promise."""
-        for promise in self.promises.parts:
-            for left, right in promise.pairs(step):
-                if not promise.accepts((left, right)):
-                    seen = "false" if left is False else f"{left} and {right}".lower()
-                    return Mismatch(f"the promise of {self.id}", str(promise), seen)
-        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +50,8 @@ class Profile:
     """Its variant, as some of `VARIANT_FEATURES`. Empty: only fixed members. None: any variant."""
     other_variants: tuple[frozenset[str], ...] = ()
     """Those with which its departures were explored as part of another built-in profile."""
+    is_strict: bool = False
+    """Whether no check adds a departure to it, not even the `DEFAULT_DEPARTURES`."""
 
     def covers(self, features: frozenset[str]) -> bool:
         """Whether it may be used for servers with these features."""
@@ -264,6 +232,12 @@ def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:
     return replace(wider, membership=variants[0], other_variants=variants[1:]) if variants else None
 
 
+def with_defaults(profile: Profile, features: frozenset[str]) -> Profile:
+    """``profile`` with the `DEFAULT_DEPARTURES` that concern servers with these features."""
+    added = [each for each in DEFAULT_DEPARTURES if each.rule.applies_with(features)]
+    return profile if profile.is_strict else extended(profile, added) or profile
+
+
 def _variants_for(departures: tuple[Departure, ...]) -> tuple[frozenset[str], ...]:
     """The variants of the built-in profiles that include these departures, the widest first."""
     variants = (each.membership or frozenset() for each in _FILES if each.includes(departures))
@@ -281,13 +255,15 @@ def parse_profile(name: str, text: str) -> Profile:
 
 def _profile_in(name: str, data: dict[str, Any]) -> Profile:
     tables, named = data.pop("departure", {}), data.pop("membership", None)
-    included = data.pop("includes", [])
+    included, is_strict = data.pop("includes", []), data.pop("strict", False)
+    if not isinstance(is_strict, bool):
+        raise ValueError("strict must be true or false")
     if data or not isinstance(tables, dict) or not isinstance(included, list):
         raise ValueError(
-            "it must consist of membership = [...], includes = [...] and tables such as "
-            "[departure.my-name]"
+            "it must consist of membership = [...], includes = [...], strict = true and tables "
+            "such as [departure.my-name]"
         )
-    departures = [*_departures(tables)]
+    departures = [*departures_in(tables)]
     for each in map(str, included):
         if each not in DEPARTURES:
             raise ValueError(
@@ -296,15 +272,8 @@ def _profile_in(name: str, data: dict[str, Any]) -> Profile:
         if any(other.id == each for other in departures):
             raise ValueError(f"includes: the profile already has a departure {each!r}")
         departures.append(DEPARTURES[each])
-    return Profile(name, tuple(departures), _variant(named, [each.rule for each in departures]))
-
-
-def _departures(tables: dict[str, object]) -> Iterator[Departure]:
-    for key, table in tables.items():
-        try:
-            yield _departure(key, table)
-        except ValueError as error:
-            raise ValueError(f"departure {key}: {error}") from None
+    variant = _variant(named, [each.rule for each in departures])
+    return Profile(name, tuple(departures), variant, is_strict=is_strict)
 
 
 def _variant(named: object, rules: list[Rule]) -> frozenset[str] | None:
@@ -322,65 +291,25 @@ def _variant(named: object, rules: list[Rule]) -> frozenset[str] | None:
     return variant
 
 
-def _departure(key: str, table: object) -> Departure:
-    match table:
-        case {"rule": str(name), "reason": str(reason), **rest} if reason.strip():
-            if unknown := rest.keys() - {"keeps", "promises"}:
-                raise ValueError(
-                    f"no key {unknown.pop()!r}; there are rule, reason, keeps, promises"
-                )
-            if name not in RULES_BY_ID:
-                raise ValueError(f"there is no rule {name!r}: see raft-ref rules")
-            rule = RULES_BY_ID[name]
-            keeps = _conditions(rest.get("keeps", []), _readable_by(rule))
-            if "commit_claims" in keeps.needs and any(
-                "before." in str(each) for each in keeps.parts
-            ):
-                raise ValueError("conditions on a vote message cannot go with those on before")
-            about = "sent.", "change.", *(("election.",) if rule.serves_liveness else ())
-            promises = _conditions(rest.get("promises", []), ("after", *about))
-            if not all(any(it in str(each) for it in about) for each in promises.parts):
-                raise ValueError("a promise must be about a message, or about a change of members")
-            return Departure(key, rule, " ".join(reason.split()), keeps, promises)
-        case _:
-            raise ValueError("it needs a rule and a reason, both as text")
-
-
-def _readable_by(rule: Rule) -> tuple[str, ...]:
-    """The groups of quantities that the most general server varies where it checks ``rule``."""
-    if rule.serves_liveness:
-        return ("",)
-    if "outputs" in rule.observes:
-        return "after", "sent"
-    if rule.observes & {"applied", "redirect"}:
-        return ("after",)
-    return (
-        "before",
-        "after",
-        "request",
-        "evidence",
-        "commit",
-        *(("vote",) if rule.group == "commit" else ()),
-        *(("change",) if rule.group == "membership" else ()),
-        *(("nonvoter.self",) if rule.group == "vote" else ()),
-    )
-
-
-def _conditions(texts: object, groups: tuple[str, ...]) -> StepConditions:
-    if not isinstance(texts, list):
-        raise ValueError('conditions are a list, such as ["after.role == follower"]')
-    return StepConditions(tuple(parse_condition(str(text), groups) for text in texts))
-
-
 BUILT_IN = Path(__file__).parents[1] / "profiles"
 PAPER = Profile("paper")
 _PATHS = sorted(BUILT_IN.glob("*.toml"))
 DEPARTURES = {
     each.id: each
     for path in _PATHS
-    for each in _departures(tomllib.loads(path.read_text("utf-8")).get("departure", {}))
+    for each in departures_in(tomllib.loads(path.read_text("utf-8")).get("departure", {}))
 }
 """The departures of the built-in profiles, by id."""
+DEFAULT_DEPARTURES = tuple(
+    DEPARTURES[name]
+    for name in (
+        "retries-without-pre-vote",
+        "votes-for-its-former-leader",
+        "counts-a-late-pre-vote",
+    )
+)
+"""Those that go with every profile but a strict one. They serve only liveness, and promise
+nothing."""
 _FILES = [replace(read_profile(path), name=path.stem) for path in _PATHS]
 PROFILES = {PAPER.name: PAPER} | {
     each.name: replace(each, other_variants=_variants_for(each.departures))

@@ -41,11 +41,15 @@ def test_a_fault_after_a_departure_is_still_found(tmp_path: Path, capsys) -> Non
 def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
     command = ["check", "--mutant", "candidate-retries-without-pre-vote", "--rules", "--json", "-"]
     command += ["--servers=2", "--only-timeout=1", "--no-heartbeats", "--engine=reference"]
-    for options, profile in (([], ""), (["--profile=even-quorum"], "even-quorum+")):
+    for options, profile in (
+        ([], ""),
+        (["--profile=paper"], ""),
+        (["--profile=even-quorum"], "even-quorum+"),
+    ):
         assert run([*command, *options]) == 0
         report = json.loads(capsys.readouterr().out)
         assert report["profile"] == f"{profile}retries-without-pre-vote"
-    assert run([*command, "--profile=paper"]) == 1
+    assert run([*command, "--profile=strict"]) == 1
 
 
 @pytest.mark.parametrize(
@@ -96,7 +100,7 @@ def test_a_schedule_on_a_control(
     path.write_text(script.replace("; ", "\n"))
     assert run(["schedule", str(path), "--mutant", control]) == 0
     assert f"note: tolerates {departure}" in capsys.readouterr().out
-    assert run(["schedule", str(path), "--mutant", control, "--profile", "paper"]) == 1
+    assert run(["schedule", str(path), "--mutant", control, "--profile", "strict"]) == 1
 
 
 def test_a_ladder_combines_what_its_workers_have_cleared() -> None:

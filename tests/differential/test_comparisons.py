@@ -15,7 +15,8 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
-from spec.monitor.profiles import Departure, Profile
+from spec.monitor.departures import Departure
+from spec.monitor.profiles import Profile
 from spec.proof.guards import GUARDS
 from spec.rules import RULES_BY_ID
 from tests.differential import explorers, guards, traces

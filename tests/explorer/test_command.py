@@ -75,7 +75,7 @@ def test_a_departure_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -
     page = opened("--replay", str(file), "--", *COMMAND)
     assert "needs the departure retries-without-pre-vote" in page
     assert "breaks PREVOTE-QUORUM" not in page
-    assert "breaks PREVOTE-QUORUM" in opened(f"--replay={file}", "--profile=paper", "--", *COMMAND)
+    assert "breaks PREVOTE-QUORUM" in opened(f"--replay={file}", "--profile=strict", "--", *COMMAND)
 
 
 def test_a_finding_of_conform(opened: Opened, tmp_path: Path) -> None:

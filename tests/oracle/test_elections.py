@@ -226,9 +226,20 @@ def test_a_trace_may_begin_at_any_moment(servers: int, number: int, length: int 
 # --- what real implementations do ----------------------------------------------------------------
 
 
-def judged(*lines: Json, profile: str = "paper") -> str:
-    head = SPARSE | {"features": ALL, "complete": [*SPARSE["complete"], *events_of(ALL)]}
-    verdict = verdict_on(encoded([head, START, *lines]), profile)
+HEAD = SPARSE | {"features": ALL, "complete": [*SPARSE["complete"], *events_of(ALL)]}
+
+
+def stands_twice(term: int) -> tuple[Json, ...]:
+    """A follower of term 2 stands on a pre-vote for ``term``, and then again without one."""
+    follows = showing(request(2, [], 0), current_term=2, role="follower")
+    asks = showing(TIMEOUT, current_term=2, role="pre_candidate")
+    granted = receives("raft.PreVoteReply", term=term, vote_granted=True)
+    stands = showing(granted, current_term=3, role="candidate")
+    return follows, asks, stands, showing(TIMEOUT, current_term=4, role="candidate")
+
+
+def judged(*lines: Json, profile: str = "strict") -> str:
+    verdict = verdict_on(encoded([HEAD, START, *lines]), profile)
     return verdict.verdict if verdict.violation is None else verdict.violation.name
 
 
@@ -247,10 +258,6 @@ def test_a_follower_may_vote_for_its_own_leader(candidate: int, verdict: str) ->
 )
 def test_a_pre_vote_for_the_current_term_may_count(term: int, verdict: str) -> None:
     """As in etcd. And a candidate may try again without pre-votes, as in ra."""
-    follows = showing(request(2, [], 0), current_term=2, role="follower")
-    asks = showing(TIMEOUT, current_term=2, role="pre_candidate")
-    granted = receives("raft.PreVoteReply", term=term, vote_granted=True)
-    stands = showing(granted, current_term=3, role="candidate")
-    lines = follows, asks, stands, showing(TIMEOUT, current_term=4, role="candidate")
+    lines = stands_twice(term)
     assert judged(*lines, profile="retries-without-pre-vote+counts-a-late-pre-vote") == verdict
     assert judged(*lines) == "PREVOTE-QUORUM"

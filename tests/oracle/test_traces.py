@@ -20,7 +20,8 @@ from raft_ref import (
     Receive,
 )
 from spec import formats
-from spec.monitor.profiles import Departure, Profile
+from spec.monitor.departures import Departure
+from spec.monitor.profiles import Profile
 from spec.properties import PROPERTY_NAMES
 from spec.rules import ALL_RULES
 from tests.support.bug_traces import lines_of

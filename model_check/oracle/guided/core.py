@@ -96,7 +96,7 @@ class CoreServers(Servers[Message]):
             redirects=True,
             max_writes=sys.maxsize,
         )
-        self.setup = replace(setup, bounds=bounds, rules=True, any_events=True)
+        self.setup = replace(setup, bounds=bounds, rules=True, any_events=True, has_fallbacks=True)
         on, self._count = bounds.features, bounds.servers
         checker = replace(
             bounds.checker, profile=profile_named(setup.profile), ignored=setup.ignored

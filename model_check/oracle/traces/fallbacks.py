@@ -9,8 +9,9 @@ from model_check.kernel.deadline import Deadline
 from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.oracle.traces.whole import Trace
+from spec.monitor.departures import Departure
 from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits
-from spec.monitor.profiles import Departure, Profile
+from spec.monitor.profiles import Profile
 
 
 def judge_with_fallbacks(

@@ -52,7 +52,7 @@ from raft_ref import (
 from raft_ref.messages import LeaderRequest, as_append_entries
 from spec.extensions.disk.evidence import holds_base
 from spec.monitor.checker import RuleChecker
-from spec.monitor.profiles import Departure
+from spec.monitor.departures import Departure
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chain, SharedLog, differences

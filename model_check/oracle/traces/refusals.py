@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 
 from model_check.oracle.traces.estimator import CheckedStep
 from spec.monitor.checker import atomic_steps
+from spec.monitor.departures import Departure
 from spec.monitor.fallbacks import FALLBACKS
-from spec.monitor.profiles import Departure
 
 MAX_REFUSALS = 1024
 """The number of refused ways to take a step that are remembered of a server."""

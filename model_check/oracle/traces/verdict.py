@@ -7,7 +7,8 @@ from typing import Literal, TypeAlias
 
 from model_check.oracle.traces.steps import Place, TraceStep
 from model_check.oracle.traces.whole import Trace
-from spec.monitor.profiles import Departure, Profile
+from spec.monitor.departures import Departure
+from spec.monitor.profiles import Profile
 
 TraceJudgement: TypeAlias = Literal["conforms", "violates", "inconclusive"]
 

@@ -1,0 +1,109 @@
+"""A departure: the weaker rule that an implementation keeps in place of one rule, and its table in
+a profile (`spec.monitor.profiles`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+
+from spec.monitor.conditions import StepConditions, parse_condition
+from spec.observation.observed_step import ObservedStep
+from spec.rule_forms import Mismatch, Rule
+from spec.rules import RULES_BY_ID
+
+
+@dataclass(frozen=True, slots=True)
+class Departure:
+    """Something that a rule forbids and an implementation does on purpose."""
+
+    id: str
+    rule: Rule
+    """The rule that it departs from."""
+    statement: str
+    """The behaviour of the implementation, and why it is safe."""
+    tolerates: Callable[[ObservedStep], bool]
+    """Whether a step that breaks the rule does no more than that."""
+    promises: StepConditions = field(default_factory=StepConditions)
+    """Conditions on all steps, without which the departure would not be safe."""
+
+    @property
+    def keeps(self) -> StepConditions:
+        """`tolerates`, as far as it is stated in conditions."""
+        return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
+
+    @property
+    def observes(self) -> frozenset[str]:
+        """The observations that its conditions need."""
+        return self.keeps.observes | self.promises.observes
+
+    def broken_promise(self, step: ObservedStep) -> Mismatch | None:
+        """How ``step`` breaks a promise."""
+        for promise in self.promises.parts:
+            for left, right in promise.pairs(step):
+                if not promise.accepts((left, right)):
+                    seen = "false" if left is False else f"{left} and {right}".lower()
+                    return Mismatch(f"the promise of {self.id}", str(promise), seen)
+        return None
+
+
+def departures_in(tables: dict[str, object]) -> Iterator[Departure]:
+    """The departures in these tables of a profile, by id.
+
+    Raises:
+        ValueError: if one is not valid.
+    """
+    for key, table in tables.items():
+        try:
+            yield _departure(key, table)
+        except ValueError as error:
+            raise ValueError(f"departure {key}: {error}") from None
+
+
+def _departure(key: str, table: object) -> Departure:
+    match table:
+        case {"rule": str(name), "reason": str(reason), **rest} if reason.strip():
+            if unknown := rest.keys() - {"keeps", "promises"}:
+                raise ValueError(
+                    f"no key {unknown.pop()!r}; there are rule, reason, keeps, promises"
+                )
+            if name not in RULES_BY_ID:
+                raise ValueError(f"there is no rule {name!r}: see raft-ref rules")
+            rule = RULES_BY_ID[name]
+            keeps = _conditions(rest.get("keeps", []), _readable_by(rule))
+            if "commit_claims" in keeps.needs and any(
+                "before." in str(each) for each in keeps.parts
+            ):
+                raise ValueError("conditions on a vote message cannot go with those on before")
+            about = "sent.", "change.", *(("election.",) if rule.serves_liveness else ())
+            promises = _conditions(rest.get("promises", []), ("after", *about))
+            if not all(any(it in str(each) for it in about) for each in promises.parts):
+                raise ValueError("a promise must be about a message, or about a change of members")
+            return Departure(key, rule, " ".join(reason.split()), keeps, promises)
+        case _:
+            raise ValueError("it needs a rule and a reason, both as text")
+
+
+def _readable_by(rule: Rule) -> tuple[str, ...]:
+    """The groups of quantities that the most general server varies where it checks ``rule``."""
+    if rule.serves_liveness:
+        return ("",)
+    if "outputs" in rule.observes:
+        return "after", "sent"
+    if rule.observes & {"applied", "redirect"}:
+        return ("after",)
+    return (
+        "before",
+        "after",
+        "request",
+        "evidence",
+        "commit",
+        *(("vote",) if rule.group == "commit" else ()),
+        *(("change",) if rule.group == "membership" else ()),
+        *(("nonvoter.self",) if rule.group == "vote" else ()),
+    )
+
+
+def _conditions(texts: object, groups: tuple[str, ...]) -> StepConditions:
+    if not isinstance(texts, list):
+        raise ValueError('conditions are a list, such as ["after.role == follower"]')
+    return StepConditions(tuple(parse_condition(str(text), groups) for text in texts))
