@@ -59,7 +59,7 @@ class Dialect:
         if self.blind_heartbeats and message.prev_log_index == 0 and not entries:
             index = 0
         if not self.inline:
-            entries = _runs(items.setdefault(repr(each), (len(items), each))[0] for each in entries)
+            entries = _runs(items.setdefault(_key(each), (len(items), each))[0] for each in entries)
         before, commit = self.term(message.prev_log_term), message.leader_commit + self.commit
         return append, _named(self.append, term, index, before, entries, commit)
 
@@ -83,11 +83,17 @@ class Dialect:
 
 
 def _named(names, *values):
+    if "." not in names:
+        return dict(zip(names.split(), values, strict=True))
     value = {}
     for name, each in zip(names.split(), values, strict=True):
         outer, _, inner = name.rpartition(".")
         (value.setdefault(outer, {}) if outer else value)[inner] = each
     return value
+
+
+def _key(entry):
+    return repr(entry) if "Members" in entry else tuple(entry.values())
 
 
 def _runs(numbers):

@@ -6,9 +6,13 @@ calls begin early and end late, and commands are applied late.
 
 from __future__ import annotations
 
+from bisect import bisect
 from collections import defaultdict
 from dataclasses import dataclass, field
-from itertools import count
+from functools import cache
+from itertools import accumulate, count
+from math import log
+from operator import itemgetter
 
 from model_check.kernel.actions import Deliver, Occur
 from raft_ref import (
@@ -70,6 +74,11 @@ class Call:
     returns: list = field(default_factory=list)
 
 
+@cache
+def _limits(*kinds):
+    return tuple(accumulate(WEIGHTS.get(each, 0.5) for each in kinds))
+
+
 def end_of(request):
     if isinstance(request, InstallSnapshot):
         return request.last_included_index
@@ -86,7 +95,7 @@ class Run:
         self.life = {server: server for server in self.servers}
         self.lives = {server: (server, 0) for server in self.servers}
         """By life: its server and its first step."""
-        self.sent, self.applied, self.flying, self.latest = [], [], [], {}
+        self.sent, self.applied, self.flying = [], [], []
         self.calls = defaultdict(list)
 
     def step(self, server, event, random, carried=None):
@@ -114,7 +123,6 @@ class Run:
                 self.sent.append(carrier := Sent(message, life, self.now))
             if carrier:
                 self.flying.append((message, carrier))
-                self.latest[message] = carrier
 
     def outcome(self, outcomes, random):
         return outcomes[0]
@@ -133,11 +141,13 @@ class Run:
         """The call that a reply ends. One that waited for a disk, or that the most general server
         sends unasked, belongs to an earlier request, which may be delivered again."""
         kinds, life = REQUESTS_OF[type(reply)], self.life[reply.source]
-        calls = self.calls[reply.source, reply.destination]
-        fitting = [each for each in calls if isinstance(each.sent.message, kinds)]
-        if direct in fitting and direct.reply is None and self.answers_at_once:
+        request = direct and direct.reply is None and direct.sent.message
+        is_direct = isinstance(request, kinds) and request.source == reply.destination
+        if is_direct and self.answers_at_once:
             call = direct
         else:
+            calls = self.calls[reply.source, reply.destination]
+            fitting = [each for each in calls if isinstance(each.sent.message, kinds)]
             is_yes = getattr(reply, "success", False) or getattr(reply, "vote_granted", False)
             fitting = [
                 each for each in fitting if each.sent.message.term == reply.term or not is_yes
@@ -163,8 +173,8 @@ class Run:
         for action in actions:
             if isinstance(action, Occur):
                 self.step(action.node, action.event, random)
-            elif isinstance(action, Deliver) and action.message in self.latest:
-                self.deliver(action.message, self.latest[action.message], random)
+            elif isinstance(action, Deliver) and action.message in (latest := dict(self.flying)):
+                self.deliver(action.message, latest[action.message], random)
         return self
 
     def walk(self, steps, random):
@@ -181,9 +191,9 @@ class Run:
                     self.deliver(*flying, random)
                 continue
             server = random.choice(self.servers)
-            events = [*self.node.events(server, self.states[server]), None]
-            weights = [WEIGHTS.get(type(each), 0.5) for each in events]
-            event = random.choices(events, weights)[0]
+            events = (*self.node.events(server, self.states[server]), None)
+            limits = _limits(*map(type, events))
+            event = events[bisect(limits, random.random() * limits[-1])]
             if event and server != deaf:
                 self.step(server, event, random)
         return self
@@ -193,7 +203,9 @@ class Run:
         timed, numbers, items = [], count(1), {}
 
         def drift():
-            return random.expovariate(1 / lag) if lag and random.random() < 0.5 else 0
+            """Half of the moments stay; the others move by an exponential distribution."""
+            chance = 1 - random.random() if lag else 1
+            return -lag * log(2 * chance) if chance < 0.5 else 0
 
         for life, (server, step) in self.lives.items():
             name = dialect.server(server)
@@ -249,43 +261,74 @@ class Run:
         for step, life, applied in self.applied:
             latest[life] = max(latest[life], step + drift())
             timed.append((latest[life], {"e": "apply", "life": life, "v": dialect.apply(applied)}))
-        timed.sort(key=lambda each: each[0])
+        timed.sort(key=itemgetter(0))
         written = [{"e": "item", "n": number, "v": value} for number, value in items.values()]
         return written + [record for _, record in timed]
 
 
+_FURTHEST = {}
+"""By the identity of some outcomes: those that get furthest, and all, which keeps it theirs."""
+
+
 class GeneralRun(Run):
-    """The most general server sends all that it may. This keeps a few of its messages, and of its
-    RequestVotes those that ``spec/formats/wire_format.md`` assumes."""
+    """The most general server sends all that it may. This keeps a few of its messages. Unless
+    ``asks_freely``, its RequestVotes are as ``spec/formats/wire_format.md`` assumes."""
 
     answers_at_once = False
 
-    def __init__(self, node):
+    def __init__(self, node, *, asks_freely=False):
         super().__init__(node)
-        self.stood_in = {}
+        self.asks_freely, self.stood_in = asks_freely, {}
 
     def outcome(self, outcomes, random):
         """Mostly one that gets on: by chance alone, hardly anything would be committed."""
 
         def progress(outcome):
             state = outcome.state
-            log, vote = state.log.last_index, state.persistent.voted_for
+            size, vote = state.log.last_index, state.persistent.voted_for
             has_role = isinstance(state.role, Leader), isinstance(state.role, Candidate)
-            return has_role[0], state.last_applied, state.commit_index, log, bool(vote), has_role[1]
+            return (
+                has_role[0],
+                state.last_applied,
+                state.commit_index,
+                size,
+                bool(vote),
+                has_role[1],
+            )
 
-        shuffled = random.sample(outcomes, len(outcomes))
-        return shuffled[0] if random.random() < 0.15 else max(shuffled, key=progress)
+        if id(outcomes) not in _FURTHEST:
+            most = max(map(progress, outcomes))
+            _FURTHEST[id(outcomes)] = (
+                [each for each in outcomes if progress(each) == most],
+                outcomes,
+            )
+        return random.choice(outcomes if random.random() < 0.15 else _FURTHEST[id(outcomes)][0])
 
     def chosen(self, server, messages, random):
         state, life = self.states[server], self.life[server]
 
         def is_assumed(request):
-            log = state.log.last_index, state.log.last_term
-            return (
+            end = state.log.last_index, state.log.last_term
+            return self.asks_freely or (
                 isinstance(state.role, Candidate)
-                and (request.last_log_index, request.last_log_term) == log
+                and (request.last_log_index, request.last_log_term) == end
                 and self.stood_in.setdefault((server, request.term), life) == life
             )
 
         kept = [each for each in messages if not isinstance(each, RequestVote) or is_assumed(each)]
-        return random.sample(kept, min(len(kept), random.choice([1, 1, 2])))
+        if random.random() < 0.8:  # by chance alone, hardly anything would be committed
+            kept = [each for each in kept if _gets_on(each, state)] or kept
+        return random.sample(kept, min(len(kept), random.choice([1, 2, 2])))
+
+
+def _gets_on(message, state):
+    """Whether a message says all that its sender could say."""
+    match message:
+        case RequestVote():
+            return isinstance(state.role, Candidate)
+        case AppendEntries():
+            is_whole = end_of(message) == state.log.last_index
+            return is_whole and message.leader_commit == state.commit_index
+        case AppendEntriesReply():
+            return message.match_index == state.log.last_index
+    return isinstance(message, InstallSnapshot | RequestVoteReply)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from dataclasses import replace
 from functools import cache
@@ -9,6 +10,7 @@ from random import Random
 
 import msgspec
 
+from model_check.linearizability.judging import without_collection
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.most_general import MostGeneralNode
@@ -19,7 +21,9 @@ from model_check.wiretap.judge import judge_wire
 from spec.most_general.scope import Scope
 from tests.support.wire_dialects import DIALECTS
 from tests.support.wire_runs import GeneralRun, Run
+from tests.support.wire_steps import RememberedNode
 
+BATCH = 5000
 CONTROLS = tuple(name for name, each in MUTANTS.items() if each.kind != "bug")
 BUGS = tuple(name for name, each in MUTANTS.items() if each.kind == "bug")
 
@@ -50,7 +54,8 @@ def node_of(bounds, mutant=None):
 
 @cache
 def general_node(snapshots):
-    return MostGeneralNode(Scope(max_term=3, max_log=2, values=1, snapshots=snapshots))
+    scope = Scope(max_term=3, max_log=2, values=1, snapshots=snapshots)
+    return RememberedNode(MostGeneralNode(scope))
 
 
 def random_bounds(random):
@@ -74,36 +79,40 @@ def random_bounds(random):
     )
 
 
-def correct_run(subject, random, steps):
-    """A random run of ``core``, ``general``, or a control."""
-    if subject == "general":
-        return GeneralRun(general_node(random.random() < 0.3)).walk(steps, random)
+def runs_of(subject, seed):
+    """A function that starts a run of ``core``, ``general``, ``general-free`` or a control. The
+    seed chooses the features. Its runs share the steps that have been computed."""
+    random = Random(f"{subject} {seed}")  # noqa: S311 - no secret
+    if subject.startswith("general"):
+        node = general_node(random.random() < 0.3)
+        return lambda: GeneralRun(node, asks_freely=subject == "general-free")
     if subject == "core":
         bounds, mutant = random_bounds(random), None
     else:
-        bounds, mutant = (
-            replace(widened(MUTANTS[subject].bounds), restarts=True, voters=None),
-            subject,
-        )
-    return Run(node_of(bounds, mutant), is_async=bounds.disk == "async").walk(steps, random)
+        bounds = replace(widened(MUTANTS[subject].bounds), restarts=True, voters=None)
+        mutant = subject
+    node = RememberedNode(node_of(bounds, mutant))
+    return lambda: Run(node, is_async=bounds.disk == "async")
 
 
-def verdict_on(subject, seed, steps=150):
+def verdict_on(subject, seed, steps=150, start=None):
     """The verdict on a random run of a correct subject, in a random dialect, with threads."""
-    random = Random(f"{subject} {seed}")  # noqa: S311 - no secret
-    run = correct_run(subject, random, steps)
+    random = Random(f"run of {subject} {seed}")  # noqa: S311 - no secret
+    run = (start or runs_of(subject, seed))().walk(steps, random)
     return judged(run.wire(random.choice(DIALECTS), random, random.choice([0, 2, 10, 40])))
 
 
 def accusations(subject, verdict):
-    """The findings, but for the second vote of the one control that really casts it."""
-    twice = (
-        subject != "core"
-        and subject != "general"
-        and "VoteOncePerTerm" in MUTANTS[subject].expected
-    )
-    allowed = ("VOTE-ONCE", "RESTART-VOTE") if twice else ()
-    return [each for each in verdict.findings if each.rule not in allowed]
+    """The findings, but for those that rest on a RequestVote which breaks an assumption of the
+    format. Only two subjects send such a one."""
+
+    def is_assumed(finding):
+        remarks = " ".join(each.remark for each in finding.messages)
+        if subject == "general-free":
+            return re.search(r"votes for itself|begins term \d+ again|it stands with", remarks)
+        return subject == "candidate-clears-its-vote" and "votes for itself" in remarks
+
+    return [each for each in verdict.findings if not is_assumed(each)]
 
 
 def finding_of(bug, attempts=10, steps=60):
@@ -124,19 +133,26 @@ def finding_of(bug, attempts=10, steps=60):
     return None
 
 
-def subject_of(seed):
-    """Half of the runs are the core's, one in fifty is of the most general server."""
-    if seed % 50 == 1:
-        return "general"
-    return CONTROLS[seed // 2 % len(CONTROLS)] if seed % 2 else "core"
+def subject_of(batch):
+    """Half of the batches are the core's, and one in 25 is of the most general server."""
+    if batch % 50 in (1, 27):
+        return "general" if batch % 50 == 1 else "general-free"
+    return CONTROLS[batch // 2 % len(CONTROLS)] if batch % 2 else "core"
 
 
-def accused_among(seeds):
-    """The runs that are accused, each with its first finding; and all that the runs reached."""
-    accused, reached = [], Counter()
-    for seed in seeds:
-        subject = subject_of(seed)
-        verdict = verdict_on(subject, seed, steps=240 if seed % 7 == 0 else 50)
-        accused += [(subject, seed, each.summary) for each in accusations(subject, verdict)[:1]]
-        reached.update(verdict.reached)
+def accused_in(batch, runs=BATCH):
+    """The runs of one subject with one set of features that are accused, each with its first
+    finding; and all that the runs reached. Each run begins with a new cluster, has its own seed,
+    and is projected once."""
+    subject, accused, reached = subject_of(batch), [], Counter()
+    start = runs_of(subject, batch)
+    with without_collection():
+        for seed in range(batch * BATCH, batch * BATCH + runs):
+            is_long = seed % 50 == 0 or subject.startswith("general")
+            verdict = verdict_on(subject, seed, 200 if is_long else 50, start)
+            found = accusations(subject, verdict)[:1]
+            accused += [(subject, seed, each.summary) for each in found]
+            reached.update(verdict.reached)
+            reached[verdict.verdict] += 1
+            reached["runs that commit"] += bool(verdict.reached["committed entries"])
     return accused, reached

@@ -38,7 +38,7 @@ def test_the_core_is_never_accused():
         assert any(each.reached[name] for each in verdicts), name
 
 
-@pytest.mark.parametrize("subject", ["general", *CONTROLS])
+@pytest.mark.parametrize("subject", ["general", "general-free", *CONTROLS])
 def test_a_safe_departure_is_not_accused(subject):
     verdict = verdict_on(subject, 0, steps=100)
     assert accusations(subject, verdict) == []

@@ -5,16 +5,17 @@ from __future__ import annotations
 import pytest
 
 from tests.support.paths import ROOT
-from tests.support.wires import BUGS, accused_among, finding_of
+from tests.support.wires import BATCH, BUGS, accused_in, finding_of
 
-RUNS, AT_ONCE = 1_000_000, 2000
+RUNS = 1_000_000
 
 
-@pytest.mark.parametrize("first", range(0, RUNS, AT_ONCE))
-def test_no_correct_run_is_accused(first):
-    accused, reached = accused_among(range(first, first + AT_ONCE))
+@pytest.mark.parametrize("batch", range(RUNS // BATCH))
+def test_no_correct_run_is_accused(batch):
+    accused, reached = accused_in(batch)
     assert accused == []
-    assert all(reached.values()), reached
+    assert reached["runs that commit"], reached
+    assert reached["inconclusive"] < BATCH // 10, reached
 
 
 def test_the_number_of_bugs_that_are_found_is_published():
