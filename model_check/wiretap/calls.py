@@ -15,11 +15,11 @@ EntryPlace: TypeAlias = tuple[int, int]
 """The index and the term of an entry."""
 
 
-class _Tapped(Struct, array_like=True, tag=True, gc=False):
+class _Tapped(Struct, array_like=True, gc=False):
     pass
 
 
-class TappedRequest(_Tapped):
+class TappedRequest(_Tapped, tag=6):
     """A request of a candidate or a leader."""
 
     kind: str
@@ -47,7 +47,7 @@ class TappedRequest(_Tapped):
     end_term: int
 
 
-class TappedCall(_Tapped):
+class TappedCall(_Tapped, tag=0):
     """One delivery of a request."""
 
     request: TappedRequest
@@ -56,12 +56,13 @@ class TappedCall(_Tapped):
     time: float | None
 
 
-class TappedReply(_Tapped):
+class TappedReply(_Tapped, tag=1):
     """The result of a call."""
 
     call: TappedCall
     line: int
-    is_posthumous: bool
+    is_binding: bool
+    """Whether it is held against its server: it is not after a crash, and surely of this call."""
     term: int
     """A lower bound of the term of the server: many reply with the term from before the request."""
     success: bool
@@ -70,9 +71,11 @@ class TappedReply(_Tapped):
     match_index: int | None
     next_index: int | None
     commit: int | None
+    stated: int
+    """Its highest number that may be an index that the server holds; `NO_TERM` if it has none."""
 
 
-class TappedApply(Struct, tag=True, gc=False):
+class TappedApply(_Tapped, tag=3):
     """A command that a server applies."""
 
     server: ServerLabel
@@ -81,13 +84,13 @@ class TappedApply(Struct, tag=True, gc=False):
     command: Any
 
 
-class UnansweredCall(_Tapped):
+class UnansweredCall(_Tapped, tag=2):
     """A call that has ended without a reply that could be read."""
 
     call: TappedCall
 
 
-class TappedStart(Struct, tag=True, gc=False):
+class TappedStart(_Tapped, tag=4):
     """A server starts."""
 
     server: ServerLabel
@@ -107,7 +110,14 @@ class TappedItem(_Tapped):
     own_index: int | None = None
 
 
-SEND, DELIVER, HANDLED, RETURN = range(4)
-TappedMoment: TypeAlias = tuple[int, int, int]
-"""One of these four, the number of its request or call, and its line."""
-TappedEvent: TypeAlias = TappedMoment | TappedApply | TappedStart
+class TappedReturn(_Tapped, tag=5):
+    """A reply arrives."""
+
+    call: int
+    line: int
+
+
+DELIVER, HANDLED = range(2)
+TappedEvent: TypeAlias = int | TappedRequest | TappedReturn | TappedApply | TappedStart
+"""A number is one of these two moments, plus twice the number of its call. That packs several
+times faster than a pair."""

@@ -2,6 +2,8 @@
 
 For each server, this keeps the most that it can know. A reply allows a step from its return on,
 and a request from its delivery on, since its effect may show before its reply.
+
+What runs for each line compares in place, since `max` and `min` took a tenth of the time.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from model_check.wiretap.calls import (
     TappedRequest,
 )
 from model_check.wiretap.checks import FirstBreaches
-from model_check.wiretap.elections import MOST_OPEN_CALLS
+from model_check.wiretap.elections import MOST_OPEN_CALLS, ShownTerms
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
@@ -55,6 +57,8 @@ class LeaderProgress:
     matches: dict[ServerLabel, int] = field(default_factory=dict)
     lines: dict[ServerLabel, tuple[int, int]] = field(default_factory=dict)
     """The lines of the request and of the return that gave each match."""
+    ranked: list[int] = field(default_factory=list)
+    """The matches, from the lowest."""
     announced: int = NO_TERM
     committed: tuple[EntryPlace, int] | None = None
     """The last entry that it has called committed, and the line."""
@@ -82,17 +86,18 @@ class CommitChecks:
 
     def reach(self, request: TappedRequest) -> int:
         """The highest index that a leader's request can bring its receiver to."""
+        if request.snapshot_index is None:
+            return request.end
         shift = self._origins.snapshot.most
         if request.kind == "snapshot":
             return request.end + shift
-        if request.snapshot_index is None:
-            return request.end
         return max(request.end, request.snapshot_index + shift)
 
     def send(self, request: TappedRequest) -> None:
         """A leader's request leaves."""
         own, origins = self.known[request.sender], self._origins
-        own.led = max(own.led, request.term)
+        if request.term > own.led:
+            own.led = request.term
         if request.commit is not None:
             index = request.commit + origins.commit.least
             self._commits(request.sender, request.term, index, request.line, "announces")
@@ -118,7 +123,9 @@ class CommitChecks:
             own.told, own.told_line = commit, request.line
         if commit > own.heard.setdefault(term, origins.empty):
             own.heard[term] = commit
-            own.confirmed = max(own.confirmed, min(commit, own.matched.get(term, NO_TERM)))
+            matched = own.matched.get(term, NO_TERM)
+            if matched > own.confirmed < commit:
+                own.confirmed = matched if matched < commit else commit
         own.open_calls[call.line] = request
         if len(own.open_calls) > MOST_OPEN_CALLS:
             self._match(own, own.open_calls.pop(next(iter(own.open_calls))))
@@ -139,24 +146,27 @@ class CommitChecks:
         if request.kind == "vote":
             return
         match = self.reach(request) if reply.success else origins.empty
-        for stated in (reply.match_index, reply.next_index, reply.commit):
-            if stated is not None and stated >= match:  # it may speak of earlier requests, too
-                own = self.known[follower]
-                held = max(self._confirmed(own), self._matched(own, term))
-                match = max(match, min(stated + 1, held))
+        if reply.stated >= match:  # it may speak of earlier requests, too
+            own = self.known[follower]
+            held = max(self._confirmed(own), self._matched(own, term))
+            match = max(match, min(reply.stated + 1, held))
         progress = self.progress[leader, term]
         if match <= progress.matches.get(follower, origins.empty):
             return
         progress.matches[follower], progress.lines[follower] = match, (request.line, line)
+        progress.ranked = sorted(progress.matches.values())
         index, own = self._held_by(progress, self._quorum), self.known[leader]
         if index > own.justified:
             found = self._tree.term_at(term, index)
             if found and found[0] != term:  # an old entry is safe only if all servers hold it
                 index = self._held_by(progress, self._servers)
-            own.justified, own.led = max(own.justified, index), max(own.led, term)
+            if index > own.justified:
+                own.justified = index
+            if term > own.led:
+                own.led = term
 
-    def apply(self, applied: TappedApply, term: int, started: int) -> None:
-        """A server applies a command. It has shown ``term``, and began in the line ``started``."""
+    def apply(self, applied: TappedApply, terms: ShownTerms) -> None:
+        """A server that has shown ``terms`` applies a command."""
         server, line = applied.server, applied.line
         block = self._applied[applied.index >> BLOCK_BITS]
         command, earlier = block.setdefault(applied.index, (applied.command, line))
@@ -170,10 +180,10 @@ class CommitChecks:
                 (line, "another command"),
             )
         own, index = self.known[server], applied.index + self._origins.apply.least
-        if own.led >= term > NO_TERM and index > own.told:
+        if index > own.told and own.led >= terms.shown[0] > NO_TERM:
             self._commits(server, own.led, index, line, "applies")
-        elif index > max(own.confirmed, own.justified) and index > self._confirmed(own):
-            self._applied_early(own, applied, index, started)
+        elif index > own.confirmed and index > own.justified and index > self._confirmed(own):
+            self._applied_early(own, applied, index, terms.started)
 
     def finish(self) -> None:
         """Compare each leader's log with what was committed in earlier terms (§5.4)."""
@@ -199,9 +209,12 @@ class CommitChecks:
 
     def _match(self, own: CommitKnowledge, request: TappedRequest) -> None:
         end, term = self.reach(request), request.term
-        if end > own.matched.get(term, NO_TERM):
-            own.matched[term], own.matched_line = end, request.line
-        own.confirmed = max(own.confirmed, min(own.heard[term], own.matched.get(term, NO_TERM)))
+        matched, heard = own.matched.get(term, NO_TERM), own.heard[term]
+        if end > matched:
+            matched = own.matched[term] = end
+            own.matched_line = request.line
+        if matched > own.confirmed < heard:
+            own.confirmed = matched if matched < heard else heard
 
     def _matched(self, own: CommitKnowledge, term: int) -> int:
         """With the calls that are still open, as is `_confirmed`."""
@@ -214,18 +227,18 @@ class CommitChecks:
 
     def _held_by(self, progress: LeaderProgress, servers: int) -> int:
         """The highest index that so many servers hold, with the leader."""
-        others = max(servers - 1, 1)
-        matches = sorted(progress.matches.values())
+        others, matches = servers - 1 or 1, progress.ranked
         return matches[-others] if len(matches) >= others else self._origins.empty
 
     def _commits(self, server: ServerLabel, term: int, index: int, line: int, verb: str) -> None:
-        progress, own = self.progress[server, term], self.known[server]
+        progress = self.progress[server, term]
         if index <= progress.announced or index <= self._origins.empty:
             return
+        own = self.known[server]
         progress.announced, found = index, self._tree.term_at(term, index)
         if index > self.highest:
             self.highest, self.highest_line = index, line
-        if index > max(own.told, own.justified) and self._quorum > 1:
+        if index > own.justified and index > own.told and self._quorum > 1:
             self._unjustified(server, term, index, (line, f"{verb} index {index}"))
             own.justified = index  # one fault, one finding
         elif found and found[0] == term and self._held_by(progress, self._quorum + 1) < index:

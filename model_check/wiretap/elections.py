@@ -63,7 +63,8 @@ class ElectionChecks:
         own = self.terms[server]
         if term < own.before_start[0]:
             self._fell_back(server, own.before_start, (line, f"it sends in term {term}"))
-        own.show(term, line, is_promise=True)
+        if term > own.durable[0]:
+            own.show(term, line, is_promise=True)
         if request.kind != "vote":
             if 2 * (len(self._grants[server, term]) + 1) <= self._servers:
                 self._not_elected(request)
@@ -92,7 +93,8 @@ class ElectionChecks:
         if is_grant or acknowledges:
             if before and term < before[0]:
                 self._accepted_stale(reply, before)
-            own.show(term, reply.line, is_promise=True)
+            if term > own.durable[0]:
+                own.show(term, reply.line, is_promise=True)
         if reply.term > own.durable[0]:
             own.show(reply.term, reply.line, is_promise=False)
         if is_grant:

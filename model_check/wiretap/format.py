@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, TypeAlias
 
 from msgspec import Struct
@@ -59,6 +60,8 @@ class HandledRecord(_WireRecord, tag="handled", kw_only=True):
     call: int
     v: dict[str, Any] | None
     """The reply; null if there is none."""
+    uncertain: bool = False
+    """Whether the reply may be that of another call. It can allow a step, but proves nothing."""
 
 
 class ReturnRecord(_WireRecord, tag="return", kw_only=True):
@@ -91,6 +94,8 @@ WireRecord: TypeAlias = (
     | ApplyRecord
     | ItemRecord
 )
+NumberedRecords: TypeAlias = Iterable[tuple[int, WireRecord]]
+"""Each record after its line, a positive number that rises."""
 
 
 class MalformedWire(ValueError):

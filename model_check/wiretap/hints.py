@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 
 from model_check.wiretap.calls import NO_TERM, TappedReply, TappedRequest
@@ -28,7 +28,7 @@ class StallSigns:
         self._hasty: dict[tuple[ServerLabel, int], tuple[int, int]] = {}
         self._refusals: Counter[tuple[ServerLabel, int]] = Counter()
         self._last_refusal: dict[tuple[ServerLabel, int], int] = {}
-        self._replies: Counter[tuple[ServerLabel, int]] = Counter()
+        self._replies: dict[tuple[ServerLabel, int], int] = defaultdict(int)
         self._last_line = 0
 
     def campaign(self, request: TappedRequest) -> None:

@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from model_check.wiretap.calls import (
     DELIVER,
-    HANDLED,
-    SEND,
     TappedApply,
-    TappedCall,
     TappedReply,
     TappedRequest,
+    TappedReturn,
+    TappedStart,
 )
 from model_check.wiretap.checks import REASONS, Citation, FirstBreaches, WireBreach
 from model_check.wiretap.commits import CommitChecks
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.elections import ElectionChecks
-from model_check.wiretap.format import WireRecord
+from model_check.wiretap.format import NumberedRecords
 from model_check.wiretap.hints import StallSigns
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
@@ -39,17 +38,21 @@ SELF_CONTAINED = frozenset({"ElectionSafety", "VOTE-ONCE", "RESTART-VOTE", "Stat
 
 
 def judge_wire(
-    records: Iterable[tuple[int, WireRecord]], corrections: FieldCorrections | None = None
+    records: NumberedRecords, corrections: FieldCorrections | None = None
 ) -> WireVerdict:
-    """Judge one run. Each record comes after its line, a positive number that rises.
+    """Judge one run.
 
     The records are read once. Memory grows with the number of terms, not with that of the lines.
 
     Raises:
         MalformedWire: if a record does not fit those before it.
     """
-    corrections = corrections or FieldCorrections()
-    wire = WireRecording(records, corrections)
+    return judge_recording(WireRecording(records, corrections or FieldCorrections()))
+
+
+def judge_recording(wire: WireRecording) -> WireVerdict:
+    """Judge a run that has been read."""
+    corrections = wire.corrections
     origins = wire.survey.origins(corrections.origins)
     checks = _AllChecks(wire, origins)
     reasons = list(_reasons(wire))
@@ -90,23 +93,28 @@ class _AllChecks:
         self.tree = tree = EntryTree(wire, origins, breaches)
         self.commits = commits = CommitChecks(len(wire.servers), origins, tree, breaches)
         self.signs = StallSigns(tree, commits)
-        self._elections = elections = ElectionChecks(len(wire.servers), breaches)
+        elections = ElectionChecks(len(wire.servers), breaches)
         self._promises = promises = PromiseChecks(origins, tree, commits, breaches)
         for event in wire.events:
-            if isinstance(event, tuple):
-                moment, number, line = event
-                if moment == SEND:
-                    self._send(wire.request(number))
-                elif moment == DELIVER:
-                    self._deliver(wire.call(number))
-                elif moment == HANDLED:
-                    self._handled(wire.reply(number))
+            if type(event) is int:
+                if event & 1 == DELIVER:
+                    call = wire.call(event >> 1)
+                    is_stale = elections.deliver(call)
+                    commits.deliver(call)
+                    if call.request.kind != "vote":
+                        promises.deliver(call, is_stale=is_stale)
                 else:
-                    self._returned(wire.reply(number), line)
-            elif isinstance(event, TappedApply):
-                own = elections.terms[event.server]
-                commits.apply(event, own.shown[0], own.started)
-            else:
+                    self._handled(wire.reply(event >> 1), elections)
+            elif type(event) is TappedRequest:
+                self._sent(event, elections)
+            elif type(event) is TappedReturn:
+                reply = wire.reply(event.call)
+                commits.returned(reply, event.line)
+                if reply.call.request.kind == "vote":
+                    elections.returned(reply, event.line)
+            elif type(event) is TappedApply:
+                commits.apply(event, elections.terms[event.server])
+            elif type(event) is TappedStart:
                 elections.up(event)
                 promises.servers[event.server].started = event.line
         commits.finish()
@@ -130,30 +138,19 @@ class _AllChecks:
                 lines=lines,
             )
 
-    def _send(self, request: TappedRequest) -> None:
-        self._elections.send(request)
+    def _sent(self, request: TappedRequest, elections: ElectionChecks) -> None:
+        elections.send(request)
         if request.kind == "vote":
             self._promises.vote(request.sender, request, request.line)
             self.signs.campaign(request)
         else:
             self.commits.send(request)
 
-    def _deliver(self, call: TappedCall) -> None:
-        is_stale = self._elections.deliver(call)
-        self.commits.deliver(call)
-        if call.request.kind != "vote":
-            self._promises.deliver(call, is_stale=is_stale)
-
-    def _returned(self, reply: TappedReply, line: int) -> None:
-        self.commits.returned(reply, line)
-        if reply.call.request.kind == "vote":
-            self._elections.returned(reply, line)
-
-    def _handled(self, reply: TappedReply) -> None:
+    def _handled(self, reply: TappedReply, elections: ElectionChecks) -> None:
         request = reply.call.request
-        if not reply.is_posthumous:
+        if reply.is_binding:
             acknowledges = request.kind == "append" and self._promises.handled(reply)
-            self._elections.handled(reply, acknowledges=acknowledges)
+            elections.handled(reply, acknowledges=acknowledges)
             if request.kind != "vote":
                 self.signs.handled(reply)
             elif reply.success:
@@ -194,11 +191,12 @@ def _finding(wire: WireRecording, breach: WireBreach) -> WireFinding:
         line=breach.line,
         summary=breach.summary,
         explanation=REASONS[breach.rule],
-        messages=[_quoted(wire, each) for each in breach.citations],
+        messages=[quoted(wire, each) for each in breach.citations],
     )
 
 
-def _quoted(wire: WireRecording, citation: Citation) -> QuotedRecord:
+def quoted(wire: WireRecording, citation: Citation) -> QuotedRecord:
+    """A line with its own field names."""
     line, remark = citation
     record = wire.record(line)
     request, fields = wire.request_of(record), dict(record.get("v") or {})

@@ -9,16 +9,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeAlias
 
-from model_check.oracle.traces.spilling import NumberedDict
 from model_check.wiretap.calls import NO_TERM, EntryPlace, TappedItem, TappedRequest
 from model_check.wiretap.checks import FirstBreaches
 from model_check.wiretap.origins import WireOrigins
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.shapes import NotUnderstood
+from model_check.wiretap.storage import BLOCK_BITS, PackedTable
 
 _MOST_REMEMBERED = 4096
+_Commands: TypeAlias = dict[int, tuple[Any, int]]
+"""The commands at an index by their terms, each with its first line."""
 
 
 @dataclass(slots=True)
@@ -59,11 +61,12 @@ class EntryTree:
         self._starts: dict[int, RunStart] = {}
         self._lowest: dict[int, tuple[int, int]] = {}
         """By term: the lowest index at which any leader has shown it, and the line."""
-        self._commands: NumberedDict[EntryPlace, tuple[Any, int]] = NumberedDict()
+        self._commands: PackedTable[_Commands] = PackedTable(_Commands)
+        """By index."""
         self._checked: dict[tuple[int, int], tuple[int, int]] = {}
         """Leaders repeat their logs. By term and offset from item to index: the items seen."""
         self._index_offset: int | None = None
-        for request in wire.of_leaders():
+        for request in wire.of_leaders:
             try:
                 self._add(request)
             except NotUnderstood as problem:
@@ -76,6 +79,9 @@ class EntryTree:
 
     def term_at(self, leader_term: int, index: int) -> tuple[int, int] | None:
         """The term of a leader's entry, with a line that shows it; None if it is not known."""
+        log = self.leaders.get(leader_term)
+        if log and (run := log.runs.get(log.last_term)) and run.low <= index <= run.high:
+            return log.last_term, run.high_line
         for high, term, line in self._ends(leader_term):
             if index > high:
                 break
@@ -179,7 +185,8 @@ class EntryTree:
             elif self._lowest[term][0] < index:
                 self._differ(self._lowest[term][1], line, f"term {term} begins at two indexes")
         if entry.command is not None:
-            command, earlier = self._commands.setdefault((index, term), (entry.command, line))
+            commands = self._commands[index >> BLOCK_BITS].setdefault(index, {})
+            command, earlier = commands.setdefault(term, (entry.command, line))
             if command != entry.command:
                 if self._is_calm(request):
                     raise NotUnderstood(
@@ -207,10 +214,13 @@ class EntryTree:
     def _show(self, log: ShownLog, request: TappedRequest, index: int, term: int) -> bool:
         """Note that a leader has this entry, and return whether that is possible."""
         run, line = log.runs.get(term), request.line
-        if run and run.low <= index <= run.high:
-            return True
-        is_growth = run is not None and term == log.last_term and index > run.high
-        if not is_growth and self._contradicts(log, request, index, term):
+        if run and run.low <= index:
+            if index <= run.high:
+                return True
+            if term == log.last_term:
+                run.high, run.high_line = index, line
+                return True
+        if self._contradicts(log, request, index, term):
             return False
         if run is None:
             log.runs[term] = ShownRun(index, line, index, line)

@@ -21,6 +21,7 @@ class FieldRole(NamedTuple):
     """That of its values; `object` for any."""
     patterns: tuple[str, ...]
     is_required: bool = True
+    may_be_null: bool = False
 
 
 METHODS: tuple[tuple[MethodKind, str], ...] = (
@@ -41,6 +42,11 @@ AFFIRMING_FLAG = re.compile(
     r"(?!.*(mis|in(?=cons)|un|no|need)).*(match|consist|append|accept|ok).*"
 )
 """A further flag of a reply that is true, not false, in a plain acknowledgement."""
+
+MAY_BE_PROGRESS = re.compile(
+    r"(?!.*(term|epoch|conflict|msg|reply|pre)).*(last|log|len|size|ack|index|idx|upto).*"
+)
+"""A further number in an acknowledgement that may say how much of the log its server holds."""
 
 _INDEX = r"(index|idx|ind|id|pos|position|no|num|seq)"
 _TERM = r"(term|epoch)"
@@ -79,13 +85,15 @@ _VOTE = {
         ),
     ),
     "last_log_term": FieldRole(
-        int, (f"lastlog{_TERM}", f"(?!.*(commit|snap|includ)).*(last|latest|log|pre).*{_TERM}")
+        int,
+        (f"lastlog{_TERM}", f"(?!.*(commit|snap|includ)).*(last|latest|log|pre).*{_TERM}"),
+        may_be_null=True,
     ),
     "pre_vote": FieldRole(bool, (r".*pre(vote|elect).*|(is)?(pre|trial|probe|dryrun)",), False),
     "commit": _optional(_COMMIT),
 }
 _REPLY = {
-    "term": _optional(_term("follower|voter|receiver|reply|rply|resp|response|res|ret|f")),
+    "term": _optional(_term("follower|voter|receiver|reply|rply|resp|response|res|ret|f|v")),
     "commit": _optional(_COMMIT),
 }
 _PROGRESS = {
@@ -109,11 +117,13 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
                 f"prevlog{_INDEX}",
                 f"{_PREV}({_INDEX}|length|len)",
                 f"(?!.*(commit|appl|snap|includ)).*last.*{_INDEX}",
+                r"prev(ious)?(log|entry)",
             ),
         ),
         "prev_log_term": FieldRole(
             int,
             (f"prevlog{_TERM}", f"{_PREV}{_TERM}", f"(?!.*(commit|snap|includ)).*last.*{_TERM}"),
+            may_be_null=True,
         ),
         "entries": _ENTRIES,
         "commit": _COMMIT,
@@ -169,6 +179,7 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
             (
                 r"command|cmd",
                 r"(log|entry)?(command|cmd|op|operation|data|entry|content|value|val|payload|msg)",
+                r"message|request|req",
             ),
             False,
         ),
@@ -181,3 +192,18 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
     },
 }
 """For each kind of value, its roles."""
+
+_OF_LEADER = ("entries", "commit", "commit_term", "last_included_index", "pre_vote")
+_OF_REPLY = ("term", "success", "match_index", "next_index", "commit")
+READ_ORDER: Mapping[str, tuple[str, ...]] = {
+    **{kind: _OF_REPLY for kind in ROLES if kind.endswith("reply")},
+    **dict.fromkeys(
+        ("append", "heartbeat", "pre-vote", "other"),
+        ("term", "prev_log_index", "prev_log_term", *_OF_LEADER),
+    ),
+    "vote": ("term", "last_log_index", "last_log_term", *_OF_LEADER),
+    "snapshot": ("term", "last_included_index", "last_included_term", *_OF_LEADER),
+    "entry": tuple(ROLES["entry"]),
+    "apply": tuple(ROLES["apply"]),
+}
+"""The order in which roles are read. All requests are alike in it, and so are all replies."""

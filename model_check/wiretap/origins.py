@@ -60,7 +60,8 @@ class OriginSurvey:
         self._prev: int | None = None
         self._commit: int | None = None
         self._first_command: Any = None
-        self._first_applied: TappedApply | None = None
+        self.first_applied: TappedApply | None = None
+        """The first command that is applied."""
 
     @property
     def is_new_cluster(self) -> bool:
@@ -69,8 +70,10 @@ class OriginSurvey:
 
     def request(self, request: TappedRequest) -> None:
         """Note any request."""
-        self.first = self.first or request
-        self.first_term = min(self.first_term, request.term)
+        if self.first is None:
+            self.first = request
+        if request.term < self.first_term:
+            self.first_term = request.term
         commit = request.commit if request.kind == "append" else None
         if commit is not None and (self._commit is None or commit < self._commit):
             self._commit = commit
@@ -84,17 +87,12 @@ class OriginSurvey:
         if is_at_start and before <= 1 and (self._prev is None or before < self._prev):
             self._prev, self._first_command = before, command
 
-    def applied(self, applied: TappedApply) -> None:
-        """Note a command that is applied."""
-        if self._first_applied is None and applied.command is not None:
-            self._first_applied = applied
-
     def origins(self, given: Mapping[Any, int]) -> WireOrigins:
         """The origins, unless they are ``given``."""
         last = self.first.index if self.first and self.is_new_cluster else 0
         empty = given.get("prev", last if self._prev is None else self._prev)
         commit = empty if self._commit is None else max(-1, min(self._commit, 1))
-        first, apply = self._first_applied, max(empty, 0)
+        first, apply = self.first_applied, max(empty, 0)
         if first and first.command == self._first_command and 0 <= first.index <= 2:
             apply = first.index - 1
 

@@ -5,8 +5,8 @@ Everything that grows with the wire is kept in collections that spill to a file.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterator
 from itertools import chain, islice
 from typing import Any, Literal, TypeAlias
 
@@ -16,14 +16,13 @@ from model_check.wiretap.calls import (
     DELIVER,
     HANDLED,
     NO_TERM,
-    RETURN,
-    SEND,
     TappedApply,
     TappedCall,
     TappedEvent,
     TappedItem,
     TappedReply,
     TappedRequest,
+    TappedReturn,
     TappedStart,
     UnansweredCall,
 )
@@ -35,6 +34,7 @@ from model_check.wiretap.format import (
     HandledRecord,
     ItemRecord,
     MalformedWire,
+    NumberedRecords,
     ReturnRecord,
     SendRecord,
     ServerLabel,
@@ -52,21 +52,30 @@ _INLINE = 1 << 62
 _IN_ORDER = "record every moment, in the order of time"
 _MOST_DOUBTS = 20
 _CallState: TypeAlias = TappedCall | TappedReply | UnansweredCall | Literal[False]
+_REQUESTS, _CALLS = TappedRequest | bool, TappedCall | TappedReply | UnansweredCall | bool
 
 
 class WireRecording:
-    """A wire that has been read.
+    """A wire that has been read. If ``again`` gives the same records once more, they are kept only
+    as far as one is quoted.
 
     Raises:
         MalformedWire: if a record refers to something that is not there.
     """
 
     def __init__(
-        self, records: Iterable[tuple[int, WireRecord]], corrections: FieldCorrections
+        self,
+        records: NumberedRecords,
+        corrections: FieldCorrections,
+        again: NumberedRecords | None = None,
     ) -> None:
+        self._again = None if again is None else iter(again)
+        self.corrections = corrections
         self.shapes, self.survey = ShapeTable(corrections), OriginSurvey()
         self.events: PackedList[TappedEvent] = PackedList(TappedEvent)
-        self._of_leaders: PackedList[int] = PackedList(int)
+        self.of_leaders: PackedList[TappedRequest] = PackedList(TappedRequest)
+        """The requests of living leaders, without those that repeat the one before."""
+        self._last_shown: object = None
         self.servers: dict[ServerLabel, int | None] = {}
         """Each with its present life."""
         self.owners: dict[int, ServerLabel] = {}
@@ -74,26 +83,16 @@ class WireRecording:
         self.doubts: dict[str, str] = {}
         """By kind of value, why the first was not understood."""
         self.notes: list[str] = []
-        self.counts: Counter[str] = Counter()
+        self.counts: dict[str, int] = defaultdict(int)
         self.first_crash: int | None = None
         self.lines = 0
         self._items: PackedTable[TappedItem] = PackedTable(TappedItem)
         self._item_count = 0
-        self._records: PackedTable[WireRecord] = PackedTable(WireRecord)
+        self._records: PackedTable[WireRecord] = PackedTable(WireRecord, in_memory=2)
         # False stands for a message that is left out.
-        self._requests: PackedTable[TappedRequest | Literal[False]] = PackedTable(
-            TappedRequest | bool
-        )
-        self._calls: PackedTable[_CallState] = PackedTable(
-            TappedCall | TappedReply | UnansweredCall | bool
-        )
+        self._requests: PackedTable[TappedRequest | Literal[False]] = PackedTable(_REQUESTS)
+        self._calls: PackedTable[_CallState] = PackedTable(_CALLS)
         self._read(records)
-
-    def request(self, number: int) -> TappedRequest:
-        """The request of a `SEND`."""
-        found = self._requests[number >> BLOCK_BITS][number]
-        assert found
-        return found
 
     def call(self, number: int) -> TappedCall:
         """The call of a `DELIVER`."""
@@ -102,14 +101,10 @@ class WireRecording:
         return found if isinstance(found, TappedCall) else found.call
 
     def reply(self, number: int) -> TappedReply:
-        """The reply of a `HANDLED` or a `RETURN`."""
+        """The reply of a `HANDLED` or a `TappedReturn`."""
         found = self._calls[number >> BLOCK_BITS][number]
         assert isinstance(found, TappedReply)
         return found
-
-    def of_leaders(self) -> Iterator[TappedRequest]:
-        """The requests that living leaders have sent."""
-        return map(self.request, self._of_leaders)
 
     def entry(self, number: int, line: int) -> TappedItem:
         """The item with this number, which the request in ``line`` names.
@@ -117,7 +112,7 @@ class WireRecording:
         Raises:
             NotUnderstood: if it is no entry.
         """
-        item = self._items.at(number)
+        item = self._items[number >> BLOCK_BITS].get(number)
         if item is None:
             raise MalformedWire(line, f"there is no item {number}", "write it before the request")
         if item.problem:
@@ -130,6 +125,11 @@ class WireRecording:
 
     def record(self, line: int) -> dict[str, Any]:
         """The record in a line."""
+        if self._again and self._records.at(line) is None:
+            for number, record in self._again:
+                self._records[number >> BLOCK_BITS][number] = record
+                if number >= line:
+                    break
         return dict(msgspec.to_builtins(self._records.at(line) or {}))
 
     def request_of(self, record: dict[str, Any]) -> TappedRequest | None:
@@ -145,7 +145,7 @@ class WireRecording:
         if len(self.doubts) < _MOST_DOUBTS:
             self.doubts.setdefault(what, f"line {line}, {what}: {why}")
 
-    def _read(self, records: Iterable[tuple[int, WireRecord]]) -> None:
+    def _read(self, records: NumberedRecords) -> None:
         readers: dict[type, Callable[[int, Any], None]] = {
             UpRecord: self._up,
             DownRecord: self._down,
@@ -156,14 +156,15 @@ class WireRecording:
             ApplyRecord: self._apply,
             ItemRecord: self._item,
         }
-        kept, events = self._records, self.events.recent
-        for line, record in after_starts(records, self.notes):
-            self.lines += 1
-            kept[line >> BLOCK_BITS][line] = record
+        kept, events, count = self._records if self._again is None else None, self.events.recent, 0
+        for count, (line, record) in enumerate(after_starts(records, self.notes), 1):  # noqa: B007
+            if kept is not None:
+                kept[line >> BLOCK_BITS][line] = record
             readers[type(record)](line, record)
             if len(events) >= PAGE:
                 self.events.pack()
-                self._of_leaders.pack()
+                self.of_leaders.pack()
+        self.lines = count
         for table in (self._items, self._requests, self._calls):
             table.freeze()
         self._require_roles()
@@ -209,13 +210,11 @@ class WireRecording:
         try:
             if not isinstance(value, dict):
                 raise NotUnderstood("it is no object")
-            roles = self.shapes.shape("", "entry", value).read(value)
+            term, index, command = self.shapes.shape("", "entry", value).read(value)
         except NotUnderstood as problem:  # it matters only if it is sent as an entry
             self._items[number >> BLOCK_BITS][number] = TappedItem(value, str(problem))
         else:
-            self._items[number >> BLOCK_BITS][number] = TappedItem(
-                value, "", roles["term"], roles.get("command"), roles.get("index")
-            )
+            self._items[number >> BLOCK_BITS][number] = TappedItem(value, "", term, command, index)
 
     def _send(self, line: int, record: SendRecord) -> None:
         sender = self.owners[record.life]
@@ -231,25 +230,30 @@ class WireRecording:
             request = False
         block[record.id] = request or False
         if request and not request.is_posthumous:
-            self.counts[request.kind] += 1
-            self.events.recent.append((SEND, record.id, line))
-            if request.kind != "vote":
-                self._of_leaders.recent.append(record.id)
+            self._note_sent(request)
+
+    def _note_sent(self, request: TappedRequest) -> None:
+        """Leaders tell all followers the same, again and again. Only the first copy can be news."""
+        kind, term, index = request.kind, request.term, request.index
+        self.counts[kind] += 1
+        shown = request.life, kind, term, index, request.index_term, request.runs, request.commit
+        if kind == "vote":
+            self.events.recent.append(request)
+        elif shown != self._last_shown:
+            self._last_shown = shown
+            self.events.recent.append(request)
+            self.of_leaders.recent.append(request)
 
     def _request(self, line: int, record: SendRecord, sender: ServerLabel) -> TappedRequest | None:
         shape = self.shapes.shape(record.method, "", record.v)
-        roles, kind = shape.read(record.v), shape.kind
-        if kind in ("other", "pre-vote") or roles.get("pre_vote"):
+        term, index, before, entries, commit, commit_term, included, is_pre = shape.read(record.v)
+        kind = shape.kind
+        if term is None or is_pre:
             self.counts["other" if kind == "other" else "pre-vote"] += 1
             return None
-        if kind == "append":
-            index, term = roles["prev_log_index"], roles["prev_log_term"]
-        elif kind == "vote":
-            index, term = roles["last_log_index"], roles["last_log_term"]
-        else:
-            index = roles.get("last_included_index", NO_TERM)
-            term = roles.get("last_included_term", NO_TERM)
-        runs, count = self._runs(line, roles["entries"]) if roles.get("entries") else ((), 0)
+        if before is None:  # it names no entry
+            index, before = NO_TERM if index is None else index, NO_TERM
+        runs, count = self._runs(line, entries) if entries else ((), 0)
         request = TappedRequest(
             kind,
             record.method,
@@ -259,20 +263,20 @@ class WireRecording:
             record.life,
             record.to,
             self.servers[sender] != record.life,
-            roles["term"],
-            index,
             term,
-            roles.get("commit"),
-            "commit_term" in roles,
-            roles.get("last_included_index"),
+            index,
+            before,
+            commit,
+            commit_term is not None,
+            included,
             runs,
             index + count,
-            self.entry(runs[-1][1], line).term if runs else term,
+            self.entry(runs[-1][1], line).term if runs else before,
         )
         self.survey.request(request)
         if runs and index <= 1 and kind == "append":
-            entries = (self.entry(number, line) for number in islice(_numbers(request), 3))
-            for placeholders, entry in enumerate(entries):
+            first = (self.entry(number, line) for number in islice(_numbers(request), 3))
+            for placeholders, entry in enumerate(first):
                 if entry.term >= self.survey.first_term:
                     self.survey.entries(request, placeholders, entry.command)
                     break
@@ -297,7 +301,10 @@ class WireRecording:
         return tuple(runs), count
 
     def _deliver(self, line: int, record: DeliverRecord) -> None:
-        request, server = self._requests.at(record.id), self.owners[record.life]
+        request, server = (
+            self._requests[record.id >> BLOCK_BITS].get(record.id),
+            self.owners[record.life],
+        )
         if request is None:
             raise MalformedWire(line, f"request {record.id} has not been sent", _IN_ORDER)
         block = self._calls[record.call >> BLOCK_BITS]
@@ -310,7 +317,7 @@ class WireRecording:
             cause = f"a request to {request.receiver!r} is delivered to {server!r}"
             raise MalformedWire(line, cause, 'name a server in "to" as in its line "up"')
         block[record.call] = TappedCall(request, record.life, line, record.t)
-        self.events.recent.append((DELIVER, record.call, line))
+        self.events.recent.append(2 * record.call + DELIVER)
 
     def _handled(self, line: int, record: HandledRecord) -> None:
         block = self._calls[record.call >> BLOCK_BITS]
@@ -323,45 +330,50 @@ class WireRecording:
         request = call.request
         shape = self.shapes.shape(request.method, f"{request.kind} reply", value)
         try:
-            roles = shape.read(value)
+            term, success, match, following, commit = shape.read(value)
         except NotUnderstood as problem:
             self.doubt(f"the reply to {request.method}", line, problem)
             block[record.call] = UnansweredCall(call)
             return
-        term = roles.get("term", NO_TERM)
+        term, stated = NO_TERM if term is None else term, NO_TERM
+        if match is not None or following is not None or commit is not None:
+            stated = max(each for each in (match, following, commit) if each is not None)
+        if shape.numbers and success:
+            stated = max(stated, *map(value.__getitem__, shape.numbers))
         block[record.call] = TappedReply(
             call,
             line,
-            self.servers[request.receiver] != call.life,
+            self.servers[request.receiver] == call.life and not record.uncertain,
             term,
-            roles.get("success", request.kind == "snapshot" and term <= request.term),
+            request.kind == "snapshot" and term <= request.term if success is None else success,
             not shape.flags or all(value[name] == usual for name, usual in shape.flags),
-            roles.get("match_index"),
-            roles.get("next_index"),
-            roles.get("commit"),
+            match,
+            following,
+            commit,
+            stated,
         )
-        self.events.recent.append((HANDLED, record.call, line))
+        self.events.recent.append(2 * record.call + HANDLED)
 
     def _return(self, line: int, record: ReturnRecord) -> None:
-        reply = self._calls.at(record.call)
-        if reply is None or isinstance(reply, TappedCall):
+        reply = self._calls[record.call >> BLOCK_BITS].get(record.call)
+        if type(reply) is TappedReply:
+            self.events.recent.append(TappedReturn(record.call, line))
+        elif reply is None or isinstance(reply, TappedCall):
             raise MalformedWire(line, f"call {record.call} has not been handled", _IN_ORDER)
-        if isinstance(reply, TappedReply):
-            self.events.recent.append((RETURN, record.call, line))
 
     def _apply(self, line: int, record: ApplyRecord) -> None:
         server = self.owners[record.life]
         shape = self.shapes.shape("", "apply", record.v)
         try:
-            roles = shape.read(record.v)
+            index, command, is_command, is_snapshot = shape.read(record.v)
         except NotUnderstood as problem:
             self.doubt("an applied value", line, problem)
             return
-        is_command = roles.get("is_command", True) and not roles.get("is_snapshot")
-        if is_command and self.servers[server] == record.life:
-            applied = TappedApply(server, line, roles["index"], roles["command"])
+        if is_command is not False and not is_snapshot and self.servers[server] == record.life:
+            applied = TappedApply(server, line, index, command)
             self.counts["applied"] += 1
-            self.survey.applied(applied)
+            if self.survey.first_applied is None and command is not None:
+                self.survey.first_applied = applied
             self.events.recent.append(applied)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from operator import itemgetter
 from typing import Any, TypeAlias
@@ -13,9 +13,11 @@ from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.names import (
     AFFIRMING_FLAG,
     HARMLESS_FLAG,
+    MAY_BE_PROGRESS,
     METHODS,
     OF_MEMBERSHIP,
     OF_RAFT,
+    READ_ORDER,
     ROLES,
     FieldRole,
 )
@@ -42,26 +44,33 @@ class ValueShape:
     """By role, the field."""
     flags: list[tuple[str, bool]] = field(default_factory=list)
     """The other flags, each with the value that it has in a plain message."""
+    numbers: list[str] = field(default_factory=list)
+    """The other fields of a reply that may say how much of the log its server holds."""
     must_be_empty: list[str] = field(default_factory=list)
     """Fields that may be entries, a configuration, or the mark of a pre-vote."""
     unread_lists: list[str] = field(default_factory=list)
     problem: str = ""
+    keys: tuple[Any, ...] = ()
+    """If each role is simply a field, and nothing is left to check: those fields, to be read."""
 
-    def read(self, value: Mapping[str, Any]) -> dict[str, Any]:
-        """The contents of ``value`` by role.
+    def read(self, value: Mapping[str, Any]) -> Iterable[Any]:
+        """The contents of ``value`` in `READ_ORDER`, with None for a role that no field has.
 
         Raises:
             NotUnderstood: if it lacks a role, or has more than the roles account for.
         """
+        if self.keys:
+            return map(value.get, self.keys)
         if self.problem:
             raise NotUnderstood(self.problem)
         for name in self.must_be_empty:
             if value[name]:
                 raise NotUnderstood(f"its field {name} is not understood")
-        roles = {}
-        for role, get in self.getters.items():  # faster than a comprehension
-            roles[role] = get(value)
-        return roles
+        return [get and get(value) for get in map(self.getters.get, READ_ORDER[self.kind])]
+
+
+_UNCORRECTED: dict[tuple[object, ...], ValueShape] = {}
+"""The shapes of earlier wires. To find them anew takes longer than to judge a short wire."""
 
 
 class ShapeTable:
@@ -70,6 +79,7 @@ class ShapeTable:
     def __init__(self, corrections: FieldCorrections) -> None:
         self._corrections = corrections
         self._known: dict[tuple[object, ...], ValueShape] = {}
+        self._earlier = _UNCORRECTED if corrections == FieldCorrections() else {}
         self.reading: dict[tuple[str, str], dict[str, str]] = {}
         """By method and kind of value, the field of each role."""
         self.unread_lists: dict[str, None] = {}
@@ -77,15 +87,24 @@ class ShapeTable:
     def shape(self, method: str, kind: str, value: Mapping[str, Any]) -> ValueShape:
         """The shape of a value. The kind of a request is given as empty, and found here."""
         key = (method, kind, *value, *map(type, value.values()))
-        found = self._known.get(key)
+        return self._known.get(key) or self._add(key, method, kind, value)
+
+    def _add(
+        self, key: tuple[object, ...], method: str, kind: str, value: Mapping[str, Any]
+    ) -> ValueShape:
+        for shapes in (self._known, self._earlier):
+            if len(shapes) > _MOST_SHAPES:
+                shapes.clear()
+        whole = key
+        if dict in key:
+            whole = (*key, *((path, type(each)) for path, each in _leaves(value)))
+        found = self._earlier.get(whole)
         if found is None:
-            if len(self._known) > _MOST_SHAPES:
-                self._known.clear()
             found = self._shape(kind, value) if kind else self._request(method, value)
-            self._known[key] = found
-            if not found.problem and len(self.reading) < _MOST_SHAPES:
-                self.reading.setdefault((method, found.kind), {}).update(found.names)
-                self.unread_lists |= dict.fromkeys(found.unread_lists)
+        self._known[key] = self._earlier[whole] = found
+        if not found.problem and len(self.reading) < _MOST_SHAPES:
+            self.reading.setdefault((method, found.kind), {}).update(found.names)
+            self.unread_lists |= dict.fromkeys(found.unread_lists)
         return found
 
     def _request(self, method: str, value: Mapping[str, Any]) -> ValueShape:
@@ -121,7 +140,7 @@ class ShapeTable:
                 self._take_given(found, role, text, free)
             for role, wanted in ROLES[kind].items():
                 if role not in given and (path := _recognised(role, wanted, free)):
-                    found.getters[role] = _getter(path, wanted.type)
+                    found.getters[role] = _getter(path, wanted)
                     found.names[role] = ".".join(path)
                     del free[path]
                 if wanted.is_required and role not in found.getters:
@@ -130,17 +149,20 @@ class ShapeTable:
             found.problem = str(problem)
         if ROLES[kind]:
             _note_others(found, {path[0]: each for path, each in free.items() if not path[1:]})
+        is_flat = all(isinstance(each, itemgetter) for each in found.getters.values())
+        if is_flat and not (found.problem or found.must_be_empty):
+            found.keys = tuple(map(found.names.get, READ_ORDER[kind]))
         return found
 
     def _take_given(
         self, shape: ValueShape, role: str, text: str, free: dict[FieldPath, Any]
     ) -> None:
         name, is_test, literal = text.partition("=")
-        path, wanted = tuple(name.split(".")), ROLES[shape.kind][role].type
+        path, wanted = tuple(name.split(".")), ROLES[shape.kind][role]
         if path not in free:
             return
-        if is_test and wanted is bool:
-            get, expected = _getter(path, object), _literal(literal)
+        if is_test and wanted.type is bool:
+            get, expected = _getter(path, FieldRole(object, ())), _literal(literal)
             shape.getters[role] = lambda value: get(value) == expected
         elif _fits(free[path], wanted) and not is_test:
             shape.getters[role] = _getter(path, wanted)
@@ -155,6 +177,8 @@ def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
     for name, value in others.items():
         if type(value) is bool and shape.kind == "append reply":
             shape.flags.append((name, bool(AFFIRMING_FLAG.fullmatch(plain(name)))))
+        elif type(value) is int and shape.kind == "append reply":
+            shape.numbers += [name] * bool(MAY_BE_PROGRESS.fullmatch(plain(name)))
         elif type(value) is bool and shape.kind == "vote":
             if not HARMLESS_FLAG.fullmatch(plain(name)):
                 shape.must_be_empty.append(name)
@@ -178,7 +202,7 @@ def _recognised(role: str, wanted: FieldRole, free: Mapping[FieldPath, Any]) -> 
     # A command is the client's, so its fields are no part of an entry.
     depths = (1, 2) if wanted.is_required or wanted.type in (list, bool) else (1,)
     for depth in depths:
-        fitting = [path for path in free if len(path) == depth and _fits(free[path], wanted.type)]
+        fitting = [path for path in free if len(path) == depth and _fits(free[path], wanted)]
         for pattern in wanted.patterns:
             found = [path for path in fitting if re.fullmatch(pattern, plain(path[-1]))]
             found = found or [p for p in fitting if re.fullmatch(pattern, plain("".join(p)))]
@@ -190,11 +214,13 @@ def _recognised(role: str, wanted: FieldRole, free: Mapping[FieldPath, Any]) -> 
     return None
 
 
-def _fits(value: object, wanted: type) -> bool:
-    return wanted is object or type(value) is wanted or (wanted is list and value is None)
+def _fits(value: object, wanted: FieldRole) -> bool:
+    if value is None and (wanted.type is list or wanted.may_be_null):
+        return True
+    return wanted.type is object or type(value) is wanted.type
 
 
-def _getter(path: FieldPath, wanted: type) -> FieldGetter:
+def _getter(path: FieldPath, wanted: FieldRole) -> FieldGetter:
     if not path[1:]:  # its type is part of the shape
         return itemgetter(path[0])
 

@@ -20,16 +20,16 @@ def after_starts(
     """
     lives: set[int | None] = {None}
     held: list[tuple[int, WireRecord]] = []
-    for line, record in records:
+    for numbered in records:
+        record = numbered[1]
+        if not held and getattr(record, "life", None) in lives:
+            yield numbered
+            continue
+        waiting = [numbered]
         if type(record) is UpRecord:
             lives.add(record.life)
-            yield line, record
+            yield numbered
             waiting, held = held, []
-        elif held or getattr(record, "life", None) not in lives:
-            waiting = [(line, record)]
-        else:
-            yield line, record
-            continue
         for each in waiting:
             if getattr(each[1], "life", None) in lives and not _depends(each[1], held):
                 yield each

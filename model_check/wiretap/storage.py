@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import pickle
 from collections.abc import Iterator
+from functools import cache
 from itertools import chain
 from typing import Any, Generic, TypeVar
 
@@ -19,22 +20,29 @@ V = TypeVar("V")
 BLOCK_BITS = 8
 """The numbers that differ only in so many low bits are packed together."""
 BLOCKS_IN_MEMORY = 8
-PAGE = 1024
+PAGE = 256
+"""Few enough values to be still in the processor's cache when they are packed."""
+
+
+@cache
+def _decoder(container: type, kind: Any) -> msgspec.msgpack.Decoder[Any]:
+    return msgspec.msgpack.Decoder(list[kind] if container is list else dict[int, kind])
 
 
 class _PackedPages:
-    def __init__(self, kind: Any) -> None:
-        self._encode, self._decode = msgspec.msgpack.encode, msgspec.msgpack.Decoder(kind).decode
-        self._pages: SpillingDict[int, tuple[bool, bytes]] = SpillingDict(in_memory=8)
+    def __init__(self, decoder: msgspec.msgpack.Decoder[Any]) -> None:
+        self._decode = decoder.decode
+        self._pages: SpillingDict[int, tuple[bool, bytes]] | None = None
 
     def put(self, number: int, page: object) -> None:
+        self._pages = self._pages or SpillingDict(in_memory=8)
         try:
-            self._pages[number] = False, self._encode(page)
+            self._pages[number] = False, msgspec.msgpack.encode(page)
         except (OverflowError, UnicodeError):  # a huge number, or half of a surrogate pair
             self._pages[number] = True, pickle.dumps(page)
 
     def get(self, number: int) -> Any:
-        found = self._pages.get(number)
+        found = None if self._pages is None else self._pages.get(number)
         if found is None:
             return None
         return pickle.loads(found[1]) if found[0] else self._decode(found[1])  # noqa: S301 - our own
@@ -44,19 +52,20 @@ class PackedTable(dict[int, dict[int, V]]):
     """Values by number. ``table[number >> BLOCK_BITS]`` is the dictionary that has ``number``; it
     must be asked for anew for each change, since it may have left the memory."""
 
-    def __init__(self, kind: Any) -> None:
-        self._pages = _PackedPages(dict[int, kind])
+    def __init__(self, kind: Any, in_memory: int | None = None) -> None:
+        self._pages = _PackedPages(_decoder(dict, kind))
+        self._in_memory = in_memory or BLOCKS_IN_MEMORY
         self._is_frozen = False
 
     def freeze(self) -> None:
         """No value will change any more, so a block that is read need not be packed again."""
-        if len(self) >= BLOCKS_IN_MEMORY:
+        if len(self) >= self._in_memory:
             for name, block in self.items():
                 self._pages.put(name, block)
             self._is_frozen = True
 
     def __missing__(self, name: int) -> dict[int, V]:
-        if len(self) >= BLOCKS_IN_MEMORY:
+        if len(self) >= self._in_memory:
             oldest = next(iter(self))
             leaving = self.pop(oldest)
             if not self._is_frozen:
@@ -74,7 +83,7 @@ class PackedList(Generic[V]):
     """Values in order. They are appended to `recent`, until `pack` is called."""
 
     def __init__(self, kind: Any) -> None:
-        self._pages, self._count = _PackedPages(list[kind]), 0
+        self._pages, self._count = _PackedPages(_decoder(list, kind)), 0
         self.recent: list[V] = []
 
     def pack(self) -> None:

@@ -138,6 +138,26 @@ def talks_to_itself_and_to_clients(s):
     s.reply(s.deliver(s.send(2, 0, "KVServer.PutAppend", Key="k")), Err="OK")
 
 
+def replies_that_may_be_of_other_calls(s):
+    s.add("handled", call=s.deliver(s.stand(2, 1, 1)), v={"VoteGranted": True}, uncertain=True)
+    call = s.deliver(s.offer(0, 2, 1, (0, 0), [1, 1, 1]))
+    s.add("handled", call=call, v={"Success": True}, uncertain=True)
+    s.add("return", call=call)
+    s.apply(0, 3)
+    s.stand(2, 1, 2)
+
+
+def says_how_much_it_holds_under_any_name(s):
+    s.append(0, 1, 1, (2, 1), [1], returns=False)
+    s.append(0, 1, 1, (1, 1), LogLength=3)
+    s.apply(0, 3)
+
+
+def has_no_term_for_an_empty_log(s):
+    s.append(0, 2, 1, (0, None), [1])
+    s.records[6]["v"]["LastLogTerm"] = None
+
+
 def acts_before_its_start_is_recorded(s):
     s.restart(2)
     start = s.records.pop()
@@ -159,6 +179,9 @@ def acts_before_its_start_is_recorded(s):
         heartbeats_of_their_own,
         confirms_a_commit_by_its_term,
         talks_to_itself_and_to_clients,
+        replies_that_may_be_of_other_calls,
+        says_how_much_it_holds_under_any_name,
+        has_no_term_for_an_empty_log,
         acts_before_its_start_is_recorded,
     ],
 )
