@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from itertools import cycle
 
-from model_check.ladder.rungs import Depth, Rung
+from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.oracle.play.plan import Plan
 from model_check.raft.bounds import Bounds
 
@@ -70,17 +70,21 @@ _SHAPES = (
 """Servers and initial voters. If the members cannot change, all servers vote."""
 
 
-_BATCHES: Mapping[Depth, tuple[int, int]] = {
-    "quick": (6, 10_000),
-    "standard": (10, 16_000),
-    "deep": (96, 40_000),
+_BATCHES: Mapping[Depth, int] = {"quick": 6, "standard": 10, "deep": 96}
+"""The batches of guided runs that each depth adds."""
+
+_STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
+    "core": {"quick": 10_000, "standard": 10_000, "deep": 40_000},
+    "adapter": {"quick": 10_000, "standard": 16_000, "deep": 40_000},
 }
-"""The batches of guided runs that each depth adds, and their steps."""
+"""The steps of a batch. The plain check of a core spends more of its time on explorations."""
 
 
-def guided() -> Iterator[Rung]:
+def guided(kind: SubjectKind) -> Iterator[Rung]:
     """The batches of guided runs, each with the next of `_SHAPES`."""
-    batches = ((depth, steps) for depth, (count, steps) in _BATCHES.items() for _ in range(count))
+    batches = (
+        (depth, _STEPS[kind][depth]) for depth, count in _BATCHES.items() for _ in range(count)
+    )
     for number, ((depth, steps), (servers, voters)) in enumerate(
         zip(batches, cycle(_SHAPES)), start=1
     ):

@@ -90,12 +90,13 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         own, leaving = disk.submit(own, outcome.state.persistent, outcome.messages)
         if len(own.writes) > self._most_writes:
             return None
-        return replace(
-            outcome, state=with_disk(outcome.state, self._ordered(own)), messages=leaving
-        )
+        state = with_disk(outcome.state, self._ordered(own))
+        return Outcome(state, outcome.outputs, leaving, outcome.failure)
 
     def _ordered(self, own: AsyncDisk) -> AsyncDisk:
         """``own`` with its messages in an order that says no more than the network asks for."""
+        if all(len(write.messages) < 2 for write in own.writes):
+            return own
         return replace(
             own,
             writes=tuple(

@@ -23,7 +23,7 @@ def test_every_path_of_a_package_exists() -> None:
 
 
 def test_all_compiled_functions_are_where_the_cache_is_cleared() -> None:
-    decorated = re.compile(r"^@(compiled|inlined)$", re.MULTILINE)
+    decorated = re.compile(r"^@(compiled|inlined|compiled_and_inlined)$", re.MULTILINE)
     compiled = [file for file, text in PROJECT.sources.items() if decorated.search(text)]
     assert compiled
     assert all(file.startswith(COMPILED) for file in compiled)

@@ -37,7 +37,7 @@ EMPTY_KEY = np.uint64(0xFFFFFFFFFFFFFFFF)
 """Marks a free slot of a hash table."""
 
 FUNCTIONS: list[Any] = []
-"""All compiled functions, as numba's dispatchers."""
+"""The compiled functions that Python can call, as numba's dispatchers."""
 
 
 def compiled(function: Function) -> Function:
@@ -49,14 +49,24 @@ def compiled(function: Function) -> Function:
     The function must not allocate, nor keep an array longer than its caller does. Then numba need
     not count references to arrays (``_nrt``), which would take more time than everything else.
     """
-    return _cached(function, nogil=True, _nrt=False)
+    return _cached(function, **_OPTIONS)
 
 
 def inlined(function: Function) -> Function:
-    """Compile ``function`` into each of its callers, since passing all the tables is expensive."""
-    return _cached(function, nogil=True, _nrt=False, forceinline=True)
+    """Compile ``function`` into each of its callers, since passing all the tables is expensive.
+
+    Python must not call it. The code that would unpack the tables from Python's objects takes
+    longer to compile than most functions themselves, so it is left out.
+    """
+    return _njit(**_OPTIONS, forceinline=True, no_cpython_wrapper=True)(function)
 
 
+def compiled_and_inlined(function: Function) -> Function:
+    """Both, for a function that Python calls, too."""
+    return _cached(function, **_OPTIONS, forceinline=True)
+
+
+_OPTIONS = {"nogil": True, "_nrt": False, "no_cfunc_wrapper": True}
 _njit = cast("Callable[..., Callable[[Function], Function]]", numba.njit)
 
 
@@ -105,7 +115,7 @@ def first_slot(key: Bits, mask: Bits) -> Bits:
     ) & mask
 
 
-@inlined
+@compiled_and_inlined
 def mix(value: Bits) -> Bits:
     """Mix the bits of a 64-bit number (the finalizer of MurmurHash3)."""
     value ^= value >> np.uint64(33)

@@ -11,6 +11,7 @@ from model_check.kernel.engine.compiled import (
     ZERO,
     Int32s,
     Int64s,
+    compiled_and_inlined,
     find,
     inlined,
     pair_key,
@@ -32,13 +33,13 @@ from model_check.kernel.engine.layout import (
 )
 
 
-@inlined
+@compiled_and_inlined
 def node_pair(sender: int, restarted: int) -> int:
     """The sender of an outbox and the node that restarts, as one number."""
     return (sender << 8) | restarted
 
 
-@inlined
+@compiled_and_inlined
 def component_of(base: BaseTables, derived: DerivedTables, local: int, outbox: int) -> int:
     """The number of a component, which is assigned if the component is new.
 

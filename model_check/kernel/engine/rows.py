@@ -7,7 +7,16 @@ from __future__ import annotations
 
 import numpy as np
 
-from model_check.kernel.engine.compiled import UNKNOWN, Bits, Int32s, inlined, mix, natural, wide
+from model_check.kernel.engine.compiled import (
+    UNKNOWN,
+    Bits,
+    Int32s,
+    compiled_and_inlined,
+    inlined,
+    mix,
+    natural,
+    wide,
+)
 from model_check.kernel.engine.labelling import label
 from model_check.kernel.engine.layout import (
     MISS_IMAGES,
@@ -17,7 +26,7 @@ from model_check.kernel.engine.layout import (
 )
 
 
-@inlined
+@compiled_and_inlined
 def hash_row(row: Int32s) -> Bits:
     """The hash of a row. It only says where to look: rows are always compared in full."""
     total = np.uint64(0)
@@ -87,7 +96,7 @@ def least_image(tables: KernelTables, row: Int32s, least: Int32s) -> tuple[int, 
     return count, 0, 0
 
 
-@inlined
+@compiled_and_inlined
 def canonical(
     tables: KernelTables, work: LabellingBuffers, row: Int32s, least: Int32s
 ) -> tuple[int, int, int]:

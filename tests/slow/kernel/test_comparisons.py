@@ -44,8 +44,12 @@ def shrunk(comparison: Comparison[Case]) -> Case:
 def test_an_explorer_that_miscounts_with_several_workers_is_found(monkeypatch) -> None:
     miscount_with_several_workers(monkeypatch)
     case = shrunk(explorers.COMPARISON)
-    assert isinstance(case.subject, RandomSystem)
-    assert (case.workers, case.subject.node.nodes, case.subject.forms) == (2, 1, ())
+    assert case.workers == 2
+    # Shrinking cannot always get from one kind of system to the other.
+    if isinstance(case.subject, RandomSystem):
+        assert (case.subject.node.nodes, case.subject.forms) == (1, ())
+    else:
+        assert (case.subject.bounds.servers, case.subject.bounds.max_term) <= (2, 1)
 
 
 def test_a_guard_that_is_too_weak_is_found(monkeypatch) -> None:
