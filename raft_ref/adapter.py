@@ -93,7 +93,7 @@ class AdapterServer(ABC):
         return []
 
     def requires(self) -> list[str]:
-        """What the server requires of its operator: ``unique_ids``, if a server that was removed
+        """The server's demands on its operator: ``unique_ids``, if a server that was removed
         must never be added again."""
         return []
 

@@ -46,7 +46,8 @@ def test_python_calls_no_function_that_is_only_inlined() -> None:
         for call in ast.walk(node)
         if isinstance(call, ast.Call) and isinstance(name := call.func, ast.Name)
     }
-    assert "gather" in inlined and "expand" in used
+    assert "gather" in inlined
+    assert "expand" in used
     assert used & inlined == set()
 
 

@@ -7,8 +7,9 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.check_replay import show_run
 from model_check.cli.command import LongCommand
-from model_check.cli.exit_codes import EXIT_CODES, exit_code
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
     LadderOptions,
@@ -38,12 +39,10 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import (
     STARTING,
     live_progress,
-    readable,
     require_writable,
     usable,
     write_json,
 )
-from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.kernel.means import Means
@@ -54,32 +53,22 @@ from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.junit import as_junit
 from model_check.ladder.report import core_ladder_report
 from model_check.ladder.text import describe_core_finding, summary_of_core_ladder
-from model_check.oracle.guided.replay import replay_healed
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import WRITERS, write_graph
-from model_check.present.json.check import parse_report, replay_report, report
-from model_check.present.json.healing import StallPart
-from model_check.present.pytest_file import as_pytest
-from model_check.present.text.runs import Rendering, as_mermaid, as_table
+from model_check.present.json.check import report
+from model_check.present.text.runs import Rendering
 from model_check.present.text.summary import (
     as_rows,
     describe_bounds,
-    describe_unreproduced,
     summary,
 )
-from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
-from model_check.raft.check import CheckResult, RaftReplay, Setup, check
+from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import check_with_fallbacks
-from model_check.raft.json_actions import ReportError
 from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.own_core import CALLED, never_called
-from model_check.raft.system import AnyDiskAction
 from raft_ref.features import NEEDS
-from raft_ref.files.documents import read_json, require_json
-from raft_ref.files.sources import InputFile
-from raft_ref.files.text import printable
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
@@ -319,50 +308,16 @@ def _check_ladder(options: CheckOptions, setup: Setup) -> int:
             rows = as_rows([("bounds", describe_bounds(finding.setup))])
             click.echo("\n".join(["", words, *rows]), err=show != "table")
             if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
-                _show_run(finding.setup, finding.counterexample, show)
+                show_run(finding.setup, finding.counterexample, show)
     if result.faults:
         _save(result.findings[0].finding, options.schedule_path)
     return ladder_exit_code(result)
 
 
-@click.command("check replay")
-@click.argument("path", metavar="REPORT", type=click.Path(dir_okay=False, path_type=Path))
-@show_option
-@json_option
-def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None) -> int:
-    """Replay the counterexample of a report on the core as it is now.
-
-    REPORT is a file that raft-ref check --json has written.
-
-    Exit codes: 0 it no longer violates a property, 1 it still does, 2 usage error.
-    """
-    refuse_to_share_stdout(show, json_path)
-    require_writable(json_path)
-    setup, actions, healing = read_report(path)
-    if healing is None:
-        run = replay(setup.system(), actions)
-    else:
-        run = replay_healed(setup, actions[: healing.begins], healing.down)
-    if write_json(replay_report(run), json_path):
-        _show_replay(setup, run, show)
-    return exit_code(is_wrong=run.violation is not None)
-
-
 def _show(result: CheckResult, rendering: Rendering) -> None:
     click.echo(summary(result), err=rendering != "table")
     if result.counterexample is not None:
-        _show_run(result.setup, result.counterexample, rendering)
-
-
-def _show_run(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
-    match rendering:
-        case "table":
-            click.echo()
-            show_table(as_table(run))
-        case "mermaid":
-            click.echo(as_mermaid(run), nl=False)
-        case "pytest":
-            click.echo(as_pytest(setup, run), nl=False)
+        show_run(result.setup, result.counterexample, rendering)
 
 
 def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:
@@ -375,34 +330,3 @@ def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:
             raise click.ClickException(f"{path} not written: {error} to write it") from None
     if not is_complete:
         click.echo(f"note: the graph in {path} ends at the depth of the first violation", err=True)
-
-
-def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """The setup, the counterexample and its healing phase, of a report of ``raft-ref check``.
-
-    Raises:
-        click.ClickException: if ``path`` is no such report, or cannot be read.
-    """
-    with readable(path):
-        return report_in(read_json(path), path)
-
-
-def report_in(data: bytes, path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """As `read_report`, for the JSON of the file."""
-    try:
-        return parse_report(data.decode())
-    except ReportError as error:
-        require_json(data, path)
-        raise click.ClickException(
-            f"{InputFile(path).name} is not a report of a check to replay: {error}"
-        ) from None
-
-
-def _show_replay(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
-    is_beside = rendering != "table"
-    if run.violation is not None:
-        words = f"violated: {run.violation.property}: {run.violation.explanation}"
-        click.echo(printable(words), err=is_beside)
-        _show_run(setup, run, rendering)
-    else:
-        click.echo(describe_unreproduced(run), err=is_beside)

@@ -11,7 +11,7 @@ from typing import get_args
 
 import click
 
-from model_check.cli.check import report_in
+from model_check.cli.check_replay import report_in
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import option_pairs
 from model_check.cli.options.groups import (

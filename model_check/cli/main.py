@@ -20,7 +20,7 @@ from raft_ref.files.text import abridged
 
 _PLACES = {
     "check": "model_check.cli.check:check_command",
-    "check replay": "model_check.cli.check:check_replay_command",
+    "check replay": "model_check.cli.check_replay:check_replay_command",
     "check rungs": "model_check.cli.ladder:rungs_command",
     "liveness": "model_check.cli.liveness:liveness_command",
     "liveness known": "model_check.cli.liveness_studies:known_command",

@@ -284,6 +284,7 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.render": (
         "model_check.oracle.describe",
+        "model_check.oracle.state_changes",
         "model_check.present.text.runs",
         "model_check.present.pytest_file",
     ),

@@ -19,7 +19,8 @@ from model_check.explorer.search import goals
 from model_check.explorer.stories import Caption
 from model_check.explorer.subjects import ExploredSubject
 from model_check.explorer.traces import TracedRun
-from model_check.oracle.describe import changes, server_name
+from model_check.oracle.describe import server_name
+from model_check.oracle.state_changes import changes
 from model_check.pages.diagram import Diagram, diagram
 from model_check.pages.states import StateView, state_view
 from model_check.pages.timeline import TimelineDrawing, timeline

@@ -19,11 +19,11 @@ from typing import Literal, TypeAlias
 from model_check.oracle.describe import (
     AnyMoment,
     AnyReplay,
-    changes,
     describe_output,
     describe_outputs,
     describe_way,
 )
+from model_check.oracle.state_changes import changes
 from model_check.pages.captions import NO_ALARMS, Alarms, heading_of
 from model_check.pages.flights import arrivals, in_flight, server_of
 from model_check.pages.routes import GUTTER, Point, lanes, svg_path

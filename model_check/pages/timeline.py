@@ -14,7 +14,8 @@ from types import MappingProxyType
 from typing import Literal
 
 from model_check.kernel.actions import Deliver, Lose
-from model_check.oracle.describe import AnyMoment, AnyReplay, changes, describe_way
+from model_check.oracle.describe import AnyMoment, AnyReplay, describe_way
+from model_check.oracle.state_changes import changes
 from model_check.pages.captions import (
     NO_ALARMS,
     Alarms,

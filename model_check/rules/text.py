@@ -8,7 +8,8 @@ from rich.table import Table
 
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.liveness.text import compared_with_core
-from model_check.oracle.describe import changes, describe_action, describe_output
+from model_check.oracle.describe import describe_action, describe_output
+from model_check.oracle.state_changes import changes
 from model_check.present.text.summary import describe_exercised
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.rules.membership import CASES, VARIANTS, VariantCase

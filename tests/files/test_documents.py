@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from model_check.cli.check import read_report
+from model_check.cli.check_replay import read_report
 from model_check.cli.schedule import read_schedule
 from model_check.kernel import machine
 from model_check.kernel.engine.storage import StorageBudget

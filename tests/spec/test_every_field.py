@@ -9,7 +9,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from model_check.oracle.describe import changes, describe_event, describe_output
+from model_check.oracle.describe import describe_event, describe_output
+from model_check.oracle.state_changes import changes
 from model_check.oracle.vectors import values
 from model_check.raft.monitored import monitored
 from raft_ref import (

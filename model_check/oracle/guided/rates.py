@@ -23,7 +23,7 @@ Happening: TypeAlias = Literal[
     "old_message",
     "rarest",
 ]
-"""What the environment does other than deliver the next message or complete a write."""
+"""An act of the environment other than to deliver the next message or complete a write."""
 
 AimedMoment: TypeAlias = Literal[
     "granted",
@@ -36,7 +36,7 @@ AimedMoment: TypeAlias = Literal[
     "asked",
     "restarted",
 ]
-"""What a server has just done. It was *asked* if it has begun a read or a transfer."""
+"""Something that a server has just done. It was *asked* if it has begun a read or a transfer."""
 
 Reaction: TypeAlias = Literal[
     "restart",
@@ -50,7 +50,7 @@ Reaction: TypeAlias = Literal[
     "change",
     "transfer",
 ]
-"""What the environment does to a server right after a moment."""
+"""An act of the environment on a server, right after a moment."""
 
 _USUAL: dict[Happening, tuple[float, float]] = {
     "request": (6, 0.97),

@@ -43,7 +43,7 @@ MOST_KEPT = 400
 MOST_IDLE = 200
 """A run ends if the environment has found no possible move so many times in a row."""
 TOURNAMENT = 8
-"""Of so many kept runs, the one whose discovery is still rarest is extended."""
+"""So many kept runs are drawn, and the one whose discovery is still rarest is extended."""
 IN_VAIN = 0.05
 """The weight of a timeout's own count: one that is repeated in vain must not stay the rarest."""
 
@@ -52,7 +52,7 @@ _NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released
 
 @dataclass(kw_only=True)
 class Reach:
-    """What the runs of a search have reached."""
+    """The coverage of the runs of a search."""
 
     steps: int = 0
     skipped: int = 0

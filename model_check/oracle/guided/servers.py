@@ -35,7 +35,7 @@ class Stepped(NamedTuple, Generic[M]):
 
 @dataclass(frozen=True, kw_only=True)
 class Checks:
-    """What is checked and looked for in each step."""
+    """The rules and properties that each step must obey, and the milestones that it may reach."""
 
     checker: RuleChecker
     properties: tuple[Property, ...]

@@ -10,9 +10,10 @@ from hypothesis.control import current_build_context
 
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.describe import AnyMoment, AnyReplay, changes, describe_action
+from model_check.oracle.describe import AnyMoment, AnyReplay, describe_action
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.shortening import shortened
+from model_check.oracle.state_changes import changes
 from spec.rules import RULES_BY_ID
 
 SHORTENING_SECONDS = 30.0

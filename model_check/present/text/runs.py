@@ -15,13 +15,13 @@ from model_check.oracle.describe import (
     AnyMessage,
     AnyMoment,
     AnyReplay,
-    changes,
     describe_action,
     describe_event,
     describe_message,
     describe_outputs,
 )
 from model_check.oracle.stall import Stall
+from model_check.oracle.state_changes import changes
 from raft_ref.files.text import abridged
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
@@ -68,7 +68,7 @@ def rows_of(run: AnyReplay) -> Iterator[RunRow]:
 
 
 def _describe_failure(failure: str | None) -> list[str]:
-    """What a server died of, which may be a whole stack: its first and its last lines."""
+    """The failure of a server, which may be a whole stack: its first and its last lines."""
     lines = f"fails: {failure}".expandtabs(4).splitlines() if failure else []
     if len(lines) > 2 * MOST_LINES:
         lines[MOST_LINES:-MOST_LINES] = ["..."]

@@ -55,7 +55,7 @@ def summary(result: CheckResult) -> str:
 
 
 def notes_on_limits(features: Collection[str]) -> Iterator[str]:
-    """What a positive verdict does not promise of servers with these features."""
+    """The limits of a positive verdict on servers with these features."""
     if "members_on_apply" in features:
         yield (
             "note: with members_on_apply, leaders that remove themselves can leave a cluster "
