@@ -10,73 +10,79 @@ Start reading at `raft_ref.figure_2`. References such as §5.2 and Figure 2 are 
 J. Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", 2014.
 """
 
+from importlib import import_module
+from importlib.util import find_spec
+from typing import TYPE_CHECKING
+
 from raft_ref import compat  # noqa: F401 - for programs of earlier releases
-from raft_ref.config import Config, Window
-from raft_ref.events import (
-    Appended,
-    Apply,
-    ApplyTurn,
-    ChangeRefused,
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    ContactLost,
-    ElectionTimeout,
-    Event,
-    HeartbeatTimeout,
-    LeaseExpired,
-    NotLeader,
-    Output,
-    QuorumCheck,
-    ReadLost,
-    ReadReady,
-    ReadRequest,
-    Receive,
-    ResetElectionTimer,
-    Restart,
-    Restore,
-    Send,
-    TransferRequest,
-    TransferTimeout,
-    Transition,
-)
-from raft_ref.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    CommitClaim,
-    ConflictHint,
-    InstallSnapshot,
-    Message,
-    PreVote,
-    PreVoteReply,
-    ReadIndex,
-    ReadIndexReply,
-    RequestVote,
-    RequestVoteReply,
-    TimeoutNow,
-)
-from raft_ref.node import step
-from raft_ref.types import (
-    NOOP,
-    Candidate,
-    Command,
-    Entry,
-    Follower,
-    Index,
-    IndexMap,
-    Leader,
-    Log,
-    Members,
-    NodeId,
-    NodeState,
-    PersistentState,
-    PreCandidate,
-    Role,
-    RoleName,
-    Term,
-    role_name,
-)
-from raft_ref.wellformed import MalformedEvent
+
+if TYPE_CHECKING:
+    from raft_ref.config import Config, Window
+    from raft_ref.events import (
+        Appended,
+        Apply,
+        ApplyTurn,
+        ChangeRefused,
+        ChangeRequest,
+        ClientRequest,
+        Compact,
+        ContactLost,
+        ElectionTimeout,
+        Event,
+        HeartbeatTimeout,
+        LeaseExpired,
+        NotLeader,
+        Output,
+        QuorumCheck,
+        ReadLost,
+        ReadReady,
+        ReadRequest,
+        Receive,
+        ResetElectionTimer,
+        Restart,
+        Restore,
+        Send,
+        TransferRequest,
+        TransferTimeout,
+        Transition,
+    )
+    from raft_ref.messages import (
+        AppendEntries,
+        AppendEntriesReply,
+        CommitClaim,
+        ConflictHint,
+        InstallSnapshot,
+        Message,
+        PreVote,
+        PreVoteReply,
+        ReadIndex,
+        ReadIndexReply,
+        RequestVote,
+        RequestVoteReply,
+        TimeoutNow,
+    )
+    from raft_ref.node import step
+    from raft_ref.types import (
+        NOOP,
+        Candidate,
+        Command,
+        Entry,
+        Follower,
+        Index,
+        IndexMap,
+        Leader,
+        Log,
+        Members,
+        NodeId,
+        NodeState,
+        PersistentState,
+        PreCandidate,
+        Role,
+        RoleName,
+        Term,
+        role_name,
+    )
+    from raft_ref.wellformed import MalformedEvent
 
 __all__ = [
     "NOOP",
@@ -141,3 +147,20 @@ __all__ = [
     "role_name",
     "step",
 ]
+
+if not TYPE_CHECKING:
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})
+
+    def __getattr__(name: str) -> object:
+        """Import the core when it is first used: that takes as long as some commands run."""
+        if name in __all__:
+            for home in "config", "events", "messages", "node", "types", "wellformed":
+                defined = vars(import_module(f"raft_ref.{home}"))
+                for each in defined.keys() & __all__:
+                    globals().setdefault(each, defined[each])
+            return globals()[name]
+        if name.isidentifier() and name[0] != "_" and find_spec(f"raft_ref.{name}"):
+            return import_module(f"raft_ref.{name}")
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

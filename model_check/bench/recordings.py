@@ -1,7 +1,7 @@
 """Long traces of the core, for the benchmark of ``raft-ref trace``.
 
-Three servers have no-ops, pre-votes, pipelining and snapshots. Messages arrive in order, but some
-are lost. The same workload and length always give the same lines.
+The servers have no-ops, pre-votes, pipelining and snapshots. Messages arrive in order, but some are
+lost. The same workload and length always give the same lines.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import random
 from collections import deque
 from collections.abc import Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
@@ -26,24 +26,24 @@ from raft_ref import (
     Message,
     NodeId,
     NodeState,
+    ReadRequest,
     Receive,
     Restart,
     Send,
     step,
 )
 from raft_ref.config import Window
-from raft_ref.tracing import TracePart, event_line, header, output_lines, start_line, state_part
+from raft_ref.tracing import (
+    EVENTS,
+    TracePart,
+    event_line,
+    header,
+    output_lines,
+    start_line,
+    state_part,
+)
 from spec.observation.shared_log import differences
 
-_SERVERS = 1, 2, 3
-_CONFIG = Config(
-    id=1,
-    servers=frozenset(_SERVERS),
-    pipelining=Window(max_entries=64),
-    noop=True,
-    pre_vote=True,
-    snapshots=True,
-)
 _LOSS = 0.01
 _KEPT_ENTRIES = 500
 """A server compacts its log to this length when it has applied twice as many."""
@@ -59,11 +59,27 @@ class TracedWorkload:
     steps_per_crash: int
     """The leader crashes after so many steps."""
     has_one_file: bool = True
+    servers: tuple[NodeId, ...] = (1, 2, 3)
+    reads: float = 0
+    """The share of the requests that are reads."""
+
+    def config(self, server: NodeId) -> Config:
+        """The configuration of a server."""
+        return Config(
+            id=server,
+            servers=frozenset(self.servers),
+            pipelining=Window(max_entries=64),
+            noop=True,
+            pre_vote=True,
+            snapshots=True,
+            read_index=self.reads > 0,
+        )
 
 
 WORKLOADS = (
     TracedWorkload("one client", 1, 10_000),
     TracedWorkload("20 clients, a file for each server", 20, 10_000, has_one_file=False),
+    TracedWorkload("five servers, half reads", 4, 10_000, servers=(1, 2, 3, 4, 5), reads=0.5),
     TracedWorkload("one client, a crash every 200 steps", 1, 200),
 )
 
@@ -71,14 +87,16 @@ WORKLOADS = (
 def record(workload: TracedWorkload, lines: int, directory: Path) -> int:
     """Write a trace of at least so many lines into an empty directory, and return their number."""
     encode, written = msgspec.json.Encoder().encode, 0
-    names = {each: "all" if workload.has_one_file else f"s{each}" for each in _SERVERS}
+    names = {each: "all" if workload.has_one_file else f"s{each}" for each in workload.servers}
+    events = [*EVENTS, "read"] if workload.reads else EVENTS
+    features = ["pre_vote", "read_index"] if workload.reads else ["pre_vote"]
     with ExitStack() as stack:
         files = {
             name: stack.enter_context((directory / f"{name}.ndjson").open("wb"))
             for name in set(names.values())
         }
         for file in files.values():
-            file.write(encode(header(_SERVERS, features=["pre_vote"])) + b"\n")
+            file.write(encode(header(workload.servers, events, features)) + b"\n")
         for server, of_step in _RecordedCluster(workload).steps():
             files[names[server]].writelines(encode(each) + b"\n" for each in of_step)
             written += len(of_step)
@@ -90,13 +108,13 @@ def record(workload: TracedWorkload, lines: int, directory: Path) -> int:
 class _RecordedCluster:
     def __init__(self, workload: TracedWorkload) -> None:
         self._workload, self._chance = workload, random.Random(0)  # noqa: S311
-        self._states = dict.fromkeys(_SERVERS, NodeState())
+        self._states = dict.fromkeys(workload.servers, NodeState())
         self._in_flight: deque[Message] = deque()
         self._steps = 0
 
     def steps(self) -> Iterator[tuple[NodeId, list[TracePart]]]:
         """The lines of each step, without end."""
-        configs = {each: replace(_CONFIG, id=each) for each in _SERVERS}
+        configs = {each: self._workload.config(each) for each in self._states}
         for server, state in self._states.items():
             yield server, [start_line(server, state_part(state, start=1))]
         for server, event in self._events():
@@ -116,19 +134,24 @@ class _RecordedCluster:
             self._steps += 1
             yield server, lines
 
+    def _request(self) -> Event:
+        if self._workload.reads and self._chance.random() < self._workload.reads:
+            return ReadRequest(self._steps)
+        return ClientRequest(f"set key{self._steps % 1000} {self._steps}")
+
     def _events(self) -> Iterator[tuple[NodeId, Event]]:
         crashes = 0
         while True:
-            leaders = [each for each in _SERVERS if isinstance(self._states[each].role, Leader)]
+            leaders = [each for each in self._states if isinstance(self._states[each].role, Leader)]
             leader = max(leaders, key=lambda each: self._states[each].current_term, default=None)
             if leader is None:
-                yield self._chance.choice(_SERVERS), ElectionTimeout()
+                yield self._chance.choice(self._workload.servers), ElectionTimeout()
             elif self._steps // self._workload.steps_per_crash > crashes:
                 crashes = self._steps // self._workload.steps_per_crash
                 yield leader, Restart()
             else:
                 for _ in range(self._workload.clients):
-                    yield leader, ClientRequest(f"set key{self._steps % 1000} {self._steps}")
+                    yield leader, self._request()
                 if self._chance.random() < 0.1:
                     yield leader, HeartbeatTimeout()
             while self._in_flight:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -68,6 +69,7 @@ def trace_command(
     4 inconclusive.
     """
     require_writable(json_path)
+    click.get_current_context().with_resource(_rare_collection())
     deadline = deadline_of(max_seconds)
     try:
         with (
@@ -96,6 +98,17 @@ def trace_command(
     if write_json(trace_report(verdict, paths, trace_format), json_path):
         click.echo("\n".join(trace_lines(verdict)))
     return EXIT_CODES[verdict.verdict]
+
+
+@contextmanager
+def _rare_collection() -> Iterator[None]:
+    """Steps are made a page at a time. Collecting garbage within each takes a tenth of the time."""
+    thresholds = gc.get_threshold()
+    gc.set_threshold(50_000)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
 
 
 @contextmanager

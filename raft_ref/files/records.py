@@ -76,7 +76,7 @@ def records(
         OSError: if the file cannot be read.
     """
     decode, search = form.decode, _Search(source, form, skipped)
-    unfinished, shallow = search.unfinished, 2 * MAX_NESTING
+    unfinished, shallow = search.unfinished, 2 * form.nesting
     for number, line in source.lines():
         if not unfinished:
             try:

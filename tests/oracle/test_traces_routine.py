@@ -13,7 +13,7 @@ from model_check.oracle.traces.native.reader import read
 from model_check.oracle.traces.routine import cluster
 from model_check.oracle.traces.routine.server import IMPLIED_RULES, ROUTINE_ASPECTS
 from model_check.oracle.traces.steps import Place
-from raft_ref.tracing import header
+from raft_ref.tracing import EVENTS, header
 from spec.monitor.profiles import ETCD, PAPER, PROFILES
 from spec.observation.evidence import Evidence
 from spec.rules import ALL_RULES
@@ -42,9 +42,9 @@ def test_every_rule_that_concerns_a_routine_step_is_implied():
 
 def test_all_evidence_is_accounted_for():
     """A new variable must be updated by `RoutineServer`, or `is_settled` must keep it as it is."""
-    updated = "match_index confirmed_index leader_commit last_applied highest_applied"
-    on_demand = "highest_commit effective_index reads"
-    settled = "leaders in_contact silent_peers sent_timeout_now transfer_abandoned lease"
+    updated = "match_index confirmed_index leader_commit last_applied highest_applied leaders"
+    on_demand = "highest_commit effective_index reads lease in_contact silent_peers"
+    settled = "sent_timeout_now transfer_abandoned"
     unaffected = "votes_granted pre_votes applied_unseen snapshot_at_start replaced_log"
     of_others = "late_pre_votes confirmed_earlier unknown_messages"
     names = f"{updated} {on_demand} {settled} {unaffected} {of_others}"
@@ -90,6 +90,41 @@ def test_the_monitor_knows_the_same_with_routine_steps_and_without(monkeypatch, 
     found = outcome(lines)
     assert found == outcome(lines, by_rules_alone=True)
     assert found[1].matched == 93
+
+
+@pytest.mark.parametrize("name", ["reads", "leases"])
+def test_reads_under_a_stable_leader_are_routine(monkeypatch, name):
+    lines = trace_with(FEATURE_SETS[name], 300, seed=1, weather=CALM)
+    assert sum(b"read_ready" in each for each in lines) > 5
+    assert checked_by_rules(monkeypatch, placed(lines)) < 100
+
+
+@pytest.mark.parametrize("name", ["reads", "leases"])
+def test_a_routine_answer_obeys_the_rules_on_reads(name):
+    routine, _ = compare_steps(trace_with(FEATURE_SETS[name], 70, seed=4, weather=CALM), seed=1)
+    assert routine > 100
+
+
+@pytest.mark.parametrize("is_chronological", [True, False])
+def test_a_routine_answer_is_compared_with_the_commits_before_the_read(is_chronological):
+    """S2 answers by its lease, which has not expired, after S3 has committed more."""
+    features = {"features": ["lease_reads"], "chronological": is_chronological}
+    first = header([1, 2, 3], [*EVENTS, "read", "lease_expired"]) | features
+    *old, last = leader(2, 1, "a", "b")
+    last["message"]["fields"]["round"] = 1
+    state = last["state"] | {"log": {"from": 3, "entries": []}}
+    read = {"event": "read", "server": 2, "read": 7, "state": state}
+    answer = {"event": "read_ready", "server": 2, "read": 7, "index": 2}
+    applied = [{"event": "apply", "server": 2, "index": each} for each in (1, 2)]
+    log = {"from": 1, "entries": [{"term": 1, "command": each} for each in "abc"]}
+    later = state | {"current_term": 2, "role": "follower", "commit_index": 3, "log": log}
+    start = {"event": "start", "server": 3, "state": later}
+    lines = [json.dumps(it).encode() for it in (first, *old, last, *applied, start, read, answer)]
+    found = outcome(lines)[1]
+    assert found == outcome(lines, by_rules_alone=True)[1]
+    assert (found.violation and found.violation.name) == (
+        "LinearizableReads" if is_chronological else None
+    )
 
 
 def test_also_under_a_profile():

@@ -3,6 +3,7 @@
 import json
 import random
 from dataclasses import replace
+from itertools import product
 from unittest.mock import patch
 
 import msgspec
@@ -16,7 +17,7 @@ from model_check.oracle.traces.monitor import TraceMonitor
 from model_check.oracle.traces.native import reader
 from model_check.oracle.traces.order import in_order_with_plain
 from model_check.oracle.traces.routine.cluster import RoutineCluster
-from model_check.oracle.traces.routine.steps import PlainEntry
+from model_check.oracle.traces.routine.steps import PlainAnswer, PlainEntry
 from model_check.oracle.traces.routine.trunk import Trunk
 from model_check.oracle.traces.single_steps import violated_property
 from model_check.oracle.traces.steps import MessageArrival, TraceError
@@ -31,14 +32,17 @@ FEATURE_SETS = {
     "elections": ("noop", "pre_vote", "sticky", "check_quorum", "transfer"),
     "snapshots": ("snapshots",),
     "reads": ("read_index",),
+    "leases": ("noop", "sticky", "check_quorum", "lease_reads"),
+    "follower_reads": ("noop", "read_index", "follower_reads"),
+    "hints": ("conflict_hints",),
     "joint": ("noop", "joint_consensus", "snapshots"),
     "on_apply": ("single_server_changes", "members_on_apply"),
 }
 MILD = Weather(restarts=2, elections=2)
 
 
-def trace_with(features, steps, seed, servers=3):
-    run = random_run(servers, steps, seed, MILD, **dict.fromkeys(features, True))
+def trace_with(features, steps, seed, servers=3, weather=MILD):
+    run = random_run(servers, steps, seed, weather, **dict.fromkeys(features, True))
     declared = [each for each in features if each != "noop"]
     return list(recorded((first_state(servers, features),) * servers, run, features=declared))
 
@@ -120,6 +124,13 @@ def _with_earlier_entry(step, other):
     return msgspec.structs.replace(step, start=step.start - 1, entries=entries)
 
 
+def _with_answers(step, others):
+    """``step`` with an answer to each recent read."""
+    reads = [each.read for each in (*others, step) if each.read is not None][-3:]
+    for read, index in product(reads, {max(step.commit_index - 1, 0), step.commit_index}):
+        yield msgspec.structs.replace(step, answered=[PlainAnswer(step.line, read, index)])
+
+
 def _other_steps(step, term, others, chance):
     """Steps near ``step``: changed in one place or two, or with parts of ``others``."""
     first = [
@@ -131,8 +142,9 @@ def _other_steps(step, term, others, chance):
         *(
             msgspec.structs.replace(step, **{name: getattr(other, name)})
             for other in chance.sample(others, min(3, len(others)))
-            for name in ("received", "sent", "applied")
+            for name in ("received", "sent", "applied", "answered")
         ),
+        *_with_answers(step, others),
     ]
     first += (_with_earlier_entry(step, each) for each in others[-3:] if each.entries)
     first.sort(key=repr)
@@ -145,8 +157,17 @@ def _other_steps(step, term, others, chance):
 def _is_readable(step, server):
     """Whether the reader would have let it through."""
     sent = all(each.source == server != each.destination for each in step.sent)
+    hints = [each.reply.hint for each in step.sent if each.reply and each.reply.hint]
+    sent &= all(each.index and each.term != 0 for each in hints)
     received = step.received is None or step.received.source != server == step.received.destination
-    return sent and received and step.start >= 1 and all(each.index for each in step.applied)
+    causes = step.received, step.command, step.read, step.expired
+    return (
+        causes.count(None) >= 3
+        and sent
+        and received
+        and step.start >= 1
+        and all(each.index for each in step.applied)
+    )
 
 
 def compare_steps(lines, seed, profile=PAPER):

@@ -30,8 +30,8 @@ on what all beliefs of a server agree on, in time linear in the length of the tr
 (`cluster_properties`). Reads are compared with the commits that happened before them (`reads`), and
 the snapshots that a state machine loads with what it has applied (`state_machines`).
 
-**Speed.** Steps that only replicate entries, and show everything, are accepted without beliefs
-(`routine`, `native.plain`).
+**Speed.** Steps that only replicate entries or serve reads, and show everything, are accepted
+without beliefs (`routine`, `native.plain`).
 
 **Memory.** Steps, messages and old entries are kept in temporary files (`spilling`).
 

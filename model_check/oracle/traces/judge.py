@@ -33,14 +33,15 @@ def judge_trace(
     try:
         monitor = TraceMonitor(trace, profile, Delivery.of(trace), potential)
         for current in in_order_with_plain(trace):
-            deadline.check()
-            *_, previous, plain = current
-            if plain is None or not monitor.accepts(plain, previous):
-                found = monitor.check(_whole(current))
+            _, _, _, _, step, plain = current
+            if plain is None or checked % 16 == 0:
+                deadline.check()
+            found = monitor.check(step) if plain is None else monitor.check_plain(plain, step)
+            if found is not None:
                 if isinstance(found, TraceViolation):
                     break
                 unclear = unclear or found
-                if found is not None and found.is_final:
+                if found.is_final:
                     break
             checked, last = checked + 1, current
             if checked % 100 == 0:

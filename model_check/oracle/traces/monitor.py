@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET, UnsetType, structs
 
 from model_check.oracle.traces import inconclusive
 from model_check.oracle.traces.belief import contradiction
@@ -106,9 +106,7 @@ class TraceMonitor:
             self.trace, self.profile, self.delivery, self.servers, cluster
         )
         self.lookahead = Lookahead(self.trace)
-        self.reads = TracedReads(
-            self.delivery, self.trace.is_chronological, self.trace.reading.logs
-        )
+        self.reads = TracedReads(self.trace, self.delivery)
         self.routine = RoutineCluster(self.servers, self.chains, cluster)
         claims = map(self.trace.claims_of, self.trace.steps.by_server)
         if self.trace.steps.has_restores or any(each.has_all_restores for each in claims):
@@ -136,11 +134,18 @@ class TraceMonitor:
             self.potential.pop()
         return shown
 
-    def accepts(self, step: PlainStep, previous: TraceStep) -> bool:
-        """Take the next step if it is routine; if not, it is for `check`. See `PlainStep.after`."""
+    def check_plain(
+        self, step: PlainStep, previous: TraceStep
+    ) -> TraceViolation | InconclusiveStep | None:
+        """As `check`, but quickly if the step is routine. See `PlainStep.after`."""
+        if not self._takes_routine(step, previous):
+            return self.check(step.after(previous))
+        return self.reads.check_routine(step, previous) if self.trace.steps.has_reads else None
+
+    def _takes_routine(self, step: PlainStep, previous: TraceStep) -> bool:
         received, sent = step.received, self.delivery.routine
         if received is not None and received.key not in sent[received.block]:
-            whole = step.after(previous)
+            whole = structs.replace(step, sent=[], applied=[]).after(previous)
             assert isinstance(whole.cause, MessageArrival)
             if not self.delivery.was_sent(whole.cause) or self.properties.check_sender(whole):
                 return False
@@ -151,8 +156,6 @@ class TraceMonitor:
             return False
         if machine is not None:
             machine.take_routine(step, previous)
-        if self.trace.steps.has_reads:
-            self.reads.check(step.after(previous))  # it answers none, but may precede one
         for each in step.sent:
             sent[each.block][each.key] = True
         return True

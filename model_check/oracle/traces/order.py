@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from functools import cache
 from heapq import heapify, heappop, heappush
+from itertools import chain
 from typing import TypeAlias
 
 from model_check.oracle.traces.delivery import Delivery, MessageKey, key_of
 from model_check.oracle.traces.routine.steps import (
+    MessageId,
     PlainMessage,
     PlainStep,
     PlainSteps,
@@ -37,10 +39,8 @@ def in_order(trace: Trace) -> Iterator[TraceStep]:
 
 
 def in_order_with_plain(trace: Trace) -> Iterator[NextStep]:
-    """Likewise, but steps that may be routine stay plain, unless a request that shows no entries
-    may need theirs."""
-    has_plain = trace.steps.has_packed and not trace.steps.has_elided
-    return iter(_StepMerger(trace, has_plain=has_plain))
+    """Likewise, but steps that may be routine stay plain, if the trace allows that."""
+    return iter(_StepMerger(trace, has_plain=trace.steps.stay_packed))
 
 
 class _SentMessages:
@@ -50,7 +50,7 @@ class _SentMessages:
         self._plain: Blocks[bytes, bool] = Blocks()
         self._others: SpillingDict[MessageKey, bool] = SpillingDict()
 
-    def add(self, message: _Message) -> None:
+    def add(self, message: MessageId | MessageKey) -> None:
         if isinstance(message, tuple):
             self._others[message] = True
         else:
@@ -80,7 +80,7 @@ class _StepMerger:
         while ready or waiting:
             if ready:
                 head = heappop(ready)
-                *_, server, step, plain = head
+                _, _, _, server, step, plain = head
                 message = plain.received if plain else self._received(step)
                 if message and message not in sent and self._is_awaited(server, message):
                     waiting[server] = head, _identity(message)
@@ -120,9 +120,12 @@ class _StepMerger:
 
     def _all_sent(self) -> _SentMessages:
         sent = _SentMessages()
-        for server in self._trace.steps.by_server:
-            for *_, step, plain in self._steps_of(server):
-                for each in plain.sent if plain else self._sent_in(step):
+        for item in chain.from_iterable(self._trace.steps.by_server.values()):
+            if self._has_plain and isinstance(item, PlainSteps):
+                for plain in item.sent():
+                    sent.add(plain)
+            else:
+                for each in chain.from_iterable(map(self._sent_in, unpacked([item]))):
                     sent.add(each)
         return sent
 

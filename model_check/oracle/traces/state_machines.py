@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from model_check.oracle.traces.routine.steps import PlainStep
 from model_check.oracle.traces.server import BrokenRule, TracedServer
-from model_check.oracle.traces.steps import EntryApplied, SnapshotLoaded, Start, TraceStep
+from model_check.oracle.traces.steps import EntryApplied, Place, SnapshotLoaded, Start, TraceStep
 from raft_ref import Index, ReadReady, Restart
 from spec.extensions.reads.rules import read_applied
 from spec.rule_forms import Mismatch
@@ -41,15 +41,20 @@ class TracedStateMachine:
         return next(iter(found), None)
 
     def goes_on_with(self, step: PlainStep) -> bool:
-        """Whether what a step applies, if it is routine, follows directly on the last line."""
-        return not step.applied or step.applied[0].index == self.reached + 1
+        """Whether what a step applies, if it is routine, follows directly on the last line, and
+        its answers reflect nothing later."""
+        if step.applied and step.applied[0].index != self.reached + 1:
+            return False
+        reached = self.reached + len(step.applied)
+        return not step.answered or all(each.index <= reached for each in step.answered)
 
     def take_routine(self, step: PlainStep, previous: TraceStep) -> None:
         """Add a routine step with which it `goes_on_with`."""
         self.known = max(self.known, step.commit_index)
         if step.applied:
-            self.last = step.after(previous).applied[-1]
-            self.reached = self.last.index
+            last, place = step.applied[-1], previous.place
+            self.last = EntryApplied(Place(last.line, place.file, rank=place.rank), last.index)
+            self.reached = last.index
 
     def _add(
         self, line: EntryApplied | SnapshotLoaded, server: TracedServer

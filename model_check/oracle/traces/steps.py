@@ -42,9 +42,10 @@ class EmptyTrace(TraceError):
     """No line is one of a trace."""
 
 
-@dataclass(frozen=True, slots=True, order=True)
+@dataclass(slots=True, order=True, unsafe_hash=True)
 class Place:
-    """The place of a line in a trace."""
+    """The place of a line in a trace. It is never changed, but not frozen: that would take longer
+    than to parse the line."""
 
     rank: int = field(default=0, kw_only=True)
     """It rises where the number does not: in the next file of a log, and within a line."""

@@ -39,6 +39,7 @@ class PackedSteps(ABC):
     previous: TraceStep
     """An earlier step of the server, which shows the same fields as these."""
     count: int
+    has_reads: bool
 
     @abstractmethod
     def unpacked(self) -> Iterator[TraceStep]:
@@ -91,11 +92,18 @@ class TraceSteps:
         """Add the next steps of a server."""
         self.by_server[steps.previous.server].append(steps, steps.count)
         self.has_packed = True
+        self.has_reads |= steps.has_reads
         self._count_shown(steps.previous.observed, steps.count)
 
     def _count_shown(self, observed: ObservedFields, times: int) -> None:
         for name in self.times_shown:
             self.times_shown[name] += times * (getattr(observed, name) is not UNSET)
+
+    @property
+    def stay_packed(self) -> bool:
+        """Whether some steps are checked in their compact form. None is if a request that shows no
+        entries may need theirs."""
+        return self.has_packed and not self.has_elided
 
     def __iter__(self) -> Iterator[TraceStep]:
         """In the order of their lines."""

@@ -16,8 +16,7 @@ from model_check.oracle.traces.steps import Place
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.oracle.traces.whole import Trace
 from model_check.present.text.departures import describe_departures, notes_on_departures
-from model_check.present.text.rows import as_line
-from model_check.present.text.summary import as_rows
+from model_check.present.text.rows import as_line, as_rows
 from raft_ref import NodeId
 from raft_ref.files.text import listed, shortened
 from spec.rules import RULES_BY_ID

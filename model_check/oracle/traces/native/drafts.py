@@ -27,6 +27,11 @@ class StepDraft:
     is_stored: bool = False
     restored: list[SnapshotLoaded] = field(default_factory=list)
 
+    @classmethod
+    def of(cls, step: TraceStep) -> StepDraft:
+        """A draft that begins with a step, which may have the outputs of a routine one."""
+        return cls(step, [*step.sent], [*step.applied], answered=[*step.answered])
+
     @property
     def step(self) -> TraceStep:
         """The step with all its outputs."""

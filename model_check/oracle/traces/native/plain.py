@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from operator import attrgetter
 from typing import Any
 
 import msgspec
-from msgspec import UNSET, UnsetType, structs
+from msgspec import UNSET
 
 from model_check.oracle.traces import spilling
 from model_check.oracle.traces.native.lines import (
@@ -18,12 +19,14 @@ from model_check.oracle.traces.native.lines import (
     NamedEntry,
     ObservedFieldsPart,
     ObservedMessagePart,
+    ReadReadyLine,
     ReceiveLine,
     SendLine,
-    StepLine,
 )
 from model_check.oracle.traces.native.parts import Parts
+from model_check.oracle.traces.native.read_requests import ReadRequests
 from model_check.oracle.traces.routine.steps import (
+    PlainAnswer,
     PlainApply,
     PlainEntry,
     PlainMessage,
@@ -35,11 +38,15 @@ from model_check.oracle.traces.routine.steps import (
     request_message,
 )
 from model_check.oracle.traces.steps import LogChange, Place, TraceStep
-from raft_ref import ClientRequest, HeartbeatTimeout
+from raft_ref import ClientRequest, HeartbeatTimeout, LeaseExpired, ReadRequest
 
 _decode_request = msgspec.json.Decoder(PlainRequest).decode
 _decode_reply = msgspec.json.Decoder(PlainReply).decode
-_PROPOSAL = next(line for line, kind in EVENT_LINES.items() if kind.type is ClientRequest)
+_LINES = {kind.type: line for line, kind in EVENT_LINES.items()}
+_PROPOSAL, _READ, _EXPIRY = _LINES[ClientRequest], _LINES[ReadRequest], _LINES[LeaseExpired]
+_CHANGING = "commit_index", "log", "last_log_index", "last_log_term"
+_standing = attrgetter(*(it for it in ObservedFieldsPart.__struct_fields__ if it not in _CHANGING))
+"""The fields of a state that no routine step changes."""
 
 
 def shows_everything(state: ObservedFieldsPart) -> bool:
@@ -61,6 +68,7 @@ class PlainLines:
         step: TraceStep,
         state: ObservedFieldsPart,
         parts: Parts,
+        requests: ReadRequests,
         store: Callable[[PlainSteps], None],
     ) -> None:
         """``state`` is that of the step's line. ``store`` gets the steps that are complete."""
@@ -69,7 +77,7 @@ class PlainLines:
         observed = replace(step.observed, log=LogChange(1))
         self._previous = TraceStep(step.place, step.server, HeartbeatTimeout(), observed)
         self._server, self._rank, self._file = step.server, step.place.rank, step.place.file
-        self._standing = _standing(state)
+        self._standing, self._requests = _standing(state), requests
         self._numbers, self._kinds, self._store = parts.numbers, parts.kinds.understood, store
         self._steps: list[PlainStep] = []
 
@@ -90,7 +98,11 @@ class PlainLines:
             entry = PlainEntry(shown.term, shown.command) if shown else None
             self._steps[-1].applied.append(PlainApply(place.number, line.index, entry))
             return True
-        return isinstance(line, StepLine) and self._add_step(place.number, line)
+        if type(line) is ReadReadyLine and self._steps:
+            self._steps[-1].answered.append(PlainAnswer(place.number, line.read, line.index))
+            self._requests.end(self._server, line.read)
+            return True
+        return self._add_step(place.number, line)
 
     def reopened(self) -> TraceStep | None:
         """Take back the last step, to which a line belongs that is not plain; None if there is no
@@ -106,30 +118,34 @@ class PlainLines:
             self._steps = []
 
     def _add_step(self, number: int, line: Any) -> bool:
-        kind, received, command = type(line), None, None
+        kind = type(line)
+        received = command = read = expired = None
         if kind is ReceiveLine:
             received = self._message(number, line.message)
             if received is None or received.destination != self._server:
                 return False
         elif kind is _PROPOSAL and line.command is not None:
             command = line.command
+        elif kind is _READ:
+            read = line.read
+        elif kind is _EXPIRY:
+            expired = line.round
         elif kind is not HeartbeatTimeoutLine:
             return False
-        step = self._step(number, received, command, line.state)
-        if step is None:
+        change = self._change_in(line.state)
+        if change is None:
             return False
+        if read is not None:
+            self._requests.begin(self._server, read)
         if len(self._steps) >= spilling.PAGE:
             self.finish()
-        self._steps.append(step)
+        self._steps.append(PlainStep([], number, received, command, read, expired, *change, [], []))
         return True
 
-    def _step(
-        self,
-        number: int,
-        received: PlainMessage | None,
-        command: str | None,
-        state: ObservedFieldsPart,
-    ) -> PlainStep | None:
+    def _change_in(
+        self, state: ObservedFieldsPart
+    ) -> tuple[int, int, list[PlainEntry], int | None, int | None] | None:
+        """The fields of a `PlainStep` from ``commit_index`` to ``last_log_term``."""
         log, commit = state.log, state.commit_index
         if log is UNSET or commit is UNSET or _standing(state) != self._standing:
             return None
@@ -137,11 +153,12 @@ class PlainLines:
         end = log.start - 1 + len(log.entries)
         if entries is None or not log.start - 1 <= self.log_end <= end:
             return None
-        index, term = _given(state.last_log_index), _given(state.last_log_term)
-        if index is not None and index != end:
+        index, term = state.last_log_index, state.last_log_term
+        if index is not UNSET and index != end:
             return None
         self.log_end = end
-        return PlainStep(number, received, command, commit, log.start, entries, index, term, [], [])
+        shown = None if index is UNSET else index
+        return commit, log.start, entries, shown, None if term is UNSET else term
 
     def _message(self, number: int, part: ObservedMessagePart) -> PlainMessage | None:
         source, destination = self._numbers.get(part.source), self._numbers.get(part.destination)
@@ -160,17 +177,6 @@ class PlainLines:
         return message
 
 
-def _standing(state: ObservedFieldsPart) -> ObservedFieldsPart:
-    """The fields that no routine step changes."""
-    return structs.replace(
-        state, commit_index=UNSET, log=UNSET, last_log_index=UNSET, last_log_term=UNSET
-    )
-
-
 def _plain_entries(entries: list[NamedEntry]) -> list[PlainEntry] | None:
     plain = [PlainEntry(each.term, each.command) for each in entries if each.members is None]
     return plain if len(plain) == len(entries) else None
-
-
-def _given(value: int | UnsetType) -> int | None:
-    return None if value is UNSET else value

@@ -92,11 +92,15 @@ class ReadRequests:
             return found
         cause = self._parts.cause(place, server, line)
         if isinstance(cause, ReadRequest):
-            self._begun[server] += 1
-            self._pending[server].setdefault(cause.id, self._begun[server])
+            self.begin(server, cause.id)
         elif isinstance(cause, Restart):
             self._pending[server].clear()
         return cause
+
+    def begin(self, server: NodeId, read: ReadId) -> None:
+        """A read begins."""
+        self._begun[server] += 1
+        self._pending[server].setdefault(read, self._begun[server])
 
     def end(self, server: NodeId, read: ReadId) -> None:
         """A read ends."""

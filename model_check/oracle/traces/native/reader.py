@@ -268,7 +268,8 @@ class _Reader:
         claims = self._claims[server]
         is_exact = claims.is_synchronous and claims.has_all_steps and self._unknown is None
         if is_exact and shows_everything(line.state) and not isinstance(cause, Start):
-            self._plain[server] = PlainLines(step, line.state, self._parts, self._store_plain)
+            parts, requests = self._parts, self._requests
+            self._plain[server] = PlainLines(step, line.state, parts, requests, self._store_plain)
 
     def _add_write(self, place: Place, server: NodeId, line: PersistLine) -> None:
         if server not in self._last:
@@ -291,7 +292,7 @@ class _Reader:
 
     def _begin(self, step: TraceStep) -> None:
         self._store(step.server)
-        self._last[step.server] = StepDraft(step, [*step.sent], [*step.applied])
+        self._last[step.server] = StepDraft.of(step)
 
     def _store(self, server: NodeId) -> None:
         draft = self._last.get(server)

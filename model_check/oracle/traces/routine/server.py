@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.cluster_properties import ClusterProperties
+from model_check.oracle.traces.routine.reads import RoutineReads
 from model_check.oracle.traces.routine.steps import (
     PlainEntry,
     PlainMessage,
@@ -17,8 +18,8 @@ from model_check.oracle.traces.routine.steps import (
 )
 from model_check.oracle.traces.routine.trunk import Trunk
 from raft_ref import Entry, Index, Members, NodeId
-from raft_ref.types import IndexMap, Round
-from spec.extensions.reads.evidence import ReadEvidence
+from raft_ref.types import IndexMap
+from spec.observation.changed import changed
 from spec.observation.shared_log import Chains
 
 IMPLIED_RULES = frozenset(
@@ -29,15 +30,16 @@ IMPLIED_RULES = frozenset(
     COMMIT-CLAIMED COMMIT-STABLE APPLY-COMMITTED APPLY-ORDER MESSAGE-WELL-FORMED SNAPSHOT-COMMITTED
     SNAPSHOT-APPLIED SNAPSHOT-SOURCE SNAPSHOT-AHEAD SNAPSHOT-KEEPS SNAPSHOT-MEMBERS READ-ROUND
     MEMBERS-ADJACENT MEMBERS-ONE MEMBERS-OWN-TERM MEMBERS-LATEST MEMBERS-APPLIED REMOVED-LEADER
-    REJOIN TRANSFER-TARGET
+    REJOIN TRANSFER-TARGET READ-LEADER READ-OWN-TERM READ-INDEX READ-CONFIRMED READ-APPLIED
+    LEASE-GRANT LEASE-TRANSFER
     """.split()  # noqa: SIM905 - a list would take a line for each
 )
 """The rules that concern a routine step, and that the conditions imply. A server that is bound by
 another such rule takes no routine steps."""
 ROUTINE_ASPECTS = frozenset(
     {
-        *("log", "commit_index", "members", "Apply", "Send"),
-        *("Receive", "ClientRequest", "HeartbeatTimeout"),
+        *("log", "commit_index", "members", "Apply", "Send", "ReadReady"),
+        *("Receive", "ClientRequest", "HeartbeatTimeout", "ReadRequest", "LeaseExpired"),
         *("receives_AppendEntries", "receives_AppendEntriesReply"),
         *("sends_AppendEntries", "sends_AppendEntriesReply"),
     }
@@ -54,14 +56,14 @@ ABSENT_QUANTITIES = frozenset(
 
 
 def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
-    """Whether a server may begin to take routine steps: it has no leases, and no election,
-    transfer, read or change that takes effect on apply is under way."""
+    """Whether a server may begin to take routine steps: no election, transfer or change that
+    takes effect on apply is under way."""
     evidence, log = belief.evidence, belief.log
     if belief.role not in ("leader", "follower") or not 1 <= belief.current_term >= log.last_term:
         return False
     if belief.commit_index < max(belief.base, log.beginning.last_index):
         return False
-    if evidence.sent_timeout_now or evidence.lease or _awaits_reads(evidence.reads):
+    if evidence.sent_timeout_now or (evidence.lease and not evidence.reads):
         return False
     if (effective := evidence.effective_index) is not None:
         is_in_effect = log.configuration_index <= min(effective, evidence.last_applied)
@@ -69,19 +71,9 @@ def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
             return False
     if belief.role == "leader":
         is_quiet = not evidence.in_contact and server in evidence.leaders
-        return is_quiet and members.is_voter(server)
+        has_led = evidence.reads is None or evidence.reads.inherited_index is not None
+        return is_quiet and has_led and members.is_voter(server)
     return not evidence.silent_peers and not evidence.transfer_abandoned
-
-
-def _has_later_round(step: PlainStep, received: Round, sent: Round) -> bool:
-    is_later = step.received is not None and step.received.round > received
-    return is_later or any(each.round > sent for each in step.sent)
-
-
-def _awaits_reads(reads: ReadEvidence | None) -> bool:
-    if reads is None:
-        return False
-    return bool(reads.pending) or not all(each.read.is_confirmed for each in reads.asked)
 
 
 class RoutineServer:
@@ -107,31 +99,15 @@ class RoutineServer:
         self._match = dict(evidence.match_index.items())
         self._confirmed, self._claimed = evidence.confirmed_index, evidence.leader_commit
         self._highest_claimed, self._acknowledged = 0, -1
-        self._senders = self._expected_senders()
-        self._rounds = self._known_rounds()
+        self._heard: set[NodeId] = set()
+        """The servers whose messages it has taken."""
+        self._reads = evidence.reads and RoutineReads(
+            server, members, evidence.reads, evidence.lease, leads=self._leads
+        )
         self._quorums: dict[frozenset[NodeId], bool] = {}
         self.has_stepped = False
         self.promised: PlainMessage | None = None
         """Its highest acknowledgement; for a leader, one of its requests."""
-
-    def _expected_senders(self) -> frozenset[NodeId]:
-        """The servers whose next message changes no evidence but the numbers."""
-        evidence = self._first.evidence
-        if self._leads:
-            return self._members.servers - (evidence.silent_peers or frozenset()) - {self._id}
-        is_new_contact = evidence.in_contact is False
-        return frozenset() if is_new_contact else evidence.leaders - {self._id}
-
-    def _known_rounds(self) -> tuple[Round, Round] | None:
-        """The last rounds that change no evidence in a message that arrives, and in one that is
-        sent; None if rounds mean nothing."""
-        reads = self._first.evidence.reads
-        if reads is None:
-            return None
-        if not self._leads:
-            return reads.received, reads.received  # READ-ROUND
-        is_alone = self._members.is_quorum(frozenset({self._id}))
-        return 0 if is_alone else reads.confirmed, reads.sent
 
     def take(self, step: PlainStep) -> bool:
         """Take ``step`` if it is routine. If not, the server remains as it is."""
@@ -141,9 +117,13 @@ class RoutineServer:
         end, commit = self._last + len(added), step.commit_index
         if not self._commit <= commit <= end:  # COMMIT-MONOTONIC
             return False
-        if step.received is not None and step.received.source not in self._senders:
+        source = step.received and step.received.source
+        if source is not None and source not in self._heard and not self._may_hear(source):
             return False
-        if self._rounds is not None and _has_later_round(step, *self._rounds):
+        applied = step.applied[-1].index if step.applied else self._applied
+        reads = self._reads
+        rounds = reads and reads.rounds_after(step, min(applied, commit))
+        if rounds is None and (reads or step.answered):
             return False
         if added and not self._may_append(added):
             return False
@@ -152,12 +132,20 @@ class RoutineServer:
         as_role = self._as_leader if self._leads else self._as_follower
         if not as_role(step, added):
             return False
-        self._last, self._commit, self.has_stepped = end, commit, True
-        if step.applied:
-            self._applied = step.applied[-1].index
+        self._last, self._commit, self._applied, self.has_stepped = end, commit, applied, True
+        if source is not None:
+            self._heard.add(source)
+        if reads and rounds:
+            reads.take(step, rounds, self._term)
         return True
 
     # --- any server ---
+
+    def _may_hear(self, source: NodeId) -> bool:
+        """Whether a server is a leader's peer, or the only leader that a follower knows."""
+        if self._leads:
+            return source in self._members.servers
+        return not self._heard and self._first.evidence.leaders <= {source}
 
     def _added_in(self, step: PlainStep) -> list[PlainEntry] | None:
         """The new entries in a line that repeats earlier ones; None unless the log only grows."""
@@ -186,8 +174,10 @@ class RoutineServer:
 
     def _may_apply(self, step: PlainStep) -> bool:
         # APPLY-ORDER, APPLY-COMMITTED
-        index = self._applied
+        index = step.applied[0].index - 1
         if index < self._base or index + len(step.applied) > step.commit_index:
+            return False
+        if index != self._applied and not self._may_skip_to(index):
             return False
         held = self.trunk.between(index, index + len(step.applied))
         for applied, entry in zip(step.applied, held, strict=True):
@@ -195,6 +185,14 @@ class RoutineServer:
             if applied.index != index or (applied.entry is not None and applied.entry != entry):
                 return False
         return True
+
+    def _may_skip_to(self, index: Index) -> bool:
+        """Whether its state machine may have the entries up to ``index`` from a snapshot, or from
+        before a restart."""
+        evidence = self._first.evidence
+        if not self._applied:
+            return index == self._base or index <= evidence.highest_applied
+        return self._applied < index == self._base > evidence.snapshot_at_start
 
     def _may_commit(self, commit: Index) -> bool:
         """Whether the entries up to ``commit`` are on record as committed, or can be put there
@@ -248,6 +246,8 @@ class RoutineServer:
             return False
         # APPEND-TRUTHFUL
         first, entries = request.prev_log_index, request.entries
+        if not (first or entries):  # every log matches this
+            return not request.prev_log_term
         if first < self._base or first + len(entries) > end:
             return False
         if self.trunk.prefix(first).last_term != request.prev_log_term:
@@ -279,6 +279,8 @@ class RoutineServer:
                 return False
             if reply.match_index > (confirmed if reply.success else 0):
                 return False
+            if reply.hint and (reply.success or (reply.hint.term or 0) > self._term):
+                return False
         if not self._may_commit(commit):
             return False
         self._confirmed, self._claimed = confirmed, claimed
@@ -289,6 +291,8 @@ class RoutineServer:
         """Whether the log has all of a request, and has grown by nothing else."""
         first, trunk = request.prev_log_index, self.trunk
         end = first + len(request.entries)
+        if not end:
+            return not (added or request.prev_log_term)
         return (
             self._base <= first <= self._last
             and max(self._last, end) == self._last + added
@@ -312,12 +316,15 @@ class RoutineServer:
         has_applied = self._applied != before.last_applied
         applied = self._applied if has_applied else 0
         highest, effective = before.highest_commit, before.effective_index
-        reads = before.reads
-        if reads is not None and self._leads:
-            reads = replace(reads, commit_index=max(reads.commit_index, self._commit))
-        evidence = replace(
+        reads, silent, contact = self._reads, before.silent_peers, before.in_contact
+        leaders = set() if self._leads else self._heard
+        evidence = changed(
             before,
-            reads=reads,
+            reads=reads and reads.reads,
+            lease=reads and reads.lease,
+            leaders=before.leaders | leaders,
+            in_contact=None if contact is None else contact or bool(leaders),
+            silent_peers=silent and silent - self._heard,
             match_index=IndexMap(tuple(sorted(self._match.items()))),
             confirmed_index=self._confirmed,
             leader_commit=self._claimed,

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from hashlib import blake2b
-from typing import Any, TypeAlias
+from typing import Annotated, Any, TypeAlias
 
 import msgspec
-from msgspec import UNSET, Struct, UnsetType
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.oracle.traces.spilling import BLOCK
 from model_check.oracle.traces.steps import (
@@ -23,21 +23,27 @@ from model_check.oracle.traces.steps import (
     MessageSent,
     ObservedMessage,
     Place,
+    ReadEnded,
     TraceStep,
 )
 from model_check.oracle.traces.whole import PackedSteps
+from model_check.oracle.wire.parts import MOST
 from model_check.oracle.wire.values import Natural
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     ClientRequest,
+    ConflictHint,
     Entry,
     HeartbeatTimeout,
     Index,
+    LeaseExpired,
     NodeId,
+    ReadReady,
+    ReadRequest,
     Term,
 )
-from raft_ref.types import Round
+from raft_ref.types import ReadId, Round
 
 _LONGEST_KEY = 96
 """The bytes of a message beyond which a digest stands for it."""
@@ -61,6 +67,13 @@ class PlainRequest(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
     round: Natural = 0
 
 
+class PlainHint(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
+    """The hint in a rejection."""
+
+    index: Annotated[int, Meta(ge=1, le=MOST)]
+    term: Annotated[int, Meta(ge=1, le=MOST)] | None
+
+
 class PlainReply(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
     """The fields of an AppendEntriesReply."""
 
@@ -68,13 +81,22 @@ class PlainReply(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
     success: bool
     match_index: Natural
     round: Natural = 0
+    hint: PlainHint | None = None
 
 
 Block: TypeAlias = tuple[Term, int, int]
 """Messages that are sent at about the same time: a term, and blocks of indexes and of rounds."""
 
 
-class PlainMessage(Struct, array_like=True, gc=False):
+class MessageId(Struct, array_like=True, gc=False):
+    """A message, as far as a set of messages needs it."""
+
+    block: Block
+    key: bytes
+    """Equal for equal messages, and for no others."""
+
+
+class PlainMessage(MessageId, array_like=True, gc=False):
     """A request or a reply."""
 
     line: int
@@ -82,9 +104,6 @@ class PlainMessage(Struct, array_like=True, gc=False):
     destination: NodeId
     request: PlainRequest | None
     reply: PlainReply | None
-    block: Block
-    key: bytes
-    """Equal for equal messages, and for no others."""
 
     @property
     def round(self) -> Round:
@@ -98,7 +117,9 @@ class PlainMessage(Struct, array_like=True, gc=False):
         ends: dict[str, Any] = {"source": self.source, "destination": self.destination}
         if self.request is None:
             assert self.reply is not None
-            return AppendEntriesReply(**ends, **msgspec.structs.asdict(self.reply))
+            fields, hint = msgspec.structs.asdict(self.reply), self.reply.hint
+            fields["hint"] = hint and ConflictHint(index=hint.index, term=hint.term)
+            return AppendEntriesReply(**ends, **fields)
         fields = msgspec.structs.asdict(self.request)
         fields["entries"] = _entries(self.request.entries)
         return AppendEntries(**ends, **fields)
@@ -115,7 +136,7 @@ def request_message(
     key = _encode((source, destination, msgspec.structs.astuple(request)))
     if len(key) > _LONGEST_KEY:
         key = blake2b(key, digest_size=16).digest()
-    return PlainMessage(line, source, destination, request, None, block, key)
+    return PlainMessage(block, key, line, source, destination, request, None)
 
 
 def reply_message(
@@ -124,12 +145,14 @@ def reply_message(
     """A reply in a line."""
     block = reply.term, reply.match_index // BLOCK, reply.round // BLOCK
     key = _encode((source, destination, msgspec.structs.astuple(reply)))
-    return PlainMessage(line, source, destination, None, reply, block, key)
+    return PlainMessage(block, key, line, source, destination, None, reply)
 
 
 def plain_message(message: ObservedMessage) -> PlainMessage | None:
     """``message`` as a plain one, without a line; None if it has more than these hold."""
     if isinstance(message, AppendEntries):
+        if any(each.members for each in message.entries):
+            return None
         entries = [PlainEntry(each.term, each.payload) for each in message.entries]
         previous = message.prev_log_index, message.prev_log_term
         request = PlainRequest(
@@ -137,7 +160,8 @@ def plain_message(message: ObservedMessage) -> PlainMessage | None:
         )
         plain = request_message(0, message.source, message.destination, request)
     elif isinstance(message, AppendEntriesReply):
-        reply = PlainReply(message.term, message.success, message.match_index, message.round)
+        hint = message.hint and PlainHint(message.hint.index, message.hint.term)
+        reply = PlainReply(message.term, message.success, message.match_index, message.round, hint)
         plain = reply_message(0, message.source, message.destination, reply)
     else:
         return None
@@ -152,32 +176,45 @@ class PlainApply(Struct, array_like=True, gc=False):
     entry: PlainEntry | None
 
 
-class PlainStep(Struct, array_like=True, gc=False):
-    """A step that may be routine. Without a message or a command, its cause is a heartbeat."""
+class PlainAnswer(Struct, array_like=True, gc=False):
+    """A read is answered."""
 
+    line: int
+    read: ReadId
+    index: Index
+
+
+class PlainStep(Struct, array_like=True, gc=False):
+    """A step that may be routine. Its cause is a message, a command, a read, or the end of the
+    leases up to a round; without any of these, it is a heartbeat."""
+
+    sent: list[PlainMessage]
     line: int
     received: PlainMessage | None
     command: str | None
+    read: ReadId | None
+    expired: Round | None
     commit_index: Index
     start: Index
     entries: list[PlainEntry]
     """With ``start``, as in `LogChange`."""
     last_log_index: Index | None
     last_log_term: Term | None
-    sent: list[PlainMessage]
     applied: list[PlainApply]
+    answered: list[PlainAnswer]
 
     @property
     def last_line(self) -> int:
         """The number of its last line."""
-        return max(self.line, *(each[-1].line for each in (self.sent, self.applied) if each), 0)
+        outputs = self.sent, self.applied, self.answered
+        return max([self.line, *(each[-1].line for each in outputs if each)])
 
     def after(self, previous: TraceStep) -> TraceStep:
         """The step as the rules read it. ``previous`` is any earlier step of the same server and
         file since which only the log and the commit index have changed."""
 
         def place(line: int) -> Place:
-            return replace(previous.place, number=line)
+            return Place(line, previous.place.file, rank=previous.place.rank)
 
         observed = replace(
             previous.observed,
@@ -190,6 +227,8 @@ class PlainStep(Struct, array_like=True, gc=False):
             EntryApplied(place(each.line), each.index, _entry(each.entry) if each.entry else UNSET)
             for each in self.applied
         )
+        answered = (ReadEnded(place(it.line), ReadReady(it.read, it.index)) for it in self.answered)
+        last = self.last_line
         return TraceStep(
             place(self.line),
             previous.server,
@@ -197,16 +236,30 @@ class PlainStep(Struct, array_like=True, gc=False):
             observed,
             sent=tuple([MessageSent(place(each.line), each.full) for each in self.sent]),
             applied=tuple(applied),
-            last_line=place(self.last_line) if self.sent or self.applied else None,
+            answered=tuple(answered),
+            last_line=place(last) if self.sent or self.applied or self.answered else None,
         )
 
     def _cause(self) -> Cause:
         if self.received is not None:
             return MessageArrival(self.received.full)
+        if self.read is not None:
+            return ReadRequest(self.read)
+        if self.expired is not None:
+            return LeaseExpired(self.expired)
         return HeartbeatTimeout() if self.command is None else ClientRequest(self.command)
 
 
 _decode_steps = msgspec.msgpack.Decoder(list[PlainStep]).decode
+
+
+class _Sends(Struct, array_like=True, gc=False):
+    """The first field of a `PlainStep`."""
+
+    sent: list[MessageId]
+
+
+_decode_sends = msgspec.msgpack.Decoder(list[_Sends]).decode
 
 
 @dataclass(frozen=True, slots=True)
@@ -218,11 +271,16 @@ class PlainSteps(PackedSteps):
     @classmethod
     def of(cls, previous: TraceStep, steps: list[PlainStep]) -> PlainSteps:
         """``steps``, which follow ``previous`` as in `PlainStep.after`."""
-        return cls(previous, len(steps), _encode(steps))
+        has_reads = any(each.answered or each.read is not None for each in steps)
+        return cls(previous, len(steps), has_reads, _encode(steps))
 
     def plain(self) -> list[PlainStep]:
         """The steps."""
         return _decode_steps(self.encoded)
+
+    def sent(self) -> Iterator[MessageId]:
+        """Their messages. This takes half as long as `plain`."""
+        return (each for step in _decode_sends(self.encoded) for each in step.sent)
 
     def unpacked(self) -> Iterator[TraceStep]:
         """The steps as the rules read them."""
