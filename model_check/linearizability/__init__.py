@@ -12,5 +12,5 @@ of `timeline`. `check` does so for each key, and has `witness` verify the orders
 `model_check.linearizability.explanation` explains a negative result. These take any model.
 
 ``raft-ref linearizable`` judges files (`judging`). `files` recognises their formats: that of
-`format`, which `native` reads, and those of `jepsen`. `values` infers the model, and `stores` has a
-faster search for just these models. Nothing here knows of Raft."""
+`format`, which `native` reads with the help of `clocks`, and those of `jepsen`. `values` infers the
+model, and `stores` has a faster search for just these models. Nothing here knows of Raft."""

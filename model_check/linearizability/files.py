@@ -8,15 +8,18 @@ from itertools import chain
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.linearizability.clocks import HistoryClock
 from model_check.linearizability.format import AnyOperationLine
 from model_check.linearizability.jepsen import events
 from model_check.linearizability.jepsen.calls import JepsenCall, merged, paired
+from model_check.linearizability.jepsen.edn import as_text
 from model_check.linearizability.jepsen.operations import has_independent_keys, operations_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
 from raft_ref.files.errors import InputError, NotText
 from raft_ref.files.finding import files_in, logs_of
 from raft_ref.files.limits import MAX_LINE
+from raft_ref.files.loggers import without_colours
 from raft_ref.files.records import Skipped
 from raft_ref.files.sources import InputFile
 
@@ -28,7 +31,10 @@ _STORED = ("history.edn", "history.txt", "jepsen.log")
 _EDN = re.compile(rb"(?:[\s,\[(]++|;.*+|#[\w.]++)*+\{[\s,]*+:")
 _SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
     ("raft-ref", re.compile(rb'invoked\\*"\s*:(?!\s*(?:true|false))')),
-    ("columns", re.compile(rb"(?:\t|\\t|#011|(?:\d|:nemesis) +):(?:invoke|info)(?:[\t\\#]| +:)")),
+    (
+        "columns",
+        re.compile(rb"(?:\t|\\t|#011|\d |:nemesis ) *:(?:invoke|info) *(?:[\t\\#]|(?<= ):)"),
+    ),
     ("json", re.compile(rb'type\\*"\s*:\s*\\*":?(?i:invoke)\\*"')),
 )
 _OF_A_RUN = re.compile(r"(?:history|results|test|jepsen)\.[a-z.]+|independent")
@@ -68,9 +74,10 @@ class HistoryFile(InputFile):
                 self.has_events = b":invoke" in chunk
                 return "edn"
             first: HistoryFormat | None = None
-            end = len(chunk)
+            text = without_colours(chunk)
+            end = len(text)
             for name, sign in _SIGNS:
-                if found := sign.search(chunk, 0, end):
+                if found := sign.search(text, 0, end):
                     first, end = name, found.start()
             if first:
                 return first
@@ -114,6 +121,19 @@ class LoadedHistory(NamedTuple):
         """The file and line of Jepsen's ``:ok`` at this time."""
         answers = (ok for _, _, ok, responded in self.calls if ok and responded == time)
         return next((f"{source.name}, line {number}" for *_, source, number in answers), None)
+
+    def open_answers(self) -> Iterator[tuple[int, events.JepsenEvent]]:
+        """Each ``:ok`` whose value may be cut off, after its time: a file ends with it, without a
+        line end, and it is the beginning of another value."""
+        ends = {(it, it.count) for it in self.files if it.format == "columns" and it.is_open_ended}
+        for _, _, ok, time in self.calls if ends else ():
+            if ok and time is not None and ok[6:] in ends:
+                text = as_text(ok[4]).strip('"')
+                written = {getattr(line, "value", None) for line in self.lines()} | {None, "false"}
+                known = (as_text(each).strip('"') for each in written)
+                is_last = ok[6].recent_line(ok[7]).endswith(text.encode(errors="replace"))
+                if is_last and any(each != text and each.startswith(text) for each in known):
+                    yield time, ok
 
     def lines(self) -> Sequence[AnyOperationLine]:
         """All operations."""
@@ -203,7 +223,10 @@ def read_history(files: Sequence[HistoryFile], independent: bool | None = None) 
     """
     ours = [each for each in files if each.format == "raft-ref"]
     if len(ours) == len(files):
-        history = LoadedHistory(files, unified([_read(each) for each in files], is_typed=False))
+        clock = HistoryClock()
+        parts = [_read(each, clock) for each in files]
+        clock.require_one(sum(map(len, parts)))
+        history = LoadedHistory(files, unified(parts, is_typed=False))
     elif ours:
         cause = "it is in none of Jepsen's formats, so it cannot be merged with a file that is"
         raise ours[0].error(cause, "give them one by one")
@@ -217,8 +240,8 @@ def read_history(files: Sequence[HistoryFile], independent: bool | None = None) 
     return history
 
 
-def _read(file: HistoryFile) -> list[AnyOperationLine]:
-    lines = read_lines(file, file.skipped)
+def _read(file: HistoryFile, clock: HistoryClock) -> list[AnyOperationLine]:
+    lines = read_lines(file, file.skipped, clock)
     _require_whole(file)
     if not lines and file.skipped.first:
         cause = "no line has an operation, in the format of raft-ref or in one of Jepsen's"
@@ -244,10 +267,10 @@ def _require_whole(file: HistoryFile) -> None:
     """Without one of its writes a correct history would be accused, so no line may be lost."""
     if file.skipped.strange:
         raise file.error("the object is no operation", PAGE, *file.skipped.strange)
-    if file.skipped.cut or file.is_truncated:
+    if file.skipped.cut:
         remedy = (
             "complete the operation, without `responded` and `result` if its outcome is unknown"
             if file.format == "raft-ref"
             else "remove the event that is cut off, to check the history until then"
         )
-        raise file.error("the file is cut off", remedy, *file.skipped.cut or (file.count,))
+        raise file.error("the file is cut off", remedy, *file.skipped.cut)

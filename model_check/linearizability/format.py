@@ -7,6 +7,7 @@ each defines what the operation does.
 
 from __future__ import annotations
 
+from abc import abstractmethod
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
 from typing import Annotated, Any, Literal, TypeAlias, cast, get_args
@@ -72,9 +73,9 @@ class OperationLine(
                 f"{self.responded}; use one clock that never goes back"
             )
 
+    @abstractmethod
     def apply(self, state: Any) -> tuple[Any, object]:
         """The state of the key after this operation, and the answer that it would get."""
-        raise NotImplementedError
 
     def answer(self) -> object:
         """The answer that the client got."""

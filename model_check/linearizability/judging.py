@@ -7,10 +7,13 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Literal, NamedTuple, TypeAlias, get_args
 
+from msgspec import UNSET, structs
+
 from model_check.linearizability.check import SearchBudget, UndecidedHistory
 from model_check.linearizability.explanation import explain
 from model_check.linearizability.files import LoadedHistory
-from model_check.linearizability.format import StoredValue
+from model_check.linearizability.format import AnyOperationLine, StoredValue
+from model_check.linearizability.jepsen.calls import event_error
 from model_check.linearizability.stores.check import (
     OrderedLines,
     RefutedLines,
@@ -95,7 +98,11 @@ def judge_history(
     initial: Sequence[StoredValue] = (),
     on_progress: Callable[[str], None] = lambda _: None,
 ) -> JudgedHistory:
-    """The verdict on a history; ``initial`` may have the value of each key at first."""
+    """The verdict on a history; ``initial`` may have the value of each key at first.
+
+    Raises:
+        InputError: if it would be accused only for an answer that may be cut off.
+    """
     lines = history.lines()
     model = inferred_model(lines, initial, is_jepsens=history.is_jepsens)
     found = check_lines(
@@ -104,8 +111,17 @@ def judge_history(
         budget,
         lambda done: on_progress(f"{done:,} of {len(lines):,} operations judged"),
     )
+    if isinstance(found, RefutedLines) and (answers := dict(history.open_answers())):
+        rest = [_unanswered(each) if each.responded in answers else each for each in lines]
+        if not isinstance(check_lines(rest, model.initial, budget), RefutedLines):
+            cause = "the file ends without a line end, so the last value may be cut off"
+            raise event_error([*answers.values()][-1], cause, "end the line, or remove it")
     pending = [line.responded for line in lines].count(None)
     return JudgedHistory(history, model, found, len(lines), pending)
+
+
+def _unanswered(line: AnyOperationLine) -> AnyOperationLine:
+    return structs.replace(line, responded=None, result=UNSET)
 
 
 def require_one_run(judged: JudgedHistory, budget: SearchBudget) -> None:

@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from model_check.linearizability.clocks import HistoryClock
 from model_check.linearizability.format import DECODER, OPERATIONS, AnyOperationLine
 from raft_ref.files.loggers import has_level, is_logger_field, plain
 from raft_ref.files.records import Loose, RecordFormat, Skipped, as_json, records
@@ -31,14 +32,14 @@ def _is_operation(value: dict[str, Any]) -> bool:
 _FORMAT = RecordFormat(DECODER.decode, _is_operation, re.compile(r'["\']invoked\\*["\']\s*:'))
 
 
-def read_lines(source: InputFile, skipped: Skipped) -> list[AnyOperationLine]:
+def read_lines(source: InputFile, skipped: Skipped, clock: HistoryClock) -> list[AnyOperationLine]:
     """The operations in a file.
 
     Raises:
         InputError: if a line is malformed.
     """
     return [
-        _mended(record, source, number) if isinstance(record, Loose) else record
+        _mended(record, source, number, clock) if isinstance(record, Loose) else record
         for number, record in records(source, _FORMAT, skipped)
     ]
 
@@ -54,8 +55,10 @@ def _is_misspelt(name: str) -> bool:
 def _respell(fields: dict[str, Any]) -> None:
     """Rewrite times that are quoted numbers, and results such as ``true`` and ``"ok"``."""
     for name in "invoked", "responded":
-        if isinstance(time := fields.get(name), str) and re.fullmatch("[0-9]{1,30}", time):
-            fields[name] = int(time)
+        if isinstance(time := fields.get(name), str) and re.fullmatch(
+            r"[0-9]{1,30}(\.[0-9]+)?", time
+        ):
+            fields[name] = float(time) if "." in time else int(time)
     kind, result = fields.get("operation"), fields.get("result")
     if kind in ("cas", "del"):
         fields |= {"result": int(result)} if isinstance(result, bool) else {}
@@ -63,12 +66,12 @@ def _respell(fields: dict[str, Any]) -> None:
         fields["result"] = "OK"
 
 
-def _mended(record: Loose, source: InputFile, number: int) -> AnyOperationLine:
-    fields = {}
+def _mended(record: Loose, source: InputFile, number: int, clock: HistoryClock) -> AnyOperationLine:
+    fields, is_logged = {}, record.has_prefix or has_level(record.value)
     for name, value in record.value.items():
         if name in _FIELDS or (plain(name) in _FIELDS and plain(name) not in record.value):
             fields[plain(name)] = value
-        elif not is_logger_field(name) and (_is_misspelt(name) or not has_level(record.value)):
+        elif not is_logger_field(name) and (_is_misspelt(name) or not is_logged):
             fields[name] = value
     if isinstance(kind := fields.get("operation"), str):
         fields["operation"] = _SPELLINGS.get(plain(kind), plain(kind))
@@ -79,6 +82,7 @@ def _mended(record: Loose, source: InputFile, number: int) -> AnyOperationLine:
         del fields["result"]  # many encoders write null for what is missing
     _respell(fields)
     try:
+        clock.numbered(fields, source, number)
         line: AnyOperationLine = DECODER.decode(as_json(fields))
     except (msgspec.DecodeError, ValueError) as error:
         raise source.error(str(error), PAGE, number, record.line) from None

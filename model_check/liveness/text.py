@@ -22,6 +22,7 @@ from model_check.oracle.describe import describe_action
 from model_check.present.text.summary import as_rows, count, describe_bounds
 from model_check.raft.check import Setup
 from raft_ref import NodeState, role_name
+from raft_ref.files.text import shortened
 
 TIMING = "messages on working links arrive before any timer fires; one election timeout at a time"
 FAIRNESS = {
@@ -137,7 +138,7 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
 
 def grid(table: LivenessTable) -> Table:
     """A row for each topology."""
-    shown = Table("dead links", *(cell.column for cell in table.rows[0]))
+    shown = Table("dead links", *(shortened(cell.column) for cell in table.rows[0]))
     for row in table.rows:
         shown.add_row(row[0].result.assumptions.dead, *(cell_text(cell.result) for cell in row))
     shown.add_section()

@@ -31,8 +31,6 @@ def read_text(path: Path, most: int = MAX_TEXT) -> str:
         length += len(chunk)
         if length > most:
             raise _too_large(source, most)
-    if source.is_truncated:
-        raise source.error("the compressed file is cut off", "copy or compress it again")
     text = decoded(b"".join(chunks)).removesuffix("\x1a")
     if text.startswith("```") and text.rstrip().endswith("\n```"):  # as copied from Markdown
         return text[text.index("\n") :].rstrip().removesuffix("```")

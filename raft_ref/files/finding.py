@@ -10,12 +10,23 @@ from typing import TypeAlias
 
 from raft_ref.files.errors import InputError
 
-_DATE = r"\d{4}-?[01]\d-?[0-3]\d[-T_.:0-9]*?Z?|1\d{9}(?:\d{3})?"
-_MARK = rf"(?P<log>.+?)(?:[-._](?P<date>{_DATE})|(?P<sign>[-._])(?P<age>[0-9]{{1,4}}))"
+_DAY = r"\d{4}[-_.]?[01]\d[-_.]?[0-3]\d[-T_.:+0-9]*?(?:Z|UTC)?"
+_YEAR_LAST = r"([0-3]\d)-([0-3]\d)-(20\d\d)"
+_RISING = (
+    *(_DAY, rf"(?:{_YEAR_LAST}|20\d\d-[01]\d)(?:[-.]\d{{1,4}})??"),
+    *(r"1\d{9}(?:\d{3}){0,3}", r"(?<=\.)0\d\d+|(?<=[-_])0\d{3,}|part-?\d+"),
+)
+"""Dates, times since 1970, and counters as split writes them."""
+_DATE = rf"(?:[-._]|(?<!\d)(?=20\d\d-?[01]\d))(?P<date>{'|'.join(_RISING)})"
+_AGE = r"(?<=.)(?P<sign>[-._])(?P<age>[0-9]{1,5}|old|prev|previous)"
+_MARK = rf"(?P<log>.*?)(?:{_DATE}|{_AGE})"
 _AFTER = re.compile(f"{_MARK}(?P<suffix>)")
 """As logrotate, Python, Docker and the kubelet name them: s1.log.2, s1.log-20240131."""
 _WITHIN = re.compile(rf"{_MARK}(?P<suffix>\.[A-Za-z]+)")
 """As lumberjack, log4j and logback do: s1-2024-01-31T10-00-00.000.log, s1.2.log."""
+_ARCHIVE = re.compile(r"old|archives?|archived|rotated|backups?")
+"""The names of directories to which the older parts of a log are moved."""
+_COPY_SECONDS = 60
 _Order: TypeAlias = tuple[int, list[tuple[int, str]]]
 
 
@@ -97,7 +108,7 @@ def logs_of(
     [['a.log.10.gz', 'a.log.1', 'a.log'], ['b-2024-01-31.log', 'b.log']]
 
     Raises:
-        InputError: if a file is there both compressed and as it is.
+        InputError: if a file is there both compressed and as it is, or dates are ambiguous.
     """
     names: dict[Path, Path] = {}
     for file in files:
@@ -116,14 +127,17 @@ def _in_order(
     parts: list[tuple[_Order, Path]], begins_log: Callable[[Path], bool]
 ) -> list[list[Path]]:
     dated, numbered, present = ([file for order, file in parts if order[0] == n] for n in range(3))
+    dated = _by_day(dated)
     beginnings = {file for _, file in parts if len(parts) > 1 and begins_log(file)}
     if len(numbered) > 1 and numbered[-1] in beginnings:
         highest, lowest = numbered[0], numbered[-1]
         if highest in beginnings:  # without trace.log, trace.1.log is that of server 1
             is_rising = not present and beginnings.issuperset(numbered)
         else:
-            is_older = lowest.stat().st_mtime <= highest.stat().st_mtime
-            is_rising = is_older and bool(_WITHIN.fullmatch(highest.name.removesuffix(".gz")))
+            # Files that were copied have nearly the same times; then only the names can tell.
+            lead = highest.stat().st_mtime - lowest.stat().st_mtime
+            is_within = bool(_WITHIN.fullmatch(highest.name.removesuffix(".gz")))
+            is_rising = lead >= (0 if is_within else _COPY_SECONDS)
         numbered = numbered[::-1] if is_rising else numbered
     logs: list[list[Path]] = []
     for file in dated + numbered + present:
@@ -133,13 +147,36 @@ def _in_order(
     return logs
 
 
+def _by_day(files: list[Path]) -> list[Path]:
+    """Sort files whose dates end with the year. Log4j's begin with the month, others with the day.
+
+    Raises:
+        InputError: if that leaves their order open.
+    """
+    days = {file: found for file in files if (found := re.search(_YEAR_LAST, file.name))}
+    if not files or len(days) < len(files):
+        return files
+    orders = {
+        tuple(sorted(files, key=lambda file: days[file].group(3, month, day)))
+        for month, day in ((1, 2), (2, 1))
+        if all(each[month] <= "12" for each in days.values())
+    }
+    if len(orders) != 1:
+        cause = "the dates in the names of its log may begin with the month or with the day"
+        raise InputError(cause, "join the files, the oldest first", file=str(files[0]))
+    return list(orders.pop())
+
+
 def _rotation(file: Path, files: Container[Path]) -> tuple[Path, _Order]:
     """The log that a file is part of, and the key that sorts its parts by time."""
     found = _WITHIN.fullmatch(file.name) or _AFTER.fullmatch(file.name)
     log = file.parent / (found["log"] + found["suffix"]) if found else file
+    above = file.parent.parent / log.name
+    if found and _ARCHIVE.fullmatch(file.parent.name) and log not in files and above in files:
+        log = above
     # Files such as node-1.log are those of servers, unless they stand beside node.log.
     if found is None or (found["sign"] in ("-", "_") and log not in files):
         return file, (2, [])
     if found["date"]:
         return log, (0, _natural(found["date"]))
-    return log, (1, [(-int(found["age"]), "")])
+    return log, (1, [(-int(found["age"]) if found["age"].isdecimal() else -1, "")])

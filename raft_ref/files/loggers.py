@@ -30,7 +30,7 @@ LOGGER_FIELDS = frozenset({
 
 _LEVELS = ("level", "lvl", "levelname", "severity", "log.level", "loglevel", "L", "@level")
 _SEPARATORS = str.maketrans("", "", "_-. @")
-_COLOURS = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+_COLOURS = re.compile(rb"\x1b\[[0-9;?]*[A-Za-z]")
 _CRI = re.compile(rb"\d{4}-\d\d-\d\dT\S{8,30} (stdout|stderr) ([PF])(?: |$)")
 
 
@@ -51,15 +51,19 @@ def has_level(value: Mapping[str, Any]) -> bool:
 
 def is_logger_field(name: str) -> bool:
     """Whether loggers add a field of this name."""
-    return name in LOGGER_FIELDS or name.startswith("_") or plain(name) in LOGGER_FIELDS
+    return name in LOGGER_FIELDS or name.startswith(("_", "@")) or plain(name) in LOGGER_FIELDS
+
+
+def without_colours(text: bytes) -> bytes:
+    """A text without the codes that colour it on a terminal."""
+    return _COLOURS.sub(b"", text) if 27 in text else text
 
 
 def cleaned(line: bytes) -> str:
     """A line as text, without colours, and without the zeros that a crash leaves in a file."""
     if 0 in line:  # also those of UTF-16, in a file that begins as UTF-8
         line = line.replace(b"\0", b"").removeprefix(codecs.BOM_UTF16_LE)
-    text = decoded(line)
-    return _COLOURS.sub("", text) if "\x1b" in text else text
+    return decoded(without_colours(line))
 
 
 class Piece(NamedTuple):

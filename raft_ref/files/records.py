@@ -10,10 +10,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 
 from raft_ref.files.errors import TOO_DEEP, InputError
+from raft_ref.files.indented import BegunRecord, begins_object
 from raft_ref.files.limits import MAX_LINE, MAX_NESTING, is_too_deep, open_objects, size
 from raft_ref.files.loggers import Piece, cleaned, is_logger_field, piece_of_line, piece_of_object
 from raft_ref.files.sources import InputFile
@@ -23,8 +24,6 @@ T = TypeVar("T")
 
 _OPENING = re.compile(r'\{\s*(?:\\*"|$)')
 """Where an object may begin. Other braces are those of a logger's prefix."""
-_BEGINS = re.compile(rb'[\s\[,]*\{\s*(?:"|$)')
-_GOES_ON = re.compile(rb'[\s"\]},]|\{\s*$')
 _PUNCTUATION = " \t[],\x1a\x1e"
 _MOST_LAYERS = 4
 """The most strings around a record, as when Docker wraps a line in which slog quotes it."""
@@ -50,6 +49,11 @@ class Loose(NamedTuple):
     value: dict[str, Any]
     line: bytes
     """The line that it was found in."""
+
+    @property
+    def has_prefix(self) -> bool:
+        """Whether a logger has written the line, so that it may have added any fields."""
+        return self.line.lstrip(b" \t[,")[:1] not in (b"{", b"")
 
 
 @dataclass(slots=True)
@@ -92,16 +96,6 @@ def records(
     yield from search.finish()
 
 
-@dataclass(slots=True)
-class _BegunRecord:
-    """The beginning of a record."""
-
-    number: int
-    parts: list[bytes] = field(default_factory=list)
-    length: int = 0
-    depth: int = 0
-
-
 _Found: TypeAlias = Iterator[tuple[int, Any]]
 
 
@@ -110,8 +104,8 @@ class _Search:
 
     def __init__(self, source: InputFile, form: RecordFormat[Any], skipped: Skipped) -> None:
         self._source, self._form, self._skipped = source, form, skipped
-        self.unfinished: dict[str | None, _BegunRecord] = {}
-        """By stream: a line that a container runtime has split. At None: an indented object."""
+        self.unfinished: dict[str | int, BegunRecord] = {}
+        """By stream: a line that a container runtime has split. By layer: an indented object."""
 
     def after_prefix(self, line: bytes) -> bytes:
         """The line from its first brace on, unless what is before that may matter."""
@@ -119,29 +113,31 @@ class _Search:
         prefix = line[:start]
         return line if start < 0 or b" P " in prefix or b'"' in prefix else line[start:]
 
-    def add(self, number: int, line: bytes) -> _Found:
-        """The records that end in the next line."""
-        if None in self.unfinished and not _GOES_ON.match(line):
-            yield from self._release(None)
-        if None in self.unfinished or (_BEGINS.match(line) and open_objects(line) > 0):
-            begun = self._hold(None, number, line + b"\n")
-            begun.depth += open_objects(line)
-            if begun.depth <= 0 or begun.depth > MAX_NESTING:
-                yield from self._release(None)
-        elif piece := piece_of_line(line):
+    def add(self, number: int, line: bytes, layer: int = 0) -> _Found:
+        """The records that end in the next line; in ``layer`` 1, that of a container's program."""
+        part = None
+        if layer in self.unfinished:
+            part = self.unfinished[layer].continuation(line)
+            if part is None:
+                yield from self._release(layer)
+        if part is None and not layer and (piece := piece_of_line(line)):
             yield from self._add_piece(number, piece)
+        elif part is None and not begins_object(line):
+            yield from self._search(number, line, layer=layer)
         else:
-            yield from self._search(number, line)
+            part = line if part is None else part
+            begun = self._hold(layer, number, part + b"\n")
+            begun.depth += open_objects(part)
+            if begun.depth <= 0 or begun.depth > MAX_NESTING:
+                yield from self._release(layer)
 
     def finish(self) -> _Found:
         """The records that are left at the end of the file."""
         for stream in list(self.unfinished):
             yield from self._release(stream, is_at_end=True)
-        if self._source.is_truncated and self._skipped.cut is None:
-            self._skipped.cut = self._source.count + (not self._source.is_open_ended), b""
 
-    def _hold(self, stream: str | None, number: int, part: bytes) -> _BegunRecord:
-        begun = self.unfinished.setdefault(stream, _BegunRecord(number))
+    def _hold(self, stream: str | int, number: int, part: bytes) -> BegunRecord:
+        begun = self.unfinished.setdefault(stream, BegunRecord(number))
         begun.parts.append(part)
         begun.length += len(part)
         if begun.length > MAX_LINE:
@@ -149,12 +145,12 @@ class _Search:
             raise self._source.error(cause, "write one record a line", begun.number, begun.parts[0])
         return begun
 
-    def _release(self, stream: str | None, *, is_at_end: bool = False) -> _Found:
+    def _release(self, stream: str | int, *, is_at_end: bool = False) -> _Found:
         begun = self.unfinished.pop(stream)
         text = b"".join(begun.parts).removesuffix(b"\n")
         # A line that has its line end was written whole, so it is mistyped, not cut off.
-        may_be_cut = is_at_end and (stream is not None or self._source.is_open_ended)
-        return self._search(begun.number, text, may_be_cut=may_be_cut)
+        may_be_cut = is_at_end and (stream != 0 or self._source.is_open_ended)
+        return self._search(begun.number, text, layer=int(stream == 1), may_be_cut=may_be_cut)
 
     def _add_piece(self, number: int, piece: Piece) -> _Found:
         line = piece.text
@@ -165,11 +161,11 @@ class _Search:
             del self.unfinished[piece.stream]
             number, line = begun.number, b"".join(begun.parts)
         try:
-            is_deep = is_too_deep(line, self._form.nesting)
-            found = None if is_deep else [(number, self._form.decode(line))]
+            is_slow = 1 in self.unfinished or is_too_deep(line, self._form.nesting)
+            found = None if is_slow else [(number, self._form.decode(line))]
         except (ValueError, RecursionError):
             found = None
-        yield from found or self._search(number, line, layer=1)
+        yield from found or self.add(number, line, layer=1)
 
     def _search(
         self, number: int, line: bytes, *, layer: int = 0, may_be_cut: bool = False
@@ -191,7 +187,7 @@ class _Search:
         except RecursionError:
             raise self._source.error(*TOO_DEEP, number, line) from None
         if not has_any and text.strip(_PUNCTUATION):
-            self._skipped.count += 1
+            self._skipped.count += 1 + line.count(b"\n")
             self._skipped.first = self._skipped.first or (number, line)
             if self._skipped.strange is None and _is_strange(text):
                 self._skipped.strange = number, line

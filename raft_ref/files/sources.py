@@ -61,8 +61,6 @@ class InputFile:
         """The bytes read so far, before unpacking."""
         self.is_open_ended = False
         """Whether the last line has no line end. It is set before that line is given."""
-        self.is_truncated = False
-        """Whether the compressed data ends early, as if its writer was killed."""
         self._recent: list[bytes] = []
 
     def error(
@@ -148,7 +146,7 @@ class InputFile:
         return self._gunzipped(chunks) if first.startswith(_GZIP) else chunks
 
     def _gunzipped(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
-        """Unlike the module gzip, this gives all that a truncated file has."""
+        """Unlike the module gzip, this needs no file that can seek, and tells damages apart."""
         member = None
         try:
             for data in chunks:
@@ -157,15 +155,16 @@ class InputFile:
                     yield member.decompress(data, _CHUNK)
                     data = member.unused_data if member.eof else member.unconsumed_tail
                     member = None if member.eof else member
-            if member:
-                yield member.flush()
-                self.is_truncated = not member.eof
+            yield member.flush() if member else b""
         except zlib.error as error:
             reason = str(error).rpartition(": ")[2]
             if reason in ("incorrect data check", "incorrect length check"):
                 reason = "its checksum is wrong"
             cause = f"the compressed file is damaged ({reason})"
             raise self.error(cause, "copy or compress it again") from None
+        if member and not member.eof:
+            remedy = "copy it again; if its writer was killed, unpack what it has with gzip -dc"
+            raise self.error("the compressed file is damaged (it is cut off)", remedy)
 
     def _encoded(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
         head = b""

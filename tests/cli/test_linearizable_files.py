@@ -188,7 +188,7 @@ WRITE = columns("write 1")
         (maps(WRITE).replace(":ok", ":done"), "line 2: the type :done is unknown"),
         (maps(WRITE) + "{:valid? true}", "line 3: a map has no :process"),
         (maps(WRITE) + "{:value " + "[" * 200, "nested more than 100 levels"),
-        (gzip.compress(WRITE.encode())[:-6], "the file is cut off"),
+        (gzip.compress(WRITE.encode())[:-6], "the compressed file is damaged (it is cut off)"),
         ("a note\n", "line 1: no line has an operation"),
     ],
     ids=lambda each: each[-30:] if isinstance(each, str) else "gzip",
@@ -197,6 +197,40 @@ def test_an_error_names_its_place_and_its_cause(text, complaint, judge):
     code, said = judge(text)
     assert code == 2
     assert complaint in said
+
+
+@pytest.mark.parametrize(
+    "calls",
+    [
+        ["write 12", "read nil -> ok 12"],
+        ["write [1 2]", "write nil", "read nil -> ok nil"],
+        ["write 1", "cas [2 3] -> ok false"],
+    ],
+)
+def test_a_history_that_is_cut_off_anywhere_in_its_last_line_is_not_accused(calls, judge):
+    text = columns(*calls)
+    assert {judge(text[:-lost])[0] for lost in range(1, 20)} == {0, 2}
+
+
+def test_a_last_line_without_its_end_is_accused_if_no_longer_value_would_help(judge):
+    code, said = judge(columns("write 1", "write 12", "read nil -> ok 1")[:-1])
+    assert (code, "line 6: the file ends without a line end" in said) == (2, True)
+    assert judge(columns("write 1", "write 12", "read nil -> ok 1"))[0] == 1
+    assert judge(columns("write 1", "write 2", "read nil -> ok 1")[:-1])[0] == 1
+    assert judge(columns("write 12", "read nil -> ok 3", "read nil -> ok 1")[:-1])[0] == 1
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        WRITE.replace(":invoke", "\x1b[32m:invoke\x1b[0m"),
+        WRITE.replace("\t", " \t "),
+        maps(WRITE).replace("}", ', :pattern #"a\\d"}'),
+    ],
+    ids=["colours", "spaces", "pattern"],
+)
+def test_events_are_found_in_decorated_lines(text, judge):
+    assert "1 operations, 0 of them" in judge(text)[1]
 
 
 @pytest.mark.parametrize("beginning", [maps(WRITE) + "{:value ", WRITE, '{"operation": '])
@@ -238,6 +272,48 @@ def test_ordinary_operations_are_read(text, judge):
     code, said = judge(text)
     assert code == 0, said
     assert "2 operations, 0 of them" in said
+
+
+def dated(first, second, third, fourth):
+    return ours(
+        CREATE | {"invoked": first, "responded": second},
+        GET | {"invoked": third, "responded": fourth, "result": None},
+    )
+
+
+@pytest.mark.parametrize(
+    "times",
+    [
+        ["2026-01-05T10:00:00" + each for each in ("Z", ".000000001Z", ".000000002Z", ".1Z")],
+        [f"2026-01-05T{13 - each}:00:0{each}+0{3 - each}:00" for each in range(4)],
+        [f"2026-01-05 10:00:0{each}.5 +0100 CET m=+0.01" for each in range(4)],
+        [f"2026-01-05 10:00:00,{each}00" for each in range(4)],
+        ["0.5", "1", "1.5", "2"],
+    ],
+    ids=["nanoseconds", "zones", "Go", "Python", "quoted"],
+)
+def test_times_may_be_dates(times, judge):
+    first, second, third, fourth = times
+    assert judge(dated(first, second, third, fourth))[0] == 1
+    assert judge(dated(first, third, second, fourth))[0] == 0
+
+
+NOON = "2026-01-05T12:00:00"
+
+
+@pytest.mark.parametrize(
+    ("times", "complaint"),
+    [
+        ((NOON, NOON, 1, 2), "line 1: the times are dates here, and numbers in other"),
+        ((1, NOON, NOON, NOON), "line 1: one time is a text, and the other a number"),
+        ((NOON, NOON, f"{NOON}Z", f"{NOON}Z"), "line 2: some times have a time zone"),
+        (("12:00", NOON, NOON, NOON), "line 1: `invoked` is neither a number nor a time such as"),
+        ((NOON, "2026-02-30T12:00:00", NOON, NOON), "line 1: `responded` is no valid time"),
+    ],
+)
+def test_times_that_cannot_be_compared_are_refused(times, complaint, judge):
+    code, said = judge(dated(*times))
+    assert (code, complaint in said) == (2, True)
 
 
 def test_other_lines_are_reported(judge):

@@ -129,25 +129,30 @@ def test_an_empty_directory(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     assert "has no files" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("is_compressed", [False, True])
 @pytest.mark.parametrize("lost", [2, 300, 2_000])
 def test_a_file_that_is_cut_off(
-    lost: int, is_compressed: bool, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    lost: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """A server was killed while it wrote. Others may have received messages that it had sent."""
     paths = file_of_each_server(tmp_path)
     cut = Path(paths[0])
-    content = cut.read_bytes()
-    if is_compressed:
-        cut.unlink()
-        cut = cut.with_suffix(".gz")
-        content = gzip.compress(content, compresslevel=0)
-    cut.write_bytes(content[:-lost])
+    cut.write_bytes(cut.read_bytes()[:-lost])
     code, report = report_on(capsys, str(cut), *paths[1:])
     assert (code, report["verdict"]) == (0, "conforms")
     assert [place["file"] for place in report["torn"]] == [str(cut)]
     assert run(["trace", str(cut), *paths[1:]]) == 0
     assert f"of {cut} is cut off in the middle, and was left out" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("lost", [2, 300])
+def test_an_archive_that_is_cut_off_is_damaged(
+    lost: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """What it lacks may have been a violation."""
+    paths = file_of_each_server(tmp_path)
+    Path(paths[0]).write_bytes(gzip.compress(Path(paths[0]).read_bytes())[:-lost])
+    assert run(["trace", *paths]) == 2
+    assert f"{paths[0]}: the compressed file is damaged (it is cut off)" in capsys.readouterr().err
 
 
 def test_the_format_of_etcd(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

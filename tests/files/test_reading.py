@@ -7,6 +7,7 @@ import gzip
 import io
 import json
 import lzma
+import os
 import re
 import sys
 from pathlib import Path
@@ -77,6 +78,7 @@ def test_lines_keep_their_numbers_and_lose_the_marks_of_joined_files():
     [
         (gzip.compress(b"a\n")[:-8] + bytes(8), "damaged (its checksum is wrong)"),
         (gzip.compress(b"a\n")[:10] + b"\xff" * 9, "the compressed file is damaged"),
+        (gzip.compress(b"a\n")[:-1], "damaged (it is cut off); copy it again"),
         (gzip.compress(b"a\n") + b"more", "the compressed file is damaged"),
         (gzip.compress(gzip.compress(b"a\n")), "packed with gzip a second time"),
         (bz2.compress(b"a\n"), "packed with bzip2; unpack it first"),
@@ -84,7 +86,7 @@ def test_lines_keep_their_numbers_and_lose_the_marks_of_joined_files():
         (bytes(range(256)), "it is not a text file"),
         ("a\n".encode("utf-16") + b"\x00\xd8a\x00", "begins as UTF-16-LE, but goes on otherwise"),
     ],
-    ids=range(8),
+    ids=range(9),
 )
 def test_a_file_that_cannot_be_read_says_why(data, complaint):
     with pytest.raises(InputError, match=f"^standard input: .*{re.escape(complaint)}"):
@@ -189,6 +191,15 @@ def test_a_directory_stands_for_each_of_its_files_once(tmp_path):
         "s-2026-01-05T09-00-00.000.log.gz s-2026-01-05T10-00-00.000.log s.log",
         "s-2026-01-05.2.log s-2026-01-05.10.log",
         "s.2.log s.1.log s.log",
+        "s.log.old s.log",
+        "old/s.log.2 old/s.log.1 s.log",
+        "s.log.001 s.log.002",
+        "s.log.part9 s.log.part10",
+        "s-2025-12.log s-2026-01.log s.log",
+        "log20260105.txt log20260106.txt",
+        "s-12-31-2025-1.log s-01-01-2026-1.log s-01-01-2026-2.log s.log",
+        "s-31-01-2026.log s-01-02-2026.log s.log",
+        "node-01.log | node-02.log",
         "s-2.log s-1.log s.log",
         "node-1.log | node-2.log.1 node-2.log",
     ],
@@ -196,6 +207,21 @@ def test_a_directory_stands_for_each_of_its_files_once(tmp_path):
 def test_rotated_files_are_in_the_order_of_their_writing(logs):
     expected = [[*map(Path, log.split())] for log in logs.split("|")]
     assert logs_of(sorted(file for log in expected for file in log)) == expected
+
+
+def test_dates_that_allow_two_orders_are_refused():
+    with pytest.raises(InputError, match="may begin with the month or with the day; join"):
+        logs_of([Path("s-01-02-2026.log"), Path("s-02-01-2026.log")])
+
+
+@pytest.mark.parametrize(("seconds", "expected"), [(0, [[2], [1]]), (3600, [[1, 2]])])
+def test_numbers_after_the_name_rise_only_if_the_times_show_it(seconds, expected, tmp_path):
+    files = {number: tmp_path / f"s.log.{number}" for number in (1, 2)}
+    for number, file in files.items():
+        file.touch()
+        os.utime(file, (0, number * seconds))
+    logs = logs_of([*files.values()], files[1].__eq__)
+    assert logs == [[files[number] for number in log] for log in expected]
 
 
 def test_a_file_beside_its_compressed_copy_is_refused():

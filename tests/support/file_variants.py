@@ -70,6 +70,11 @@ def _coloured(line):
     return f"\x1b[2m{TIME}\x1b[0m \x1b[32m INFO\x1b[0m \x1b[1m{line}\x1b[0m"
 
 
+def _indented(lines, form):
+    texts = (f"{TIME} INFO {json.dumps(json.loads(line), indent=2)}" for line in lines)
+    return [form(each) for text in texts for each in text.split("\n")]
+
+
 LOGGERS = {
     "go-log": _each(lambda line: f"2026/01/05 10:00:00 {line}"),
     "zap-console": _each(lambda line: f'{TIME}\tINFO\traft/node.go:12\t{line}\t{{"node": "a"}}'),
@@ -104,6 +109,11 @@ LOGGERS = {
     "array-indented": lambda lines: [json.dumps([*map(json.loads, lines)], indent=2)],
     "array-in-object": lambda lines: [json.dumps({"lines": [*map(json.loads, lines)]}, indent=1)],
     "indented": lambda lines: [json.dumps(json.loads(line), indent=2) for line in lines],
+    "indented-after-prefix": lambda lines: _indented(lines, str),
+    "indented-in-journal": lambda lines: _indented(lines, "Jan 05 10:00:00 h raft[12]: ".__add__),
+    "indented-in-docker": lambda lines: _indented(lines, lambda it: _docker("stdout", it, True)),
+    "between-dumps": _each("INFO {}".format, "DEBUG Raft {\n    term: 1,\n}\nDEBUG begin {"),
+    "zap-console-fields": _each(lambda line: f'{TIME}\tINFO\tt\t{{"zone": 1, {line[1:]}', "INFO"),
     "without-line-ends": lambda lines: ["".join(lines)],
     "after-a-hole": lambda lines: ["\0" * 5000 + lines[0], *lines[1:]],
 }

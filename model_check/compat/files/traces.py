@@ -77,7 +77,7 @@ def _as_in_d06e224(claims: Claims) -> Claims:
 def _header_in(record: AnyTraceLine | Loose, variants: Variants) -> dict[str, Any]:
     """Empty if ``record`` is no first line; the reader then says what is wrong."""
     if isinstance(record, Loose) and is_header(record.value):
-        return variants.header(record.value)
+        return variants.header(record)
     return {}
 
 

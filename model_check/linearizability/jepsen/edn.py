@@ -31,6 +31,8 @@ _STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"', re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
 _ESCAPED = dict(zip("ntrbf", "\n\t\r\b\f", strict=True))
 _CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
+_ATOMS = "##", "#<", "#'"
+"""Other tokens that begin with # are tags, as is that before a regular expression."""
 _DISCARD = object()
 
 
@@ -91,7 +93,7 @@ class EdnParser:
             return self._string(token)
         elif token == "#_":  # noqa: S105 - no password
             self._discards.append(len(self.unfinished))
-        elif first != ";" and not first.isspace() and (first != "#" or token[1:2] in "#<'"):
+        elif first != ";" and not first.isspace() and (first != "#" or token[:2] in _ATOMS):
             return atom(token)
         return _DISCARD
 

@@ -56,7 +56,7 @@ _ATOM = r'[^\s,"();\[\]{}#\\]++'
 _STRING = r'"(?:[^"\\]++|\\.)*+"'
 _VECTOR = rf'\[(?:[^"();\[\]{{}}#\\]++|{_STRING}|%s)*+\]'
 _VALUE = f"{_ATOM}|{_STRING}|" + _VECTOR % (_VECTOR % (_VECTOR % "(?!)"))
-_MOST_LAYOUTS = 6
+_MOST_LAYOUTS, _MOST_KNOWN = 6, 4096
 _LEARNT_AFTER = 4
 """So many maps with the same keys are parsed before a pattern is made for them."""
 
@@ -89,7 +89,7 @@ def _learn(layouts: list[_Layout], keys: tuple[str, ...], count: int) -> None:
         layouts.append(_LAYOUTS[keys])
 
 
-def edn_events(
+def edn_events(  # noqa: C901 - for speed
     source: InputFile, lines: Iterable[tuple[int, bytes]], skipped: Skipped
 ) -> Iterator[JepsenEvent]:
     """The events in lines of EDN: maps, with or without a vector or list around them.
@@ -102,14 +102,22 @@ def edn_events(
     parser, values = EdnParser(is_wrapped=True), _Values({None: None})  # type: ignore[dict-item]
     layouts: list[_Layout] = []
     seen: Counter[tuple[str, ...]] = Counter()
+    known: dict[bytes, tuple[Any, str, Any, Any, Any, Any, InputFile]] = {}
+    """Lines without a time, many of which come again."""
     number, line, is_between = 0, b"", True
     try:
         for number, line in lines:
+            if known and line in known and is_between:
+                yield known[line] + (number,)
+                continue
             for match, groups in layouts if is_between else ():
                 if found := match(line):
                     process, kind, f, key, value, time = found.group(*groups)
-                    kind, value = _TYPES[kind], values[value]
-                    yield values[process], kind, values[f], values[key], value, time, source, number
+                    kind, key, value = _TYPES[kind], values[key], values[value]
+                    event = values[process], kind, values[f], key, value, time, source
+                    if time is None and len(known) < _MOST_KNOWN:
+                        known[line] = event
+                    yield event + (number,)  # noqa: RUF005 - that is slower
                     break
             else:
                 is_logged = is_between and not parser.wrapper and _LOGGED.match(line)

@@ -6,6 +6,7 @@ import time
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import cached_property
 from operator import attrgetter
 from typing import Any, NamedTuple, TypeAlias
 
@@ -28,6 +29,10 @@ from model_check.linearizability.stores.replay import (
 from model_check.linearizability.stores.search import DeadEnd, StoreSearch
 from model_check.linearizability.stores.steps import is_read, steps_of
 from raft_ref.files.text import listed
+
+_FEW = 32
+"""With more answers on a key, the obvious orders are tried first. If one is wrong, that mostly
+shows early."""
 
 
 class OrderedLines(NamedTuple):
@@ -141,10 +146,18 @@ class _LinesOfKey:
         self._lines, self._initial, self._max_states = lines, initial, max_states
         self._responded = responded
         self.configurations = 0
-        if responded:
-            invoked = [each.invoked for each in lines]
-            steps = steps_of(lines, initial)
-            self._problem = KeyProblem(steps, invoked, responded, range(len(lines)))
+        self._verified: Sequence[int] | None = None
+
+    @cached_property
+    def _problem(self) -> KeyProblem:
+        lines = self._lines
+        invoked, steps = [each.invoked for each in lines], steps_of(lines, self._initial)
+        return KeyProblem(steps, invoked, self._responded, range(len(lines)))
+
+    def _explains(self, order: list[int]) -> bool:
+        if order_error(self._lines, len(order), order, self._initial) is None:
+            self._verified, self.configurations = order, 1
+        return self._verified is order
 
     def search(
         self, deadline: float | None, count: int | None = None
@@ -152,10 +165,12 @@ class _LinesOfKey:
         """Search for an order that explains the first ``count`` responses; by default, all."""
         if not self._responded:
             return []
-        if self._problem.is_crowded and count is None:
-            answered = range(len(self._responded))
-            for order in (list(answered), sorted(answered, key=self._problem.invoked.__getitem__)):
-                if order_error(self._lines, len(order), order, self._initial) is None:
+        if count is None and len(self._responded) > _FEW:
+            if self._explains(order := list(range(len(self._responded)))):
+                return order
+            if self._problem.is_crowded:
+                order.sort(key=self._problem.invoked.__getitem__)
+                if self._explains(order):
                     return order
         problem = self._problem.prefix(count or len(self._responded))
         if problem.steps.kind == "transactions" and len(problem.invoked) > problem.required + 1:
@@ -172,7 +187,8 @@ class _LinesOfKey:
     def verified(self, order: Sequence[int]) -> list[AnyOperationLine]:
         """The lines of an order that explains all responses."""
         lines, completed = self._lines, len(self._responded)
-        if completed and (reason := order_error(lines, completed, order, self._initial)):
+        is_new = completed and order is not self._verified
+        if is_new and (reason := order_error(lines, completed, order, self._initial)):
             raise WitnessError(f"a bug in the search: {reason}")
         return [lines[each] for each in order]
 

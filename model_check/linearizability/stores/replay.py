@@ -41,11 +41,6 @@ def order_error(
 
     It has numbers of lines. The first ``completed`` lines were answered.
     """
-    placed = set(order)
-    if len(placed) < len(order) or min(order, default=0) < 0:
-        return "an operation is placed twice"
-    if not placed.issuperset(range(completed)):
-        return "an operation that was answered is not placed"
     state, latest = _start(lines, initial), float("-inf")
     for number in order:
         line = lines[number]
@@ -57,6 +52,11 @@ def order_error(
                 return f"{as_operation(line)} is placed after one that began after its end"
             if result != line.result and result != line.answer():
                 return f"{as_operation(line)}: the result of the model is {result!r}"
+    placed = set(order)
+    if len(placed) < len(order) or min(order, default=0) < 0:
+        return "an operation is placed twice"
+    if not placed.issuperset(range(completed)):
+        return "an operation that was answered is not placed"
     return None
 
 

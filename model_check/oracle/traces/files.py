@@ -168,7 +168,7 @@ class _TraceFiles:
                 continue
             if mark in line:
                 cause += f" (or is it --format {other}?)"
-            elif "the first line must" in cause and each is not self._files[0]:
+            elif "the first line must" in cause and not self._is_one:
                 cause += " (if the file goes on from another, join them, the oldest first)"
             return str(each.file.error(cause, "", int(number), line))
         names = listed([each.file.name for each in self._files], 3, _LONGEST_PATH)

@@ -11,7 +11,7 @@ PROGRAM = """
 import sys
 from model_check.cli.main import run
 code = run(["linearizable", "tests/client_histories/stale_read.ndjson"])
-slow = {"rich", "numpy", "jinja2", "spec.rules", "model_check.kernel.explore"}
+slow = {"rich", "numpy", "jinja2", "raft_ref.types", "spec.rules", "model_check.kernel.explore"}
 print(code, sorted(slow & set(sys.modules)))
 """
 

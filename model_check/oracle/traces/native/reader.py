@@ -100,7 +100,7 @@ def read_records(logs: Iterable[PlacedRecords], variants: Variants) -> Trace:
         has_begun = False
         for place, record in log:
             if isinstance(record, Loose) and is_header(record.value):
-                header = header_in(place, as_json(variants.header(record.value)))
+                header = header_in(place, as_json(variants.header(record)))
                 reader = reader or _Reader(header, variants)
                 reader.add_header(place, header, is_repeated=has_begun)
                 has_begun = True
@@ -205,7 +205,7 @@ class _Reader:
             self._begin(TraceStep(place, server, self._unknown))
 
     def _mended(self, record: Loose) -> AnyTraceLine:
-        text = self.variants.line(record.value, is_wary=self._unknown is not None)
+        text = self.variants.line(record, is_wary=self._unknown is not None)
         line: AnyTraceLine = decode_strictly(text, LINE)
         return line
 

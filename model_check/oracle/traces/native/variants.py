@@ -21,7 +21,7 @@ from model_check.oracle.traces.native.lines import (
 from model_check.oracle.wire.spelling import required_word, respelt, shape_of, word_among
 from raft_ref.files.limits import MAX_OPAQUE_NESTING
 from raft_ref.files.loggers import has_level, is_logger_field, plain
-from raft_ref.files.records import RecordFormat, as_json
+from raft_ref.files.records import Loose, RecordFormat, as_json
 
 LINE = msgspec.json.Decoder(AnyTraceLine)
 _OBJECT = msgspec.json.Decoder(dict[str, Raw])
@@ -62,15 +62,17 @@ def _is_record(value: dict[str, Any]) -> bool:
     """Whether an object is meant as a line of a trace. Some loggers call their text "event"."""
     found = value if "event" in value else {plain(key): each for key, each in value.items()}
     event = found.get("event")
-    has_part = any(isinstance(found.get(each), dict) for each in ("state", "message"))
-    is_logged = not has_part and (has_level(value) or has_level(found))
+    parts = [part for each in ("state", "message") if isinstance(part := found.get(each), dict)]
+    shows_level = has_level(value) or has_level(found)
+    is_logged = shows_level and not parts
+    has_part = any(map(_has_our_fields, parts)) if shows_level else bool(parts)
     if isinstance(event, str):
         if word_among(event, _EVENTS):
             return not is_logged or not all(map(_is_of_any_logger, value))
-        return "server" in found and (not is_logged or _is_like(event, _PLAIN_EVENTS, 0.85))
+        return "server" in found and (
+            has_part or not shows_level or _is_like(event, _PLAIN_EVENTS, 0.85)
+        )
     if "server" in found:
-        parts = (found.get(each) for each in ("state", "message"))
-        has_part = has_part and (not has_level(value) or any(map(_has_our_fields, parts)))
         return has_part or any(_is_like(key, frozenset({"event"})) for key in found)
     is_etcd = "nid" in found and "state" in found
     is_first = found.keys() >= {"format", "servers"} and not is_logged
@@ -108,33 +110,35 @@ class Variants:
         line = LINE.decode(text)
         return line
 
-    def header(self, value: dict[str, Any]) -> dict[str, Any]:
+    def header(self, record: Loose) -> dict[str, Any]:
         """A first line as the format has it, as far as that is possible."""
-        result: dict[str, Any] = self._without_others(value, Header, is_wary=False)
+        result: dict[str, Any] = self._without_others(record, Header, is_wary=False)
         with suppress(ValueError):  # the reader says what is wrong
             result = respelt(result, shape_of(Header))
         return result
 
-    def line(self, value: dict[str, Any], *, is_wary: bool) -> bytes:
+    def line(self, record: Loose, *, is_wary: bool) -> bytes:
         """A later line likewise. If ``is_wary``, fields of unknown features may be in it.
 
         Raises:
             UnknownWord: if its event or role is not known.
         """
+        value = record.value
         key = "event" if "event" in value else next((k for k in value if plain(k) == "event"), "")
         if not isinstance(value.get(key), str):
             return as_json(value)
         event = required_word(value[key], _EVENTS, "event")
         rest = {name: each for name, each in value.items() if name != key}
-        kept = self._without_others(rest, _TYPES[event], is_wary=is_wary)
+        kept = self._without_others(Loose(rest, record.line), _TYPES[event], is_wary=is_wary)
         return as_json({"event": event, **respelt(kept, shape_of(_TYPES[event]))})
 
     def _without_others(
-        self, value: dict[str, Any], kind: type[Struct], *, is_wary: bool
+        self, record: Loose, kind: type[Struct], *, is_wary: bool
     ) -> dict[str, Any]:
-        own, kept = _OWN[kind], {}
-        # A logger's context has any names, but comes with a time or a level.
-        is_wary = is_wary or not any(is_logger_field(k) for k in value if plain(k) not in own)
+        value, own, kept = record.value, _OWN[kind], {}
+        # A logger's context has any names, but comes with a prefix, a time or a level.
+        others = (each for each in value if plain(each) not in own)
+        is_wary = is_wary or not (record.has_prefix or any(map(is_logger_field, others)))
         for name, each in value.items():
             if (plain(name) in own and name[:1] != "@") or not _is_added(
                 name, each, own, is_wary=is_wary

@@ -117,7 +117,7 @@ class RoutineServer:
         end, commit = self._last + len(added), step.commit_index
         if not self._commit <= commit <= end:  # COMMIT-MONOTONIC
             return False
-        source = step.received and step.received.source
+        source = None if step.received is None else step.received.source
         if source is not None and source not in self._heard and not self._may_hear(source):
             return False
         applied = step.applied[-1].index if step.applied else self._applied

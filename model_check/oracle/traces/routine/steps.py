@@ -160,7 +160,7 @@ def plain_message(message: ObservedMessage) -> PlainMessage | None:
         )
         plain = request_message(0, message.source, message.destination, request)
     elif isinstance(message, AppendEntriesReply):
-        hint = message.hint and PlainHint(message.hint.index, message.hint.term)
+        hint = PlainHint(message.hint.index, message.hint.term) if message.hint else None
         reply = PlainReply(message.term, message.success, message.match_index, message.round, hint)
         plain = reply_message(0, message.source, message.destination, reply)
     else:
