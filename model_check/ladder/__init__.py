@@ -1,10 +1,9 @@
 """One question and one plan of work: is this Raft wrong, and what does it mean if nothing is found?
 
 No single search finds most bugs. A *ladder* is a fixed list of searches (`plan`), its `rungs`:
-guided random `runs`, which know no particular bug (`model_check.oracle.guided`), and small
-exhaustive searches (`explorations`, `membership`, `features`). They are spread over workers
-(`climb`), and run on a `subject`: a core (`core`), or the implementation behind an adapter
-(`foreign`).
+guided random `runs`, which know no particular bug (`guided`), and small exhaustive searches
+(`explorations`, `membership`, `features`). They are spread over workers (`climb`), and run on a
+`subject`: a core (`core`), or the implementation behind an adapter (`foreign`).
 
 The `verdict` is positive only if the whole plan was done, and all that the subject declares had an
 effect. The clock can only make it inconclusive.

@@ -93,12 +93,12 @@ def _must_leave_time(so_far: Climb[F], deadline: Deadline) -> bool:
 
 
 def _known(so_far: Climb[F]) -> frozenset[str]:
-    return frozenset(name for each in so_far.faults for name in each.names)
+    return frozenset(name for each in so_far.faults for name in each.labels)
 
 
 def _with_result(so_far: Climb[F], result: RungResult[F]) -> Climb[F]:
     """Another worker may have found the same faults meanwhile."""
-    new = (each for each in result.faults if not _known(so_far).issuperset(each.names))
+    new = (each for each in result.faults if each.is_new(_known(so_far)))
     return replace(so_far, results=(*so_far.results, replace(result, faults=tuple(new))))
 
 

@@ -13,6 +13,7 @@ from model_check.kernel.explore import Budget, Exploration
 from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
+from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
 from model_check.oracle.consequences.guides import ClusterShape
@@ -127,10 +128,10 @@ class CoreSubject(Subject[CheckResult]):
         self.features = self._features()
 
     def run(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[CheckResult]:
         """A fallback may tolerate a guided run only once shortening has turned features off."""
-        result = super().run(rung, ignored, deadline)
+        result = super().run(rung, ignored, deadline, goes_on=goes_on)
         for fault in result.faults if rung.steps else ():
             features = fault.finding.setup.bounds.features
             if not fault.is_shortened and any(
@@ -140,11 +141,12 @@ class CoreSubject(Subject[CheckResult]):
                 for each in PROFILES.values()
             ):
                 why = f"no time to find out whether a departure from {fault.names[0]} is harmless"
-                return replace(result, faults=(), incomplete=why)
+                others = tuple(each for each in result.faults if each is not fault)
+                result = replace(result, faults=others, incomplete=why)
         return result
 
     def search(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[CheckResult]:
         """Take the guided runs of ``rung``, or explore within its bounds."""
         self.features = self._features()  # the profile may have changed
@@ -152,7 +154,8 @@ class CoreSubject(Subject[CheckResult]):
         CALLED.discard(self.mutant or "")
         try:
             if rung.steps:
-                return self.guided(rung, CoreServers(setup, self._swarm), _confirmed, deadline)
+                servers = CoreServers(setup, self._swarm)
+                return GuidedRung(self, rung, servers, _confirmed, deadline).result(goes_on=goes_on)
             return self._explore(rung, setup, deadline)
         finally:
             self._was_called |= self.mutant in CALLED

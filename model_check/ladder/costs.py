@@ -6,31 +6,36 @@ blamed for a bug beside it. The causes that do no damage alone are then searched
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Generic
 
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.rungs import Depth
 from model_check.ladder.subject import F, RungFault, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.consequences.causes import (
+    Blame,
+    SharedCause,
+    all_causes,
     blamed,
-    grouped,
+    follows_harm,
     precursors,
     routine_rules,
     serve_liveness,
+    single_causes,
 )
 from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of, known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, Cost, FailOn, rank
+from model_check.oracle.failures import is_failure
+from model_check.oracle.guided.precursors import Precursors
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Servers
-from model_check.oracle.guided.shortening import shortened
+from model_check.oracle.guided.shortening import shortened_within
 from model_check.oracle.stall import PROGRESS
 from raft_ref.files.text import printable
 from spec.monitor.run import RuleViolation, rule_violations
@@ -86,10 +91,27 @@ class _Case(Generic[F]):
     fault: RungFault[F]
     guide: Guide
     breaches: Sequence[RuleViolation]
+    is_of_rung: bool
+    follows_harm: bool
+    """Whether it is of a rule that is broken only after a property."""
 
     @property
     def name(self) -> str:
         return self.fault.names[0]
+
+
+@dataclass(frozen=True)
+class _Group(Generic[F]):
+    """The culprits of a cause, and its findings."""
+
+    names: tuple[str, ...]
+    cases: list[_Case[F]]
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it may have a worse consequence than is known."""
+        is_final = all(is_failure(name) or name == PROGRESS for name in self.names)
+        return bool(self.cases) and not is_final and all(it.name not in DAMAGE for it in self.cases)
 
 
 class _Costs(Generic[F]):
@@ -101,9 +123,13 @@ class _Costs(Generic[F]):
         self._subject: Subject[F] = result.subject
         self._most_steps = STEPS[result.depth]
         self._deadline, self._stack, self._withheld = deadline, stack, withheld
-        self._cases = [*map(self._case, result.faults)]
+        self._cases = [self._case(each, is_of_rung=True) for each in result.faults]
         self._of_rungs = {name for each in result.faults for name in each.names}
         self._routine = frozenset[str]()
+        self._precursors = Precursors.of_all(
+            it.reach.precursors for it in result.results if it.reach
+        )
+        self._shortening: int | None = None
         self._servers: dict[tuple[object, ClusterShape], Servers[Any] | None] = {}
         self._searches: list[tuple[frozenset[str], ConsequenceSearch[Any]]] = []
         self._done: set[str] = set()
@@ -111,63 +137,67 @@ class _Costs(Generic[F]):
         self.stopped_by: str | None = None
         self._is_blind = result.unjudged.keys() >= {LOSS, DIVERGENCE}
 
-    def _case(self, fault: RungFault[F]) -> _Case[F]:
+    def _case(self, fault: RungFault[F], *, is_of_rung: bool) -> _Case[F]:
         run, steps, checker = self._subject.observed(fault.finding)
         breaches = [*rule_violations(run.initial, steps, checker)]
-        return _Case(fault, guide_of(run, steps), breaches)
+        is_late = fault.names[0] in RULES_BY_ID and follows_harm(run.initial, steps, checker)
+        return _Case(fault, guide_of(run, steps), breaches, is_of_rung, is_late)
 
     # --- causes --------------------------------------------------------------------------------
 
-    def _blame(self, case: _Case[F]) -> tuple[str, ...]:
-        """The rules to blame; without any, what is violated."""
+    def _blame(self, case: _Case[F]) -> Blame:
+        label, routine = case.fault.labels[0], () if case.follows_harm else self._routine
         # Another rule in the run may be a harmless departure that no rung has met.
         known = [each for each in case.breaches if each.rule.id in self._of_rungs]
-        rules = blamed(case.name, known or case.breaches, self._routine)
+        rules = blamed(
+            case.name, known or case.breaches, routine, self._precursors.sets.get(label, ())
+        )
         if not rules and case.name in SAFETY:  # the rungs have met only rules of liveness
-            early = (it for it in precursors(case.breaches, self._routine) if it in self._of_rungs)
-            rules = (*early, *blamed(case.name, case.breaches, self._routine))
-        return rules or (case.name,)
+            early = (it for it in precursors(case.breaches, routine) if it in self._of_rungs)
+            rules = (*early, *blamed(case.name, case.breaches, routine))
+        return Blame(case.name, rules or (label,))
 
-    def _causes(self) -> list[list[_Case[F]]]:
-        groups = grouped(map(self._blame, self._cases))
-        return [[self._cases[place] for place in each] for each in groups]
+    def _causes(self, group: Callable[[Sequence[Blame]], list[SharedCause]]) -> list[_Group[F]]:
+        found = group([*map(self._blame, self._cases)])
+        return [_Group(names, [self._cases[at] for at in places]) for names, places in found]
 
-    def _names(self, cause: Iterable[_Case[F]]) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(name for case in cause for name in self._blame(case)))
-
-    def _open(self) -> list[list[_Case[F]]]:
-        """The causes that may have a worse consequence than is known."""
-        return [
-            cause
-            for cause in self._causes()
-            if not any(case.name in DAMAGE for case in cause)
-            and not {TOTALITY, PROGRESS}.issuperset(self._names(cause))
-        ]
-
-    def _is_searched(self, cause: list[_Case[F]]) -> bool:
+    def _is_searched(self, cause: _Group[F]) -> bool:
         """Not if a run to a lesser violation has joined it to a cause that still waits."""
-        names = {*self._names(cause)}
+        names = {*cause.names}
         return self._done >= (names & self._of_rungs or names)
 
     def findings(self, fail_on: FailOn) -> tuple[RungFault[F], ...]:
         """All findings with their costs: the worst cause first, and its worst finding first."""
-        ranked = [sorted(each, key=lambda case: rank(case.name)) for each in self._causes()]
+        ranked = [self._ranked(each) for each in self._causes(all_causes) if each.cases]
         costs = sorted(((self._cost(each), each) for each in ranked), key=lambda it: it[0].order)
         return tuple(
             replace(case.fault, cost=replace(cost, cause=number, fail_on=fail_on))
             for number, (cost, cause) in enumerate(costs, start=1)
-            for case in cause
+            for case in cause.cases
         )
 
-    def _cost(self, cause: list[_Case[F]]) -> Cost:
-        names = self._names(cause)
+    def _ranked(self, cause: _Group[F]) -> _Group[F]:
+        """Its worst finding first; of equal ones, one that needs no other cause. A search's run
+        that adds nothing to that is left out."""
+
+        def order(case: _Case[F]) -> tuple[int, bool]:
+            return rank(case.name), not {*cause.names}.issuperset(self._blame(case).culprits)
+
+        cases: list[_Case[F]] = []
+        for case in sorted(cause.cases, key=order):
+            if case.is_of_rung or all(each.name != case.name for each in cases):
+                cases.append(case)
+        return _Group(cause.names, cases)
+
+    def _cost(self, cause: _Group[F]) -> Cost:
+        names, cases = cause.names, cause.cases
         why = None
-        if any(cause[0] in each for each in self._open()):
+        if cause.is_open:
             why = None if self._is_searched(cause) else self.stopped_by
             why = why or ("the adapter does not show what is committed" if self._is_blind else None)
         return Cost(
             rules=tuple(name for name in names if name in RULES_BY_ID),
-            violated=tuple(dict.fromkeys(it.name for it in cause if it.name in CONSEQUENCES)),
+            violated=tuple(dict.fromkeys(it.name for it in cases if it.name in CONSEQUENCES)),
             steps=sum(search.steps for own, search in self._searches if own.intersection(names)),
             stopped_by=why,
         )
@@ -177,21 +207,24 @@ class _Costs(Generic[F]):
     def search_all(self, on_search: Callable[[str], None]) -> None:
         """Search for each cause alone, and then for those that are left together."""
         breaking = [each for each in self._cases if each.breaches]
-        is_needed = breaking and (len(self._cases) > 1 or self._open())
+        is_needed = breaking and (len(self._cases) > 1 or self._open(single_causes))
         if is_needed and (servers := self._like(breaking[0], ClusterShape(3, 3))):
             self._routine = routine_rules(servers, self._deadline.check)
-        count = sum(not serve_liveness(self._names(each)) for each in self._open())
+        count = sum(not serve_liveness(each.names) for each in self._open(single_causes))
         self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, count)
-        while left := [it for it in self._open() if not self._is_searched(it)]:
-            names = self._names(left[0])
-            on_search(", ".join(names))
+        self._shortening = self._subject.shortening_steps(len(self._cases))
+        while left := [it for it in self._open(single_causes) if not self._is_searched(it)]:
+            on_search(", ".join(left[0].names))
             self._search(left[0])
-            self._done.update(names)
-        unsafe = [each for each in self._open() if not serve_liveness(self._names(each))]
+            self._done.update(left[0].names)
+        unsafe = [each for each in self._open(all_causes) if not serve_liveness(each.names)]
         if len(unsafe) > 1:
-            together = [case for each in unsafe for case in each]
-            on_search(", ".join(self._names(together)))
-            self._search(together)
+            names = tuple(name for each in unsafe for name in each.names)
+            on_search(", ".join(names))
+            self._search(_Group(names, [case for each in unsafe for case in each.cases]))
+
+    def _open(self, group: Callable[[Sequence[Blame]], list[SharedCause]]) -> list[_Group[F]]:
+        return [each for each in self._causes(group) if each.is_open]
 
     def _like(self, case: _Case[F], shape: ClusterShape) -> Servers[Any] | None:
         finding = case.fault.finding
@@ -201,9 +234,13 @@ class _Costs(Generic[F]):
             self._servers[key] = servers and self._stack.enter_context(closing(servers))
         return self._servers[key]
 
-    def _search(self, cause: list[_Case[F]]) -> None:
-        own = frozenset(self._names(cause))
-        allowed = self._routine.union(it.rule.id for case in cause for it in case.breaches)
+    def _search(self, group: _Group[F]) -> None:
+        own, cause = frozenset(group.names), group.cases
+        culprits = {name for case in self._cases for name in self._blame(case).culprits}
+        # The rules of other causes are allowed only as far as its plainest run needs them.
+        others = ({it.rule.id for it in case.breaches} - own - self._routine for case in cause)
+        fewest = min(others, key=len)
+        allowed = self._routine | fewest
         first = min(cause, key=lambda case: len(case.guide.cues))
         servers = self._like(first, first.guide.shape)
         features = frozenset[str]() if servers is None else servers.checks.checker.features
@@ -212,11 +249,12 @@ class _Costs(Generic[F]):
             [case.guide for case in cause],
             known_guides(own, features, self._withheld),
             own=own,
-            forbidden=RULES_BY_ID.keys() & {*self._names(self._cases)} - own - allowed,
+            forbidden=RULES_BY_ID.keys() & culprits - own - allowed,
             seed=f"{self._subject.seed} {' '.join(sorted(own))}",
             before_each=self._deadline.check,
         )
         self._searches.append((own, search))
+        search.takes_any_damage = all(each.name not in DAMAGE for each in self._cases)
         best = min(rank(case.name) for case in cause)
         search.unwanted = {name for name in CONSEQUENCES if rank(name) >= best}
         steps = self._most_steps // (OF_LIVENESS if serve_liveness(own) else 1)
@@ -248,14 +286,13 @@ class _Costs(Generic[F]):
                     is_shown |= self._add(waiting[name], own)
 
     def _add(self, run: Run[Any], own: frozenset[str]) -> bool:
-        """Add the finding of ``run``, unless its cause has the same already. Returns whether one
-        of ``own`` is to blame for it."""
-        shortest = shortened(run, self._deadline)
+        """Add the finding of ``run``. Returns whether one of ``own`` is to blame for it, and no
+        other cause."""
+        shortest, is_minimal = shortened_within(run, self._shortening, self._deadline)
         with self._deadline.finishing():
-            fault = self._subject.confirmed(shortest)
-        case = self._case(replace(fault, is_shortened=self._deadline.ended is None))
-        self._cases.append(case)
-        (cause,) = (each for each in self._causes() if case in each)
-        if sum(each.name == case.name for each in cause) > 1:
-            self._cases.pop()
-        return not own.isdisjoint(self._names(cause))
+            fault = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
+        self._cases.append(case := self._case(fault, is_of_rung=False))
+        used = [
+            it for it in self._causes(single_causes) if {*it.names} & {*self._blame(case).culprits}
+        ]
+        return all(not own.isdisjoint(each.names) for each in used)

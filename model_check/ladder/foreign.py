@@ -14,6 +14,7 @@ from typing import Self
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
+from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
 from model_check.oracle.adapter.process import AdapterFailed
@@ -28,6 +29,7 @@ from model_check.oracle.guided.run import Run
 from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import Plan
+from model_check.oracle.play.survey import survey_campaign
 from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.recording import RecordedStep
@@ -115,27 +117,38 @@ class ForeignSubject(Subject[Finding]):
         return replace(fault, names=_fault(finding).names, finding=finding)
 
     def search(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[Finding]:
         """Take or play the runs of ``rung``, or explore within its bounds."""
         if self.failure is not None and rung.is_exploration:
             return RungResult.skipped(rung, "the adapter has failed")
         try:
-            if rung.steps and self.tested.failure is None and not _repeats_whole_runs(rung):
-                return _with_shortcuts(partial(self._guided, rung, ignored, deadline))
-            if rung.steps:
-                return self._guided(rung, ignored, deadline, shortcuts=False)
-            setup = self._setup_for(rung.bounds if rung.plan else self._adapted(rung), ignored)
-            if not self._starts(setup):
-                why = f"the adapter does not start with {setup.adapter.servers} servers"
-                why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
-                return RungResult.skipped(rung, why)
-            if rung.plan is not None:
-                return self._play(rung, rung.plan, setup, deadline)
-            return self._explore(rung, setup, deadline)
+            return self._search(rung, ignored, deadline, goes_on=goes_on)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
-            return RungResult(rung=rung, incomplete="the adapter has failed")
+        # The runs before the adapter's fault may have had findings.
+        first = (
+            self.search(rung, ignored, deadline) if goes_on and not rung.is_exploration else None
+        )
+        if first is not None and first.faults:
+            return first
+        return RungResult(rung=rung, incomplete="the adapter has failed")
+
+    def _search(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
+    ) -> RungResult[Finding]:
+        if rung.steps:
+            guided = partial(self._guided, rung, ignored, deadline, goes_on=goes_on)
+            is_exact = self.tested.failure is not None or _repeats_whole_runs(rung)
+            return guided(shortcuts=False) if is_exact else _with_shortcuts(guided)
+        setup = self._setup_for(rung.bounds if rung.plan else self._adapted(rung), ignored)
+        if not self._starts(setup):
+            why = f"the adapter does not start with {setup.adapter.servers} servers"
+            why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
+            return RungResult.skipped(rung, why)
+        if rung.plan is not None:
+            return self._play(rung, rung.plan, setup, deadline, goes_on=goes_on)
+        return self._explore(rung, setup, deadline)
 
     def observed(self, finding: Finding) -> ObservedRun:
         """As far as the adapter shows it."""
@@ -177,7 +190,13 @@ class ForeignSubject(Subject[Finding]):
         return True
 
     def _guided(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, shortcuts: bool
+        self,
+        rung: Rung,
+        ignored: frozenset[str],
+        deadline: Deadline,
+        *,
+        goes_on: bool,
+        shortcuts: bool,
     ) -> RungResult[Finding]:
         """With the servers of the self-test, if the adapter cannot have those of ``rung``."""
         voters = rung.bounds.voters if self.features & MEMBERSHIP else None
@@ -195,12 +214,12 @@ class ForeignSubject(Subject[Finding]):
             return _fault(confirmed(setup, run))
 
         with closing(servers):
-            result = self.guided(rung, servers, fault_of, deadline)
+            result = GuidedRung(self, rung, servers, fault_of, deadline).result(goes_on=goes_on)
         unobserved = unjudged(setup.space, self.tested.hidden)
         return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
 
     def _play(
-        self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline
+        self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, goes_on: bool
     ) -> RungResult[Finding]:
         if not plan.kinds:
             cover, finding = play_random_schedules(setup, plan.walks, deadline)
@@ -214,9 +233,17 @@ class ForeignSubject(Subject[Finding]):
                 unjudged=cover.undecided | unjudged(setup.space, self.tested.hidden),
             )
         plan = replace(plan, workers=1, seed=plan.seed + self.seed)
-        played = run_campaign(setup, plan, deadline=deadline)
+        if goes_on:
+            played = survey_campaign(setup, plan, deadline, self._needs_fallback)
+        else:
+            played = run_campaign(setup, plan, deadline=deadline)
         result, progress = _result(rung, played, played.stopped_by), played.progress
-        return replace(result, size=progress.steps, reached=progress.reached, source=played)
+        result = replace(result, size=progress.steps, reached=progress.reached, source=played)
+        return replace(result, has_gone_on=goes_on)
+
+    def _needs_fallback(self, finding: Finding) -> bool:
+        fault = _fault(finding, is_shortened=False)
+        return self.may_clear(finding.label) and self.takes_fallback(fault)
 
     def _explore(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
         if hidden := sorted(self.tested.hidden.intersection(NEEDED)):
@@ -276,7 +303,7 @@ def _with_shortcuts(guided: Callable[..., RungResult[Finding]]) -> RungResult[Fi
     except AdapterFailed as failed:
         first = failed
     exact = guided(shortcuts=False)
-    if exact.faults or exact.incomplete:
+    if exact.faults or exact.incomplete or not exact.size:
         return exact
     try:
         again = guided(shortcuts=True)
@@ -284,7 +311,7 @@ def _with_shortcuts(guided: Callable[..., RungResult[Finding]]) -> RungResult[Fi
         if failed.request == first.request:
             return exact
     else:
-        if again.faults or again.incomplete:
+        if again.faults or again.incomplete or not again.size:
             return again
     raise first
 
@@ -320,9 +347,9 @@ def _result(
 
 
 def _fault(finding: Finding, *, is_shortened: bool = True) -> RungFault[Finding]:
-    rules = () if finding.breach is None or finding.is_broken_rule else (finding.breach.rule.id,)
-    names = finding.violation.property, *rules
-    return RungFault(names, len(finding.run.moments), finding, is_shortened)
+    label, *rules = finding.labels
+    names, failure = (finding.violation.property, *rules), label if finding.is_failure else None
+    return RungFault(names, len(finding.run.moments), finding, is_shortened, failure=failure)
 
 
 @contextmanager

@@ -321,7 +321,7 @@ def _rung_part(result: RungResult[F]) -> RungPart:
         bounds=bounds if rung.is_exploration else None,
         size=result.size,
         seconds=round(result.seconds, 3),
-        violated=[name for each in result.faults for name in each.names],
+        violated=result.violated,
         incomplete=result.incomplete,
         remark=result.remark,
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, Generic, NamedTuple, Self, TypeVar
@@ -15,10 +15,10 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.rungs import Rung, SubjectKind
 from model_check.oracle.consequences.guides import ClusterShape
 from model_check.oracle.cost import Cost
+from model_check.oracle.failures import is_known
 from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.search import GuidedSearch, Reach
-from model_check.oracle.guided.servers import M, Servers
-from model_check.oracle.guided.shortening import shortened
+from model_check.oracle.guided.search import Reach
+from model_check.oracle.guided.servers import Servers
 from model_check.oracle.play.campaign import Campaign
 from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
@@ -31,9 +31,8 @@ from spec.monitor.run import MonitoredStep
 
 F = TypeVar("F")
 """A finding, with its run."""
-RESERVE, RESERVED_SHARE = 5.0, 0.1
-"""Guided runs end so many seconds before the budget does, but by at most this share of it, so that
-a late finding can still be shortened."""
+SHORTENING, LEAST_SHORTENING = 120_000, 12_000
+"""The steps of an adapter in which a run is shortened; see `Subject.shortening_steps`."""
 
 
 @dataclass(frozen=True)
@@ -47,6 +46,17 @@ class RungFault(Generic[F]):
     is_shortened: bool = True
     cost: Cost | None = None
     """Known once the ladder has ended; see `model_check.ladder.costs`."""
+    failure: str | None = None
+    """The label of a failed step, if its kind is known; see `model_check.oracle.failures`."""
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """Its `names`, with the kind of a failure."""
+        return self.failure or self.names[0], *self.names[1:]
+
+    def is_new(self, known: Collection[str]) -> bool:
+        """Whether it adds something to the findings with the ``known`` labels."""
+        return not all(is_known(each, known) for each in self.labels)
 
 
 class ObservedRun(NamedTuple):
@@ -67,6 +77,8 @@ class RungResult(Generic[F]):
     """Why the rung does not count as completed."""
     is_skipped: bool = False
     """Whether it does not apply to the subject. No amount of time would complete it."""
+    has_gone_on: bool = False
+    """Whether the search went on after its faults, so that they hide no others."""
     doubt: str | None = None
     """A potential violation that there was no time to confirm or refute."""
     remark: str | None = None
@@ -85,6 +97,11 @@ class RungResult(Generic[F]):
     def skipped(cls, rung: Rung, why: str) -> Self:
         """The result of a rung that does not apply."""
         return cls(rung=rung, incomplete=f"skipped: {why}", is_skipped=True)
+
+    @property
+    def violated(self) -> list[str]:
+        """The names of its faults."""
+        return [*dict.fromkeys(name for each in self.faults for name in each.names)]
 
     @property
     def is_done(self) -> bool:
@@ -108,8 +125,11 @@ class Subject(ABC, Generic[F]):
     """The profile without those, once it has some."""
 
     @abstractmethod
-    def search(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
-        """Run ``rung`` up to a fault, without the ``ignored`` properties and rules."""
+    def search(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
+    ) -> RungResult[F]:
+        """Run ``rung`` without the ``ignored`` labels: up to a fault, or if it ``goes_on`` and the
+        kind of rung allows that, to its end or to a new fallback."""
 
     @abstractmethod
     def obeys(self, finding: F, profile: Profile) -> bool:
@@ -118,6 +138,11 @@ class Subject(ABC, Generic[F]):
     def shortest(self, fault: RungFault[F], deadline: Deadline) -> RungFault[F]:
         """``fault`` of an exploration, with the shortest run that a small search finds."""
         return fault
+
+    def shortening_steps(self, among: int) -> int | None:
+        """The steps for shortening a run, ``among`` so many faults. A lone bug may be deep, and is
+        worth more than one of many. A core is fast enough without a limit."""
+        return None if self.kind == "core" else max(LEAST_SHORTENING, SHORTENING // max(1, among))
 
     def learn_from(self, other: Self) -> None:
         """Take over what a copy has found out about the subject while it ran a rung."""
@@ -184,16 +209,28 @@ class Subject(ABC, Generic[F]):
 
     # --- running a rung ------------------------------------------------------------------------
 
-    def run(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[F]:
+    def run(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
+    ) -> RungResult[F]:
         """`search`, without the faults that fallbacks clear. These are in force from now on, and if
         there are no other faults, the search is repeated."""
         while True:
-            profile, result = self.profile, self.search(rung, ignored, deadline)
+            profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
             faults = tuple(filter(None, map(self.uncleared, result.faults)))
             if self.profile == profile:
                 return result
             if faults:
-                return replace(result, faults=faults)
+                return replace(result, faults=faults, has_gone_on=False)
+
+    def may_clear(self, name: str) -> bool:
+        """Whether a fallback weakens the property or rule of this name."""
+        return name in Profile("", (*self.fallbacks,)).weakened
+
+    def takes_fallback(self, fault: RungFault[F]) -> bool:
+        """Whether ``fault`` needs a further fallback, which is then in force."""
+        profile = self.profile
+        self.uncleared(fault)
+        return self.profile != profile
 
     def uncleared(self, fault: RungFault[F]) -> RungFault[F] | None:
         """What is left of ``fault`` once the fallbacks that it needs are in force."""
@@ -211,61 +248,27 @@ class Subject(ABC, Generic[F]):
     def complete(
         self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
     ) -> RungResult[F]:
-        """`run` again after each new fault, without what it violates, so that it hides no other."""
+        """All faults of ``rung``. A search that cannot go on after a fault is `run` again without
+        it, so that it hides no other."""
         started = time.monotonic()
         last: RungResult[F] = RungResult(rung=rung)
         faults: list[RungFault[F]] = []
         try:
             with enforced(deadline):
                 while True:
-                    last = self.run(rung, known, deadline)
-                    new = [each for each in last.faults if not known.issuperset(each.names)]
+                    last = self.run(rung, known, deadline, goes_on=not stop_at_first)
+                    new = [each for each in last.faults if each.is_new(known)]
                     faults += new
-                    known = known.union(*(each.names for each in new))
-                    if stop_at_first or not new:
+                    known = known.union(*(each.labels for each in new))
+                    if stop_at_first or last.has_gone_on or not new:
                         break
                     deadline.check()
                 if not rung.steps:
                     faults = [self.shortest(each, deadline) for each in faults]
         except KeyboardInterrupt as interrupt:
             last = replace(last, incomplete=f"stopped by {deadline.interrupted(interrupt)}")
-        if last.faults and deadline.ended is None:
+        if last.faults and not last.has_gone_on and deadline.ended is None:
             is_failure = last.faults[0].names[0] == TOTALITY
             why = "a server failed on a step" if is_failure else "stopped at the first finding"
             last = replace(last, incomplete=why)
         return replace(last, faults=tuple(faults), seconds=time.monotonic() - started)
-
-    def guided(
-        self,
-        rung: Rung,
-        servers: Servers[M],
-        confirmed: Callable[[Run[M]], RungFault[F]],
-        deadline: Deadline,
-    ) -> RungResult[F]:
-        """The guided runs of ``rung`` on ``servers``, up to a fault. ``confirmed`` repeats a run
-        with a violation by independent means."""
-        reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
-        seed = f"{self.seed} {rung.name}"
-        search = GuidedSearch(servers, seed, partial(deadline.check, reserve), heals=True)
-        faults: tuple[RungFault[F], ...] = ()
-        incomplete, reach = None, search.reach
-        try:
-            run = search.violating_run(rung.steps)
-        except KeyboardInterrupt as interrupt:
-            run, incomplete = None, f"stopped by {deadline.interrupted(interrupt)}"
-        if run is not None and run.violated in servers.setup.ignored:  # a failure, shown before
-            incomplete = "a server failed on a step"
-        elif run is not None:
-            shortest = shortened(run, deadline)
-            with deadline.finishing():
-                fault = confirmed(shortest)
-            faults = (replace(fault, is_shortened=deadline.ended is None),)
-        return RungResult(
-            rung=rung,
-            faults=faults,
-            incomplete=incomplete,
-            size=reach.steps,
-            reached=reach.milestones,
-            reach=reach,
-            unjudged=reach.undecided,
-        )

@@ -47,7 +47,7 @@ SHOWN_SITUATIONS = 3
 
 def describe_rung(result: RungResult[F]) -> str:
     """The findings of a rung, its size, and why it was not completed."""
-    names = ", ".join(name for each in result.faults for name in each.names)
+    names = ", ".join(result.violated)
     unit = "states" if result.rung.is_exploration else "steps"
     size = f"{result.size:,} {unit}, in {result.seconds:.1f} s" if result.size else ""
     return "; ".join(
@@ -164,8 +164,8 @@ def notes_on_profile(result: Climb[F]) -> Iterator[str]:
     """The tolerated departures, and why, if the user has not asked for them."""
     for fault in result.subject.tolerated:
         yield (
-            f"note: a run of {count(fault.actions, 'action')} breaks {fault.names[-1]} in a way "
-            "that is known to be safe; --profile paper shows that run as a finding"
+            f"note: a run breaks {fault.names[-1]} in a way that is known to be safe; "
+            "--profile paper shows such a run as a finding"
         )
     yield from notes_on_departures(result.subject.profile)
 

@@ -64,7 +64,7 @@ class Prepared(Subject[str]):
     def __init__(self, *results: dict[str, Any] | BaseException) -> None:
         self._results = iter(results)
 
-    def search(self, rung: Rung, ignored: frozenset[str], deadline: Deadline) -> RungResult[str]:
+    def search(self, rung: Rung, *_: object, goes_on: bool = False) -> RungResult[str]:
         fields = next(self._results, {})
         if isinstance(fields, BaseException):
             raise fields

@@ -18,7 +18,7 @@ from model_check.oracle.adapter.observed import (
     observed_state,
     reported_outputs,
 )
-from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
+from model_check.oracle.adapter.process import NO_ANSWER, AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.replies import (
     AnyReply,
     ErrorReply,
@@ -114,6 +114,11 @@ class StepFailed(Exception):
 
     def __str__(self) -> str:
         return self.how
+
+    @property
+    def has_hung(self) -> bool:
+        """Whether the step timeout has passed."""
+        return not self.is_alive and self.how.startswith(NO_ANSWER)
 
     @property
     def description(self) -> str:

@@ -35,6 +35,8 @@ STDOUT_IS_FOR_REPLIES = (
     "output, to standard error"
 )
 
+NO_ANSWER = "no answer in"
+
 _CHUNK = 1 << 16
 
 
@@ -185,7 +187,7 @@ class AdapterProcess:
             ready = self._selector.select(deadline - time.monotonic())
             if not ready and time.monotonic() >= deadline:
                 self.close()
-                raise self._unanswered(position, request, f"no answer in {self._timeout:g} s")
+                raise self._unanswered(position, request, f"{NO_ANSWER} {self._timeout:g} s")
             for key, _ in ready:
                 if not self._serve_pipe(key.fd):
                     raise self._unanswered(position, request, self._how_it_ended())

@@ -8,16 +8,23 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
+from dataclasses import replace
+from typing import NamedTuple
 
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.consequences.driver import GoalDriver, RunEnded
 from model_check.oracle.consequences.monitor import HarmJudge
-from model_check.oracle.cost import SAFETY
+from model_check.oracle.cost import DAMAGE, SAFETY, rank
+from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.run import Run, RunMove
-from model_check.oracle.guided.servers import M, Servers
-from raft_ref import ClientRequest, ReadRequest
-from spec.monitor.run import RuleViolation
+from model_check.oracle.guided.servers import Checks, M, Servers
+from raft_ref import ClientRequest, NodeState, ReadRequest
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import MonitoredStep, RuleViolation
+from spec.properties import PROPERTIES
 from spec.rules import RULES_BY_ID
+
+_HARM = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
 
 
 def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> frozenset[str]:
@@ -42,24 +49,54 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
     return judge.broken
 
 
+def follows_harm(
+    initial: tuple[NodeState, ...], steps: Sequence[MonitoredStep | None], checker: RuleChecker
+) -> bool:
+    """Whether a run has two leaders or a wrong commit before its last step. Correct servers break
+    rules after that, so even a routine rule may be to blame."""
+    without_rules = replace(checker, ignored=frozenset(RULES_BY_ID))
+    properties = tuple(each for each in PROPERTIES if each.name in _HARM)
+    judge = Judge(Checks(checker=without_rules, properties=properties, milestones=()), initial)
+    states = [*initial]
+    for step in filter(None, steps[:-1]):
+        states[step.node - 1] = step.after
+        if judge.violated(step, states):
+            return True
+    return False
+
+
 def blamed(
-    name: str, breaches: Sequence[RuleViolation], routine: Collection[str]
+    name: str,
+    breaches: Sequence[RuleViolation],
+    routine: Collection[str],
+    elsewhere: Sequence[frozenset[str]] = (),
 ) -> tuple[str, ...]:
-    """The rules that are to blame if a run with these ``breaches`` violates ``name`` at its end."""
-    own = [each for each in breaches if each.rule.id == name]
-    if own:
+    """The rules that are to blame if a run with these ``breaches`` violates ``name`` at its end.
+
+    ``elsewhere`` has the rules that other runs had broken before they violated it.
+    """
+    occurs_alone = any(all(_is_incidental(rule, routine) for rule in each) for each in elsewhere)
+    if own := [each for each in breaches if each.rule.id == name]:
         last = own[-1]
-        found = [
+        earlier = [
             each
             for each in breaches
-            if each.action == last.action
-            or (each.node == last.node and not _is_incidental(each, routine))
+            if each.action < own[0].action and not _is_incidental(each.rule.id, routine)
         ]
+        always = [
+            it for it in earlier if elsewhere and all(it.rule.id in each for each in elsewhere)
+        ]
+        sources = [] if occurs_alone else always or [it for it in earlier if it.node == last.node]
+        # It follows from one rule at most, so that it joins no two causes.
+        found = (
+            [sources[0], last] if sources else [it for it in breaches if it.action == last.action]
+        )
     elif name in SAFETY:
         of_safety = [each for each in breaches if not each.rule.serves_liveness]
         found = [each for each in of_safety if each.rule.id not in routine] or of_safety
     else:  # a healing phase, or the way to a crash, may break the rules of other causes, too
         found = [each for each in breaches if each.rule.id not in routine][:1]
+        found = [] if occurs_alone and not serve_liveness(it.rule.id for it in found) else found
     return tuple(dict.fromkeys(each.rule.id for each in found))
 
 
@@ -73,8 +110,9 @@ def precursors(breaches: Sequence[RuleViolation], routine: Collection[str]) -> t
     )
 
 
-def _is_incidental(breach: RuleViolation, routine: Collection[str]) -> bool:
-    return breach.rule.serves_liveness or breach.rule.id in routine
+def _is_incidental(rule: str, routine: Collection[str]) -> bool:
+    """Whether breaking it explains no later breach."""
+    return serve_liveness([rule]) or rule in routine
 
 
 def serve_liveness(names: Iterable[str]) -> bool:
@@ -92,3 +130,55 @@ def grouped(blames: Iterable[Collection[str]]) -> list[list[int]]:
         places = sorted([place, *(at for _, some in joined for at in some)])
         groups.append((set(names).union(*(each for each, _ in joined)), places))
     return sorted(places for _, places in groups)
+
+
+class Blame(NamedTuple):
+    """A finding: what it violates, and the rules to blame; without any, its label."""
+
+    name: str
+    culprits: tuple[str, ...]
+
+
+class SharedCause(NamedTuple):
+    """The culprits of one cause, and the places of its findings."""
+
+    names: tuple[str, ...]
+    places: list[int]
+
+
+def single_causes(blames: Sequence[Blame]) -> list[SharedCause]:
+    """The causes, each with the findings that need no other cause.
+
+    Only the findings of rules join rules. The run to a property may use several bugs.
+    """
+    links = [each.culprits for each in blames if each.name in RULES_BY_ID]
+    for _, culprits in blames:
+        placed = [each for each in culprits if any(each in link for link in links)]
+        links.append((*placed[:1], *(each for each in culprits if each not in placed)))
+    order = dict.fromkeys(name for each in blames for name in each.culprits)
+    causes = []
+    for places in grouped(links):
+        names = {name for place in places for name in links[place]}
+        own = [place for place, each in enumerate(blames) if names.issuperset(each.culprits)]
+        causes.append(SharedCause(tuple(filter(names.__contains__, order)), own))
+    return causes
+
+
+def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
+    """`single_causes`, with the findings that use several. Such a finding goes to one that does as
+    much harm alone. If none does, they do it together, and become one cause."""
+
+    def harm(places: Iterable[int]) -> int:
+        names = [blames[place].name for place in places] or [""]
+        return min(0 if name in DAMAGE else rank(name) for name in names)
+
+    causes = single_causes(blames)
+    joint = {*range(len(blames))}.difference(*(each.places for each in causes))
+    for place in sorted(joint, key=lambda it: (harm([it]), it)):
+        used = [each for each in causes if {*each.names} & {*blames[place].culprits}]
+        worst = min(used, key=lambda each: harm(each.places))
+        used = [worst] if harm(worst.places) <= harm([place]) else used
+        names = tuple(name for each in used for name in each.names)
+        places = sorted([place, *(at for each in used for at in each.places)])
+        causes = [*(each for each in causes if each not in used), SharedCause(names, places)]
+    return sorted(causes, key=lambda each: each.places)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence, Set
 from dataclasses import replace
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 from model_check.oracle.cost import rank
 from model_check.oracle.guided.judge import Judge
@@ -22,8 +22,6 @@ from raft_ref import (
     Term,
 )
 from spec.monitor.run import MonitoredStep
-from spec.properties import RaftStep
-from spec.properties.changes import changes_in
 from spec.rules import RULES_BY_ID
 
 
@@ -69,15 +67,7 @@ class HarmJudge(Judge):
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """A forbidden rule that the step breaks, or else the worst property that it violates."""
-        after, names = step.after, []
-        changes = changes_in(cast(RaftStep, step))
-        while changes:
-            memories = {**self._memories}
-            if (name := self._violated_property(step, changes, states)) is None:
-                break
-            names.append(name)
-            self._memories = memories  # the properties after it have not seen the step
-            self._properties = tuple(each for each in self._properties if each.name != name)
+        after, names = step.after, self._violated_properties(step, states)
         self.violations += len(names)
         if (last := min(after.commit_index, after.log.last_index)) > self.committed.last:
             self.committed = Committed(last, after.log, after.current_term)

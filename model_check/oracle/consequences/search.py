@@ -32,8 +32,6 @@ KEPT = 4
 """The number of runs that are kept for the same hazards."""
 GREED = 1.5
 """The factor by which a state is preferred for each point of its nearness."""
-FAILURE = 500
-"""A failed step counts as so many: it takes a new process."""
 HEALING = 0.3
 """The share of the steps that pay for healing phases, unless the rules serve only liveness."""
 
@@ -80,6 +78,8 @@ class ConsequenceSearch(Generic[M]):
         self._taken = self._until = 0
         self.unwanted: set[str] = set()
         """The violations of which no further run is needed."""
+        self.takes_any_damage = True
+        """Whether `DAMAGE` counts in a run that breaks none of the own rules."""
         self.lost = 0
         """Work that counts as steps, without being any."""
 
@@ -184,7 +184,7 @@ class ConsequenceSearch(Generic[M]):
         if is_long or self.steps + self.lost >= self._until:
             raise RunEnded
         self._before_each()
-        trigger, breaches = trigger_of(driver, move), judge.breaches
+        trigger, breaches, waste = trigger_of(driver, move), judge.breaches, run.servers.waste
         run.take(move)
         self._taken += 1
         if judge.breaches > breaches:
@@ -192,9 +192,9 @@ class ConsequenceSearch(Generic[M]):
         if (name := run.violated) is None:
             return
         is_wanted = name not in self._forbidden and name not in self.unwanted
-        if is_wanted and (judge.breaches or name in DAMAGE):  # damage counts, whatever its cause
+        if is_wanted and (judge.breaches or (name in DAMAGE and self.takes_any_damage)):
             self._found.append(run.copy())
-        self.lost += FAILURE * (name == TOTALITY)
+        self.lost += run.servers.waste - waste
         if name == TOTALITY or name in self._forbidden or (name in DAMAGE and is_wanted):
             raise RunEnded
         run.violated = None

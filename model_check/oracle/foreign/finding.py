@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.failures import failure_label
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.setup import ConformanceVerdict
 from model_check.raft.monitored import step_of
@@ -40,6 +41,21 @@ class Finding:
     def is_failure(self) -> bool:
         """Whether a server failed."""
         return self.violation.property == TOTALITY
+
+    @property
+    def label(self) -> str:
+        """The name of what it violates, with the kind of a failure."""
+        return (
+            failure_label(self.violation.explanation)
+            if self.is_failure
+            else self.violation.property
+        )
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """Its `label`; then the rule broken first, if that is another."""
+        rules = () if self.breach is None or self.is_broken_rule else (self.breach.rule.id,)
+        return self.label, *rules
 
 
 def finding_in(run: ForeignReplay, breach: RuleViolation | None) -> Finding | None:

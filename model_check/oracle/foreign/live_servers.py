@@ -27,6 +27,8 @@ class LiveServers(ForeignServers):
         self._reader = reader
         self.outcome: ForeignOutcome | None = None
         """The outcome of the last step."""
+        self.failed: StepFailed | None = None
+        """The last failure."""
         self.next_event: ForeignEvent | None = None
         """The only event that may occur next."""
 
@@ -66,6 +68,7 @@ class LiveServers(ForeignServers):
         try:
             (reply,) = self._cluster.perform(node, [event], from_start=False)
         except StepFailed as failed:
+            self.failed = failed
             self.outcome = Outcome(state, failure=failed.description)
         else:
             learnt = self._reader.read_from(self._cluster, node, reply)

@@ -22,6 +22,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.failures import failure_label, waste_of
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.finding import Finding, first_rule_violation
 from model_check.oracle.foreign.reader import StepReader
@@ -36,6 +37,7 @@ from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
 from spec.property_forms import Step
@@ -98,8 +100,8 @@ class AdapterServers(Servers[ForeignMessage]):
         self._adapter = setup.adapter
         self._cluster = self._adapter.start()
         self._reader = reader = StepReader.of(self._adapter, self._cluster)
-        self._is_damaged = False
-        """Whether a server has failed, and so may have damaged the process."""
+        self._has_ended = False
+        """Whether a failure has ended the process."""
         self.setup, self.initial = setup.space, reader.initial
         fingerprints = [each.fingerprint for each in reader.initial]
         self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
@@ -122,9 +124,9 @@ class AdapterServers(Servers[ForeignMessage]):
         states: Sequence[NodeState],
     ) -> None:
         """Reset the servers and repeat the actions, all in one exchange."""
-        if self._is_damaged:
+        if self._has_ended:
             self._cluster.close()
-            self._cluster, self._is_damaged = self._adapter.start(), False
+            self._cluster, self._has_ended = self._adapter.start(), False
         if self._shortcuts is None:
             events = [each for each in map(local_event, actions) if each is not None]
         else:
@@ -163,9 +165,11 @@ class AdapterServers(Servers[ForeignMessage]):
     ) -> Stepped[ForeignMessage]:
         try:
             (reply,) = self._cluster.perform(node, [event], from_start=False)
-        except StepFailed:
-            self._is_damaged = True
-            return Stepped(Step(node, state, observed_event(event), state, ()), (), has_failed=True)
+        except StepFailed as failed:
+            self._has_ended = not failed.is_alive
+            self.waste += waste_of(failed)
+            unchanged: MonitoredStep = Step(node, state, observed_event(event), state, ())
+            return Stepped(unchanged, (), failure_label(failed.how))
         learnt = self._reader.read_from(self._cluster, node, reply)
         if self._shortcuts is not None:
             self._shortcuts.add(node, state.fingerprint, event, learnt.state.fingerprint)

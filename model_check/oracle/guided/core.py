@@ -9,6 +9,7 @@ from random import Random
 from typing import Any, cast
 
 from model_check.kernel.actions import Action
+from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.network import Fifo
 from model_check.oracle.adapter.declarations import BASIC_NAMES, EVENT_TYPES
 from model_check.oracle.adapter.observed import NO_READS
@@ -154,9 +155,9 @@ class CoreServers(Servers[Message]):
                 for each in outcome.messages
             )
         except Exception:  # the replay of the run says which
-            return Stepped(Step(node, state, event, state, ()), (), has_failed=True)
+            return Stepped(Step(node, state, event, state, ()), (), TOTALITY)
         step = cast(MonitoredStep, Step(node, state, event, outcome.state, outcome.outputs))
-        return Stepped(step, outcome.messages, has_failed)
+        return Stepped(step, outcome.messages, TOTALITY if has_failed else None)
 
     def arrival(self, message: Message) -> ObservedEvent:
         return Receive(message)

@@ -84,7 +84,7 @@ class RunHealer(Generic[M]):
                 if self._chance.random() >= AGAIN:
                     return
                 self._disturb(run)
-        if run.violated not in run.servers.setup.ignored:
+        if run.label not in run.servers.setup.ignored:
             self.finding = run
 
     def _down(self, run: Run[M]) -> frozenset[NodeId]:

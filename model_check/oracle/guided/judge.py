@@ -42,6 +42,18 @@ class Judge:
         broken = self.rules.observe(step)
         return broken[0][0].id if broken else None
 
+    def _violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
+        """All that the step violates, for a run that goes on. They are not checked any more."""
+        changes, names = changes_in(cast("RaftStep", step)), []
+        while changes:
+            memories = {**self._memories}
+            if (name := self._violated_property(step, changes, states)) is None:
+                break
+            names.append(name)
+            self._memories = memories  # the properties after it have not seen the step
+            self._properties = tuple(each for each in self._properties if each.name != name)
+        return names
+
     def _violated_property(
         self, taken: MonitoredStep, changes: Changes, states: Sequence[NodeState]
     ) -> str | None:

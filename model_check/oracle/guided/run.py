@@ -99,6 +99,8 @@ class Run(Generic[M]):
             servers.checks if only is None else servers.checks.only(only), servers.initial
         )
         self.violated: str | None = None
+        self.failure: str | None = None
+        """The label of the failure in which it ends."""
         self.is_judged = only != PROGRESS
         """Whether its steps are checked. No step violates `PROGRESS`."""
         self.stall: Stall | None = None
@@ -136,6 +138,11 @@ class Run(Generic[M]):
     def nodes(self) -> range:
         """The numbers of the servers."""
         return range(1, len(self.states) + 1)
+
+    @property
+    def label(self) -> str:
+        """The name of what it violates, with the kind of a failure."""
+        return self.failure or self.violated or ""
 
     def copy(self) -> Run[M]:
         """The run as it is now. Call `resume` before it takes a step."""
@@ -270,8 +277,8 @@ class Run(Generic[M]):
 
     def _record(self, stepped: Stepped[M]) -> MonitoredStep | None:
         step = stepped.step
-        if stepped.has_failed:
-            self.violated = TOTALITY
+        if stepped.failure is not None:
+            self.violated, self.failure = TOTALITY, stepped.failure
             return None
         self._of_followers.clear()
         if step.after is not step.before:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field
 from random import Random
 from typing import Generic, cast
@@ -12,6 +12,7 @@ from model_check.kernel.explore import without_garbage_collection
 from model_check.oracle.guided.environment import Environment
 from model_check.oracle.guided.healed import Healed, RunHealer
 from model_check.oracle.guided.healing import lacking
+from model_check.oracle.guided.precursors import Precursors
 from model_check.oracle.guided.rarity import Rarity
 from model_check.oracle.guided.rates import draw_rates
 from model_check.oracle.guided.run import Run, RunMove
@@ -66,6 +67,8 @@ class Reach:
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules that could not be checked on some step, each with what was not observed."""
     healed: Healed = field(default_factory=Healed)
+    precursors: Precursors = field(default_factory=Precursors)
+    """Only a `model_check.oracle.guided.survey.Survey` has any."""
 
 
 class GuidedSearch(Generic[M]):
@@ -102,21 +105,32 @@ class GuidedSearch(Generic[M]):
     def violating_run(self, steps: int) -> Run[M] | None:
         """The first run with a violation, until `reach` counts so many steps. The finding of a
         healing phase counts only if there is no other, which may be its cause."""
+        violating = (run for run in self._runs(steps) if run.violated is not None)
+        return next(violating, None) or (self._healer.finding if self._healer else None)
+
+    def _runs(self, steps: int) -> Iterator[Run[M]]:
+        """Each run as it ends; one without a violation may have been healed."""
         while (left := steps - self.reach.steps - self.reach.skipped) > 0:
             environment, length = self._next_run()
             self.reach.runs += 1
             self._go_on(environment, self.reach.steps + min(left, length))
-            self.reach.undecided |= environment.run.judge.rules.undecided
-            if environment.run.violated is not None:
-                return environment.run
-            if self._healer is not None:
-                self._healer.offer(environment.run, self.reach.steps)
-        return self._healer.finding if self._healer else None
+            run = environment.run
+            self.reach.undecided |= run.judge.rules.undecided
+            if self._healer is not None and run.violated is None:
+                self._healer.offer(run, self.reach.steps)
+            yield run
+
+    def _begin(self, servers: Servers[M]) -> Run[M]:
+        return Run(servers)
+
+    def _goes_on_after(self, run: Run[M]) -> bool:
+        """Whether ``run``, whose last step violates something, takes further steps."""
+        return False
 
     def _next_run(self) -> tuple[Environment[M], int]:
         chance = self._chance
         if not self._kept or chance.random() < FRESH:
-            run = Run(self._servers.drawn(chance)).resume()
+            run = self._begin(self._servers.drawn(chance)).resume()
             return Environment(run, draw_rates(chance), chance, self._frequency), self._length
         drawn = chance.choices(self._kept, k=TOURNAMENT)
         key, kept = min(drawn, key=lambda each: self._rarity.count(each[0]))
@@ -140,7 +154,8 @@ class GuidedSearch(Generic[M]):
                 situation = run.situation(move)
                 step = run.take(move)
                 reach.steps += 1
-                if run.violated is not None:
+                if run.violated is not None and not self._goes_on_after(run):
+                    self._rarity.add(situation)  # or else it would stay the rarest
                     return
                 if step is None:
                     continue

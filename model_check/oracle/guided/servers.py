@@ -30,7 +30,8 @@ class Stepped(NamedTuple, Generic[M]):
     step: MonitoredStep
     messages: tuple[M, ...]
     """Those that leave the server."""
-    has_failed: bool = False
+    failure: str | None = None
+    """If the server has failed, the label of that; see `model_check.oracle.failures`."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,6 +66,8 @@ class Servers(ABC, Generic[M]):
     """Whether a server that was removed must never be added again."""
     is_transparent = False
     """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
+    waste = 0
+    """The time that failures have taken so far, in steps."""
 
     def drawn(self, chance: Random) -> Servers[M]:
         """The servers for a new run; with other features, if these can be chosen."""

@@ -8,7 +8,8 @@ message of the same kind on the link takes its place.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
-from itertools import takewhile
+from contextlib import suppress
+from itertools import pairwise, takewhile
 from typing import Generic
 
 from model_check.kernel.deadline import Deadline
@@ -18,6 +19,9 @@ from model_check.oracle.guided.run import Run, RunMove, Sending
 from model_check.oracle.guided.servers import M, Servers
 from raft_ref import ElectionTimeout, NodeId, Receive
 
+LONG = 60
+"""If steps are scarce, a run of more moves first loses all those without an effect."""
+
 
 def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
     """``run`` without moves and features, until no single one can be left out.
@@ -25,11 +29,17 @@ def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
     At the deadline, or on an interrupt, it is returned as it is then. If its progress stops, moves
     before its healing phase are left out, and the rest is healed anew.
     """
-    deadline = deadline or Deadline()
-    retaking = _Retaking[M](deadline.check)
+    return shortened_within(run, None, deadline or Deadline())[0]
+
+
+def shortened_within(run: Run[M], steps: int | None, deadline: Deadline) -> tuple[Run[M], bool]:
+    """`shortened`, with about so many steps of the servers; and whether these have sufficed."""
+    retaking = _Retaking[M](deadline.check, steps)
 
     def order(shortening: Shortening[Run[M]]) -> None:
         shortening.leave_out(())
+        if steps and shortening.length > LONG and (idle := retaking.idle(shortening.shortest)):
+            shortening.leave_out(idle)
         _leave_out_elections(shortening)
         size = shortening.length // 4
         while size > 1:
@@ -45,13 +55,18 @@ def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
         ):
             pass
 
-    shortest = shorten(run, retaking.without, order, length=_length, deadline=deadline)
+    def within_steps(shortening: Shortening[Run[M]]) -> None:
+        with suppress(_OutOfSteps):
+            order(shortening)
+
+    shortest = shorten(run, retaking.without, within_steps, length=_length, deadline=deadline)
+    is_minimal = deadline.ended is None and not retaking.is_exhausted
     if shortest is run or shortest.stall is None or run.servers.is_transparent:
-        return shortest
+        return shortest, is_minimal
     with deadline.finishing():  # so far, a cycle of fingerprints has counted as a stall
         before = Run.of(run.servers, (each.action for each in _moves(shortest)))
         healing = heal(before, shortest.stall.down)
-    return run if healing.stall is None else healing.run
+    return (run, False) if healing.stall is None else (healing.run, is_minimal)
 
 
 def _moves(run: Run[M]) -> list[RunMove[M]]:
@@ -99,16 +114,33 @@ def _leave_out_servers(shortening: Shortening[Run[M]]) -> bool:
     return shortening.length < before
 
 
-class _Retaking(Generic[M]):
-    """Takes the shortest run so far again. ``before_each`` is called before each move."""
+class _OutOfSteps(Exception):
+    pass
 
-    def __init__(self, before_each: Callable[[], None]) -> None:
+
+class _Retaking(Generic[M]):
+    """Takes the shortest run so far again, until so many ``steps`` are taken or repeated.
+    ``before_each`` is called before each move."""
+
+    def __init__(self, before_each: Callable[[], None], steps: int | None) -> None:
         self._before_each = before_each
+        self._most_steps, self._steps = steps, 0
+        self._first_waste: int | None = None
+        self.is_exhausted = False
         self._prefixes: list[Run[M]] = []
         """The run that was returned last, before each of its moves."""
 
     def without(self, run: Run[M], places: Collection[int]) -> Run[M] | None:
         return self._take(run, run.servers, places)
+
+    def idle(self, run: Run[M]) -> set[int]:
+        """The places of the moves that change no state, and send nothing that arrives."""
+        origins = {each.sending.origin for each in run.moves if each.sending is not None}
+        return {
+            place
+            for place, (before, after) in enumerate(pairwise(self._prefixes))
+            if before.states == after.states and place not in origins
+        }
 
     def with_a_feature_less(self, run: Run[M]) -> Run[M] | None:
         return next(
@@ -125,19 +157,22 @@ class _Retaking(Generic[M]):
     ) -> Run[M] | None:
         """The other moves on ``servers``, if they lead to the same violation, and are fewer if any
         was left out. The server that is ``revived`` takes part in the healing phase."""
+        self._check_steps(servers)
         shared = min([*without, len(self._prefixes) - 1]) if without and self._prefixes else 0
         prefixes = self._prefixes[:shared]
         run = (self._prefixes[shared] if shared else Run(servers, only=old.violated)).resume()
         places = {place: place for place in range(shared)}
+        self._steps += shared
         for place in range(shared, len(_moves(old))):
             self._before_each()
             for each in () if place in without else _similar(run, old.moves[place], places):
                 places[place] = len(run.moves)
                 prefixes.append(run.copy())
                 run.take(each)
+                self._steps += 1
                 if run.violated is None:
                     continue
-                if run.violated != old.violated or len(run.moves) > len(old.moves) - bool(without):
+                if run.label != old.label or len(run.moves) > len(old.moves) - bool(without):
                     return None
                 self._prefixes = prefixes
                 return run
@@ -145,10 +180,19 @@ class _Retaking(Generic[M]):
             return None
         down = old.stall.down - {revived}
         healing = heal(run, down, trusts_fingerprints=True, before_each=self._before_each)
+        self._steps += healing.steps
         if healing.stall is None:
             return None
         self._prefixes = [*prefixes, run]
         return healing.run
+
+    def _check_steps(self, servers: Servers[M]) -> None:
+        if self._first_waste is None:
+            self._first_waste = servers.waste
+        spent = self._steps + servers.waste - self._first_waste
+        if self._most_steps is not None and spent >= self._most_steps:
+            self.is_exhausted = True
+            raise _OutOfSteps
 
 
 def _similar(run: Run[M], move: RunMove[M], places: dict[int, int]) -> Iterator[RunMove[M]]:

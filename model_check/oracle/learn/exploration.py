@@ -16,6 +16,7 @@ from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
 from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
+from model_check.oracle.failures import failure_label, is_known
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
@@ -210,7 +211,8 @@ class _ConformanceCheck:
             self._confirm()
         with deadline.phase("looking for runs with failed steps"):
             for kind in list(self._node.failures)[:MOST_FAILURES]:
-                self._find_failure(kind)
+                if not is_known(failure_label(kind), space.ignored):
+                    self._find_failure(kind)
         if not self._runs_in_order():
             with deadline.phase("confirming what was learnt"):
                 unchecked = foreign_system(self._node, space, ())

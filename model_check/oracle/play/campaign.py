@@ -22,6 +22,7 @@ from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
@@ -106,10 +107,8 @@ def run_campaign(
     with deadline.phase("starting the adapter"):
         first = _player(setup)
     with closing(first) as player:
-        name, hidden = player.reader.init.name, player.reader.hidden
         setup = setup.declaring(player.reader.init.features)
         plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
-        not_observable = unjudged(setup.space, hidden)
         try:
             for done in _in_order(setup, plan, player, deadline):
                 progress.runs[done.kind] += done.runs
@@ -124,19 +123,30 @@ def run_campaign(
         except KeyboardInterrupt as interrupt:
             deadline.interrupted(interrupt)
         findings = () if violating is None else _findings(setup, plan, player, violating, deadline)
+    return replace(
+        campaign_of(setup, plan, player.reader, progress),
+        findings=findings,
+        unconfirmed=violating.finding if violating is not None and not findings else None,
+        stopped_by=deadline.ended,
+    )
+
+
+def campaign_of(
+    setup: ForeignSetup, plan: Plan, reader: StepReader, progress: CampaignProgress
+) -> Campaign:
+    """The result of runs that have found nothing."""
+    not_observable = unjudged(setup.space, reader.hidden)
     # What is not observable comes first, in the order of the specification.
     not_judged = not_observable | progress.undecided | not_observable
     return Campaign(
         setup=setup,
         plan=plan,
-        name=name,
+        name=reader.init.name,
         progress=progress,
         judged=tuple(each for each in setup.space.applicable_properties if each not in not_judged),
         unjudged=not_judged,
-        hidden=hidden,
-        findings=findings,
-        unconfirmed=violating.finding if violating is not None and not findings else None,
-        stopped_by=deadline.ended,
+        hidden=reader.hidden,
+        findings=(),
     )
 
 
@@ -278,7 +288,7 @@ def confirmed_finding(
         found = player.play(rest, partial(deadline.check, cost), is_known=is_known).finding
         return (
             _ViolatingRun(rest, found, is_known)
-            if found is not None and _is_same(found, first)
+            if found is not None and found.labels == first.labels
             else None
         )
 
@@ -308,12 +318,6 @@ def _findings(
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
         return () if finding is None else (finding,)
-
-
-def _is_same(one: Finding, other: Finding) -> bool:
-    """Whether two findings have the same violated property and the same first broken rule."""
-    rule, other_rule = (None if each.breach is None else each.breach.rule for each in (one, other))
-    return (one.violation.property, rule) == (other.violation.property, other_rule)
 
 
 def _escalations(

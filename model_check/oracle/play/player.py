@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from model_check.kernel.actions import Occur
-from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
+from model_check.oracle.failures import waste_of
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.finding import Finding, finding_in
 from model_check.oracle.foreign.live_servers import LiveServers
@@ -75,6 +75,8 @@ class Player:
         self._space = space
         self._profile = profile
         self._cluster: Cluster | None = None
+        self.waste = 0
+        """The time that failures have taken so far, in steps."""
         self._start()
 
     def _start(self) -> None:
@@ -193,8 +195,10 @@ class Player:
 
     def _result(self, run: LiveRun) -> Played:
         replay = run.so_far()
-        if replay.violation is not None and replay.violation.property == TOTALITY:
-            self.close()  # a server that has failed may have damaged the process
+        failed, self._servers.failed = self._servers.failed, None
+        if failed is not None and not failed.is_alive:
+            self.waste += waste_of(failed)
+            self.close()
         return Played(replay, run.breach, run.coverage)
 
 

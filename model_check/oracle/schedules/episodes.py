@@ -18,6 +18,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import by_halves, omitting, shorten
 from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.coverage import Coverage
+from model_check.oracle.failures import is_known
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.play.player import Player
@@ -117,7 +118,8 @@ def play_random_schedules(
             played = play_on(player, setup, schedule, deadline.check)
             coverage.add(played.coverage)
             for finding in played.replay.findings:
-                return coverage, _confirmed(player, setup, schedule, finding, deadline)
+                if not is_known(finding.label, setup.space.ignored):
+                    return coverage, _confirmed(player, setup, schedule, finding, deadline)
     return coverage, None
 
 

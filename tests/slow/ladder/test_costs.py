@@ -13,6 +13,7 @@ from model_check.ladder.detection import KNOWN_BUGS
 from model_check.oracle.adapter.core import COMMAND
 from tests.detection.consequences import is_shown, measured, read
 from tests.ladder.test_costs import first_finding
+from tests.ladder.test_surveys import assert_apart, causes_of, guided, with_bugs
 
 OF_NOTE = ["vote-requested-before-own-is-durable", "change-before-own-term-commit"]
 
@@ -36,3 +37,19 @@ def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
     result = with_costs(first_finding("transfer-blocks-forever", 3000), Deadline())
     assert [each.names[0] for each in result.findings] == ["Progress", "TRANSFER-TARGET"]
     assert result.costs[0].consequence == "can stop progress"
+
+
+@pytest.mark.parametrize(
+    "bugs",
+    [
+        ("term-not-persisted", "commit-old-term-by-counting", "heartbeat-truncates"),
+        ("duplicate-vote-counted", "acknowledges-own-last-index", "follower-commit-falls"),
+        ("vote-forgets-voted-for", "prev-log-term-not-checked", "last-entry-lost"),
+        ("up-to-date-by-index-only", "stale-acknowledgement-counted", "commit-to-own-last-index"),
+    ],
+)
+def test_three_bugs_have_three_causes_with_their_consequences(bugs, monkeypatch):
+    rungs = [guided("core", 10_000, name) for name in ("random-1", "random-2")]
+    costs = causes_of(with_bugs(monkeypatch, *bugs), *rungs)
+    assert_apart(costs, bugs)
+    assert [each.kind for each in costs] == ["safety"] * 3

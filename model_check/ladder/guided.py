@@ -1,0 +1,114 @@
+"""A rung of guided runs: the search, and the shortening and confirmation of its findings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from functools import partial
+from typing import Generic
+
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.explore import without_garbage_collection
+from model_check.ladder.rungs import Rung
+from model_check.ladder.subject import F, RungFault, RungResult, Subject
+from model_check.oracle.failures import TOO_MANY, is_known
+from model_check.oracle.guided.run import Run
+from model_check.oracle.guided.search import GuidedSearch, Reach
+from model_check.oracle.guided.servers import M, Servers
+from model_check.oracle.guided.shortening import shortened_within
+from model_check.oracle.guided.survey import Survey
+from spec.rules import RULES_BY_ID
+
+RESERVE, RESERVED_SHARE = 5.0, 0.1
+"""Guided runs end so many seconds before the budget does, but by at most this share of it, so that
+a late finding can still be shortened."""
+HURRY = 0.6
+"""In this last share of a budget, a finding does not wait for a better witness."""
+
+
+class GuidedRung(Generic[F, M]):
+    """The guided runs of ``rung`` on ``servers``. ``confirmed`` repeats a run with a violation by
+    independent means."""
+
+    def __init__(
+        self,
+        subject: Subject[F],
+        rung: Rung,
+        servers: Servers[M],
+        confirmed: Callable[[Run[M]], RungFault[F]],
+        deadline: Deadline,
+    ) -> None:
+        self._subject, self._rung, self._deadline = subject, rung, deadline
+        self._servers: Servers[M] = servers
+        self._confirmed: Callable[[Run[M]], RungFault[F]] = confirmed
+        self._seed = f"{subject.seed} {rung.name}"
+        reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
+        self._before_each = partial(deadline.check, reserve)
+        self._faults: dict[str, RungFault[F]] = {}
+
+    def result(self, *, goes_on: bool) -> RungResult[F]:
+        """All faults if it ``goes_on``, and otherwise the first."""
+        return self._all() if goes_on else self._first()
+
+    def _first(self) -> RungResult[F]:
+        search = GuidedSearch(self._servers, self._seed, self._before_each, heals=True)
+        try:
+            run = search.violating_run(self._rung.steps)
+        except KeyboardInterrupt as interrupt:
+            return self._result(search.reach, f"stopped by {self._deadline.interrupted(interrupt)}")
+        if run is not None and is_known(run.label, self._servers.setup.ignored):
+            return self._result(search.reach, "a server failed on a step")
+        self._add([run] if run else [], among=1)
+        return self._result(search.reach, None)
+
+    def _all(self) -> RungResult[F]:
+        survey = Survey(self._servers, self._seed, self._before_each)
+        try:
+            if self._finds_a_departure(survey):
+                return RungResult(rung=self._rung)
+            why = TOO_MANY if survey.is_given_up else None
+        except KeyboardInterrupt as interrupt:
+            why = self._deadline.interrupted(interrupt)
+        self._add_witnesses(survey)
+        return replace(self._result(survey.reach, why and f"stopped by {why}"), has_gone_on=True)
+
+    @without_garbage_collection()
+    def _finds_a_departure(self, survey: Survey[M]) -> bool:
+        """Take the runs, unless one needs a fallback: that changes the rules for all of them."""
+        subject, deadline = self._subject, self._deadline
+        for labels in survey.discoveries(self._rung.steps):
+            for run in (survey.witnesses[each] for each in labels if subject.may_clear(each)):
+                # A departure may be for fewer features than a run of a core has drawn.
+                fault = self._fault(run, None if subject.kind == "core" else 0)
+                if subject.takes_fallback(fault):
+                    return True
+            if deadline.seconds and (deadline.left or 0) < HURRY * deadline.seconds:
+                self._add_witnesses(survey)
+        return False
+
+    def _add_witnesses(self, survey: Survey[M]) -> None:
+        """Rules come first, since the finding of a property also stands for a rule in its run."""
+        runs = sorted(survey.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID)
+        # Unlike the witnesses, the rules that were met do not depend on the other rungs.
+        self._add(runs, among=len(survey.reach.precursors.sets.keys() & RULES_BY_ID.keys()))
+
+    def _add(self, runs: Iterable[Run[M]], *, among: int) -> None:
+        for run in runs:
+            if run.label not in self._faults:
+                self._faults[run.label] = self._fault(run, self._subject.shortening_steps(among))
+
+    def _fault(self, run: Run[M], steps: int | None) -> RungFault[F]:
+        shortest, is_minimal = shortened_within(run, steps, self._deadline)
+        with self._deadline.finishing():
+            return replace(self._confirmed(shortest), is_shortened=is_minimal)
+
+    def _result(self, reach: Reach, incomplete: str | None) -> RungResult[F]:
+        return RungResult(
+            rung=self._rung,
+            faults=(*self._faults.values(),),
+            incomplete=incomplete,
+            size=reach.steps,
+            reached=reach.milestones,
+            reach=reach,
+            unjudged=reach.undecided,
+        )

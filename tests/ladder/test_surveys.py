@@ -1,0 +1,182 @@
+"""Rungs that go on after a finding, and the causes of several bugs at once."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+
+from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.ladder import subject as subjects
+from model_check.ladder.climb import climb
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.costs import with_costs
+from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.guided import GuidedRung
+from model_check.ladder.rungs import DEPTHS
+from model_check.oracle import failures
+from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
+from model_check.oracle.consequences.causes import Blame, all_causes, blamed, single_causes
+from model_check.oracle.guided.precursors import Precursors
+from model_check.oracle.guided.survey import Survey
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft import own_core
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.runs.stored import recorded_runs
+from raft_ref import ClientRequest, Restart
+from tests.ladder.test_costs import breaches
+from tests.ladder.test_ladder import TOY, rung_named
+from tests.support import in_process
+
+
+def guided(kind, steps, name="random-1"):
+    return replace(rung_named(kind, name), steps=steps)
+
+
+def with_bugs(monkeypatch, *bugs):
+    """A core that has all these bugs of the catalogue."""
+    changes = tuple(each for bug in bugs for each in MUTANTS[bug].substitutions)
+    mutant = replace(MUTANTS[bugs[0]], id="+".join(bugs), substitutions=changes)
+    for module in (own_core.__name__, CoreSubject.__module__):
+        monkeypatch.setattr(f"{module}.ALL_MUTANTS", {**own_core.ALL_MUTANTS, mutant.id: mutant})
+    return CoreSubject(mutant=mutant.id)
+
+
+def causes_of(subject, *rungs):
+    result = with_costs(climb(subject, rungs, Deadline()), Deadline())
+    assert result.left == ()
+    return result.costs
+
+
+def assert_apart(costs, bugs):
+    """Each bug has a cause of its own, and there is no other."""
+    own = [[it.cause for it in costs if MUTANTS[bug].breaks in it.rules] for bug in bugs]
+    assert sorted(own) == [[each.cause] for each in costs]
+
+
+def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
+    bugs = "vote-not-persisted", "vote-without-log-check", "vote-named-as-leader"
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 60))
+    assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 500)), bugs)
+
+
+def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
+    def counted(method):
+        return lambda *arguments: calls.append(method.__name__) or method(*arguments)
+
+    calls = []
+    monkeypatch.setattr(Survey, "discoveries", counted(Survey.discoveries))
+    monkeypatch.setattr(GuidedRung, "_fault", counted(GuidedRung._fault))
+    subject = with_bugs(monkeypatch, "vote-not-persisted", "vote-without-log-check")
+    subject.fallbacks = ()
+    result = climb(subject, [guided("core", 300), guided("core", 100, "random-8")], Deadline())
+    assert {"RESTART-VOTE", "VOTE-UP-TO-DATE"} <= {*result.results[0].violated}
+    assert (calls.count("discoveries"), calls.count("_fault")) == (2, len(result.faults))
+
+
+def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
+    def interrupted(survey, steps):
+        next(filter(None, discoveries(survey, steps)))
+        raise OutOfTime("the budget")
+
+    discoveries = Survey.discoveries
+    monkeypatch.setattr(Survey, "discoveries", interrupted)
+    result = climb(CoreSubject(mutant="commit-on-append"), [guided("core", 400)], Deadline())
+    assert (result.faults[0].names, result.faults[0].is_shortened) == (("COMMIT-QUORUM",), False)
+    assert result.results[0].incomplete == "stopped by the budget"
+
+
+# --- adapters ------------------------------------------------------------------------------------
+
+
+@contextmanager
+def toy(monkeypatch, *options):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    runs = {each: recorded_runs()[each] for each in ("vote-not-persisted", "commit-on-append")}
+    monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
+    command = sys.executable, str(TOY)
+    adapter = Adapter(command=command, servers=3, options=options, step_timeout=10)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    with foreign_subject(setup, Deadline()) as subject:
+        yield subject
+
+
+def failing(monkeypatch, how, *, is_alive=True):
+    """Lets server 2 fail on the events that are keys of ``how``."""
+
+    def perform(cluster, node, events, *, from_start):
+        if node == 2 and events and type(events[0]) in how:
+            raise StepFailed(0, node, how[type(events[0])], is_last=True, is_alive=is_alive)
+        return real(cluster, node, events, from_start=from_start)
+
+    real = Cluster.perform
+    monkeypatch.setattr(Cluster, "perform", perform)
+
+
+@pytest.mark.parametrize("is_alive", [True, False])
+def test_rungs_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeypatch):
+    rungs = [rung_named("adapter", "known-runs"), guided("adapter", 150)]
+    with toy(monkeypatch) as subject:
+        failing(monkeypatch, {Restart: "no disk 7", ClientRequest: "full"}, is_alive=is_alive)
+        result = with_costs(climb(subject, rungs, Deadline()), Deadline())
+    assert {it.failure for it in result.faults} == {"Totality: no disk", "Totality: full"}
+    assert ([each.kind for each in result.costs], result.left) == (["failure"] * 2, ())
+    assert (len(result.faults), result.steps >= 150) == (2, True)
+
+
+def test_a_rung_whose_servers_hang_often_is_given_up(monkeypatch):
+    with toy(monkeypatch) as subject:
+        failing(monkeypatch, {ClientRequest: "no answer in 10 s"}, is_alive=False)
+        (result,) = climb(subject, [guided("adapter", 10**6)], Deadline()).results
+    assert (result.violated, result.incomplete) == (["Totality"], f"stopped by {failures.TOO_MANY}")
+
+
+def test_only_some_kinds_of_failures_are_new():
+    known = {failures.failure_label(each) for each in "abcdefgh"}
+    assert failures.failure_label("at 0x7f3a: 12 > 3\nstack") == "Totality: at"
+    assert failures.is_known("Totality: i", known)
+    assert not failures.is_known("Totality: i", known - {"Totality: a"})
+    assert not failures.is_known("VOTE-ONCE", known)
+
+
+@pytest.mark.parametrize(("steps", "is_shortened"), [(20, False), (20_000, True)])
+def test_shortening_ends_after_its_steps(steps, is_shortened, monkeypatch):
+    monkeypatch.setattr(subjects, "SHORTENING", steps)
+    monkeypatch.setattr(subjects, "LEAST_SHORTENING", 0)
+    with toy(monkeypatch, ("bug", "ignores-logs")) as subject:
+        result = climb(subject, [guided("adapter", 300)], Deadline())
+    assert (result.faults[0].is_shortened, result.left) == (is_shortened, ())
+
+
+# --- causes --------------------------------------------------------------------------------------
+
+
+def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
+    run = breaches((1, 2, "RESTART-LOG"), (2, 1, "RESTART-VOTE"), (5, 1, "VOTE-ONCE"))
+    evidence = Precursors()
+    for rules in ({"RESTART-LOG", "VOTE-SELF"}, {"RESTART-LOG", "RESTART-VOTE"}):
+        evidence.add("VOTE-ONCE", frozenset(rules))
+    assert blamed("VOTE-ONCE", run, (), evidence.sets["VOTE-ONCE"]) == ("RESTART-LOG", "VOTE-ONCE")
+    evidence.add("VOTE-ONCE", frozenset({"VOTE-SELF"}))
+    assert blamed("VOTE-ONCE", run, {"VOTE-SELF"}, evidence.sets["VOTE-ONCE"]) == ("VOTE-ONCE",)
+    assert blamed("Totality", run, (), [frozenset()]) == ()
+
+
+def test_a_rule_that_is_broken_only_after_a_lost_commit_has_the_cause_of_that(monkeypatch):
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 0))
+    costs = causes_of(with_bugs(monkeypatch, "commit-on-append"), guided("core", 500))
+    assert {"COMMIT-QUORUM", "COMMIT-STABLE"} <= {*costs[0].rules}
+
+
+def test_a_run_with_two_bugs_joins_them_only_if_neither_does_as_much_harm_alone():
+    one, other = "RESTART-VOTE", "COMMIT-QUORUM"
+    blames = [Blame(one, (one,)), Blame(other, (other,)), Blame("LeaderCompleteness", (one, other))]
+    assert single_causes(blames) == [((one,), [0]), ((other,), [1])]
+    assert all_causes(blames) == [((one, other), [0, 1, 2])]
+    blames.append(Blame("StateMachineSafety", (other,)))
+    assert all_causes(blames) == [((one,), [0]), ((other,), [1, 2, 3])]
