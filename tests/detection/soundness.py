@@ -24,40 +24,52 @@ from model_check.oracle.stall import PROGRESS
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.mutants import MUTANTS
 from raft_ref.features import supported
+from spec.monitor.profiles import VARIANT_FEATURES
 
 CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
 SHAPES = [each for each in RUNGS["core"] if each.steps and each.depth != "deep"]
-STEPS = 10_000
-HEALED = 4
-"""One of so many batches has healing phases. Their steps are not judged, and not counted."""
+STEPS = 3_000, 11_000, 11_000
+"""The batches of a trial. The first has three servers, as on the ladder, and takes up departures."""
+HEALED = 5
+"""One of so many trials has healing phases. Their steps are not judged, and not counted."""
+
+IS_A_BUG_WITH = {
+    # It takes the no-op, and the target of a transfer, for replicated.
+    "match-index-starts-at-last": {"noop", "transfer"},
+}
+"""The features with which a control is none."""
 
 
 class WithAllFeatures(CoreSubject):
     def _features(self) -> frozenset[str]:
-        own = super()._features()
-        return own if self._variant else supported(own | (ALL_FEATURES - {ASYNC_DISK}))
+        others = VARIANT_FEATURES - self._variant if self._variant is not None else set()
+        wrong = IS_A_BUG_WITH.get(self.mutant or "", set())
+        return supported((super()._features() | ALL_FEATURES - {ASYNC_DISK}) - others - wrong)
 
 
-class Batch(NamedTuple):
+class Trial(NamedTuple):
     control: str | None
-    shape: int
     seed: int
 
 
-def batches(seed: int, subjects: list[str | None]) -> Iterator[Batch]:
-    """Each subject in turn, each time with other servers."""
-    for lap in count():
-        for place, control in enumerate(subjects):
-            yield Batch(control, (lap + place) % len(SHAPES), seed + lap)
+def trials(seed: int, subjects: list[str | None]) -> Iterator[Trial]:
+    """Each subject in turn, each time with another seed."""
+    return (Trial(subjects[each % len(subjects)], seed + each) for each in count())
 
 
-def judged(batch: Batch) -> tuple[int, list[str]]:
-    """The steps of a batch, and what they were accused of."""
-    control, rung = batch.control, replace(SHAPES[batch.shape], steps=STEPS)
+def judged(trial: Trial) -> tuple[int, list[str]]:
+    """The steps of a trial, and what they were accused of."""
+    control, seed = trial
+    subject = WithAllFeatures(mutant=control, seed=seed)
     is_live = control is None or not MUTANTS[control].stops_progress
-    ignored = frozenset(() if is_live and batch.seed % HEALED == 0 else [PROGRESS])
-    result = WithAllFeatures(mutant=control, seed=batch.seed).run(rung, ignored, Deadline())
-    return result.size, [name for each in result.faults for name in each.names]
+    ignored = frozenset(() if is_live and seed % HEALED == 0 else [PROGRESS])
+    shapes = SHAPES[0], SHAPES[seed % len(SHAPES)], SHAPES[seed // 3 % len(SHAPES)]
+    results = [
+        subject.run(replace(shape, name=f"batch-{number}", steps=steps), ignored, Deadline())
+        for number, (shape, steps) in enumerate(zip(shapes, STEPS, strict=True))
+    ]
+    names = {name for each in results for fault in each.faults for name in fault.names}
+    return sum(each.size for each in results), sorted(names)
 
 
 @click.command(context_settings={"show_default": True})
@@ -67,12 +79,12 @@ def judged(batch: Batch) -> tuple[int, list[str]]:
 @click.option("--control", "controls", multiple=True, type=click.Choice(CONTROLS))
 def main(*, steps: int, seed: int, workers: int, controls: tuple[str, ...]) -> None:
     """Judge so many steps of the core and its controls; exit with 1 if any is accused."""
-    planned = [*islice(batches(seed, [*controls] or [None, *CONTROLS]), -(-steps // STEPS))]
+    planned = [*islice(trials(seed, [*controls] or [None, *CONTROLS]), -(-steps // sum(STEPS)))]
     total = accused = 0
     with ProcessPoolExecutor(workers) as pool:
-        for batch, (taken, names) in zip(planned, pool.map(judged, planned), strict=True):
+        for trial, (taken, names) in zip(planned, pool.map(judged, planned), strict=True):
             total, accused = total + taken, accused + bool(names)
-            click.echo(f"{total:,} steps: {batch}: {', '.join(names) or 'not accused'}")
+            click.echo(f"{total:,} steps: {trial}: {', '.join(names) or 'not accused'}")
     sys.exit(1 if accused else 0)
 
 
