@@ -146,11 +146,12 @@ class _Costs(Generic[F]):
     # --- causes --------------------------------------------------------------------------------
 
     def _blame(self, case: _Case[F]) -> Blame:
-        label, routine = case.fault.labels[0], () if case.follows_harm else self._routine
+        label, routine = case.fault.labels[0], self._routine
+        elsewhere = self._precursors.sets.get(label, ())
         # Another rule in the run may be a harmless departure that no rung has met.
         known = [each for each in case.breaches if each.rule.id in self._of_rungs]
         rules = blamed(
-            case.name, known or case.breaches, routine, self._precursors.sets.get(label, ())
+            case.name, known or case.breaches, routine, elsewhere, after_harm=case.follows_harm
         )
         if not rules and case.name in SAFETY:  # the rungs have met only rules of liveness
             early = (it for it in precursors(case.breaches, routine) if it in self._of_rungs)

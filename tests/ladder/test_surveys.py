@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
 
 import pytest
@@ -17,9 +17,12 @@ from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import DEPTHS
 from model_check.oracle import failures
-from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.consequences.causes import Blame, all_causes, blamed, single_causes
+from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.precursors import Precursors
+from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.survey import Survey
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft import own_core
@@ -136,6 +139,24 @@ def test_a_rung_whose_servers_hang_often_is_given_up(monkeypatch):
     assert (result.violated, result.incomplete) == (["Totality"], f"stopped by {failures.TOO_MANY}")
 
 
+def test_a_process_that_a_failure_has_damaged_is_replaced(monkeypatch):
+    def repeat(cluster, *arguments):
+        if cluster in damaged:
+            raise StepFailed(RESET, 1, "damaged", is_last=False, is_alive=False)
+        return real(cluster, *arguments)
+
+    real, damaged = Cluster.repeat, []
+    with toy(monkeypatch) as subject, closing(AdapterServers(subject.setup)) as servers:
+        failing(monkeypatch, {Restart: "no disk"})
+        monkeypatch.setattr(Cluster, "repeat", repeat)
+        Run(servers).resume().take(RunMove(2, Restart()))
+        damaged.append(servers._cluster)
+        Run(servers).resume()
+        damaged.append(servers._cluster)  # this time, no failure explains it
+        with pytest.raises(AdapterFailed, match="damaged"):
+            Run(servers).resume()
+
+
 def test_only_some_kinds_of_failures_are_new():
     known = {failures.failure_label(each) for each in "abcdefgh"}
     assert failures.failure_label("at 0x7f3a: 12 > 3\nstack") == "Totality: at"
@@ -157,7 +178,7 @@ def test_shortening_ends_after_its_steps(steps, is_shortened, monkeypatch):
 
 
 def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
-    run = breaches((1, 2, "RESTART-LOG"), (2, 1, "RESTART-VOTE"), (5, 1, "VOTE-ONCE"))
+    run = breaches((1, 1, "RESTART-VOTE"), (2, 1, "RESTART-LOG"), (5, 1, "VOTE-ONCE"))
     evidence = Precursors()
     for rules in ({"RESTART-LOG", "VOTE-SELF"}, {"RESTART-LOG", "RESTART-VOTE"}):
         evidence.add("VOTE-ONCE", frozenset(rules))

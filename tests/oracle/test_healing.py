@@ -21,7 +21,7 @@ from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.guided import goals
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.healing import PERIODS, heal, lacking, stalled
+from model_check.oracle.guided.healing import PERIODS, TURNS_FAIL, heal, lacking, stalled
 from model_check.oracle.guided.replay import replay_healed_schedule
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.search import GuidedSearch
@@ -229,6 +229,28 @@ def test_a_library_may_wait_to_be_told_that_a_snapshot_has_failed(adapter):
     ) as servers:
         healing = heal(played(servers, *START, *LOST_SNAPSHOT[:2], (1, COMMAND_1, (1, 2))))
     assert (healing.stall, healing.undecided) == (None, goals.LOST_SNAPSHOT)
+
+
+SPOILING = """
+from raft_ref import Candidate, Receive, RequestVote, step as core
+from dataclasses import replace
+
+def step(config, state, event):
+    request = event.message if isinstance(event, Receive) else None
+    if isinstance(state.role, Candidate) and isinstance(request, RequestVote):
+        return replace(core(config, state, event), outputs=())
+    return core(config, state, event)
+"""
+"""A candidate that a request deposes does not answer it."""
+
+
+def test_a_library_may_need_one_server_to_time_out_twice_in_a_row(monkeypatch, tmp_path):
+    (tmp_path / "spoiling.py").write_text(SPOILING)
+    monkeypatch.syspath_prepend(tmp_path)
+    servers = core((), core="spoiling:step")
+    servers.is_transparent = False
+    healing = heal(played(servers, (2, ElectionTimeout(), ())), frozenset({3}))
+    assert (healing.stall, healing.undecided) == (None, TURNS_FAIL)
 
 
 def test_an_adapter_owes_only_the_reads_for_which_it_has_sent_a_round(adapter):

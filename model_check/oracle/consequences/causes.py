@@ -70,23 +70,28 @@ def blamed(
     breaches: Sequence[RuleViolation],
     routine: Collection[str],
     elsewhere: Sequence[frozenset[str]] = (),
+    *,
+    after_harm: bool = False,
 ) -> tuple[str, ...]:
     """The rules that are to blame if a run with these ``breaches`` violates ``name`` at its end.
 
-    ``elsewhere`` has the rules that other runs had broken before they violated it.
+    ``elsewhere`` has the rules that other runs had broken before they violated it. A rule that is
+    broken ``after_harm`` may follow from any earlier breach.
     """
+    routine = () if after_harm else routine
     occurs_alone = any(all(_is_incidental(rule, routine) for rule in each) for each in elsewhere)
     if own := [each for each in breaches if each.rule.id == name]:
         last = own[-1]
         earlier = [
             each
             for each in breaches
-            if each.action < own[0].action and not _is_incidental(each.rule.id, routine)
+            if each.action < own[0].action and each.rule.id not in routine
+            if after_harm or each.node == last.node
         ]
-        always = [
-            it for it in earlier if elsewhere and all(it.rule.id in each for each in elsewhere)
-        ]
-        sources = [] if occurs_alone else always or [it for it in earlier if it.node == last.node]
+        always = frozenset.intersection(*elsewhere) if elsewhere else frozenset[str]()
+        sources = [each for each in earlier if each.rule.id in always]
+        if not sources and not occurs_alone:
+            sources = [each for each in earlier if not each.rule.serves_liveness]
         # It follows from one rule at most, so that it joins no two causes.
         found = (
             [sources[0], last] if sources else [it for it in breaches if it.action == last.action]

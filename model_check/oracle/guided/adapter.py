@@ -100,8 +100,8 @@ class AdapterServers(Servers[ForeignMessage]):
         self._adapter = setup.adapter
         self._cluster = self._adapter.start()
         self._reader = reader = StepReader.of(self._adapter, self._cluster)
-        self._has_ended = False
-        """Whether a failure has ended the process."""
+        self._failed: StepFailed | None = None
+        """The last failure in this process."""
         self.setup, self.initial = setup.space, reader.initial
         fingerprints = [each.fingerprint for each in reader.initial]
         self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
@@ -124,9 +124,22 @@ class AdapterServers(Servers[ForeignMessage]):
         states: Sequence[NodeState],
     ) -> None:
         """Reset the servers and repeat the actions, all in one exchange."""
-        if self._has_ended:
-            self._cluster.close()
-            self._cluster, self._has_ended = self._adapter.start(), False
+        if self._failed is None or self._failed.is_alive:
+            try:
+                return self._repeat(actions, states)
+            except AdapterFailed:
+                if self._failed is None:
+                    raise
+        # A server that has failed may have damaged a process that still runs.
+        self._cluster.close()
+        self._cluster, self._failed = self._adapter.start(), None
+        return self._repeat(actions, states)
+
+    def _repeat(
+        self,
+        actions: Sequence[Action[EnvironmentEvent, ForeignMessage]],
+        states: Sequence[NodeState],
+    ) -> None:
         if self._shortcuts is None:
             events = [each for each in map(local_event, actions) if each is not None]
         else:
@@ -166,7 +179,7 @@ class AdapterServers(Servers[ForeignMessage]):
         try:
             (reply,) = self._cluster.perform(node, [event], from_start=False)
         except StepFailed as failed:
-            self._has_ended = not failed.is_alive
+            self._failed = failed
             self.waste += waste_of(failed)
             unchanged: MonitoredStep = Step(node, state, observed_event(event), state, ())
             return Stepped(unchanged, (), failure_label(failed.how))

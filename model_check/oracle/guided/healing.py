@@ -43,6 +43,7 @@ PERIODS = 20
 """The least number of periods before a finding. Long logs and distant terms add to it."""
 LAST_HEARTBEATS = 3
 """A leader whose removal is committed sends so many more, before it is stopped."""
+IN_A_ROW = 4
 SHOWN_PERIODS = 3
 """The periods that a finding without a cycle shows."""
 
@@ -50,6 +51,7 @@ _NEEDED = (
     *("current_term", "role", "log", "commit_index"),
     *("election_timeout", "heartbeat_timeout", "propose"),
 )
+TURNS_FAIL = "a leader is elected only if one server times out several times in a row"
 _FULL_LINK = "a link was full, and lost a message"
 _ENDLESS = "servers answer each other without end, on links that lose nothing"
 
@@ -165,9 +167,19 @@ class _Healer(Generic[M]):
                     raise _End(why)
                 if is_cycle and ends_at_cycle:
                     break
+            if not run.servers.is_transparent and self._goals.leader() is None:
+                self._insist()
         except _End as end:
             return Healing(run, len(run.moves) - self._begins, end.undecided)
         return Healing(self._stalled(marks), len(run.moves) - self._begins)
+
+    def _insist(self) -> None:
+        """Let each server time out several times in a row. In some libraries, candidates that take
+        turns always spoil each other's election, which random timeouts would not."""
+        for node in (each for each in self._turns for _ in range(IN_A_ROW)):
+            self._cause(node, ElectionTimeout())
+            if self._goals.leader() is not None:
+                raise _End(TURNS_FAIL)
 
     def _excuse(self) -> str | None:
         if any(map(self._linked.issuperset, self._run.overflows[self._overflows :])):

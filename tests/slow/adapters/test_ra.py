@@ -71,6 +71,11 @@ def test_each_departure_is_needed(rule: str, ra: str) -> None:
     assert played(text, (ra,), PROFILES["ra"]).verdict == "played"
 
 
+def test_a_read_at_a_new_leader_waits_for_ever(ra: str) -> None:
+    text = (PEERS / "ra/read-waits.txt").read_text("utf-8")
+    assert played(text, (ra,), PROFILES["ra"]).verdict == "played"
+
+
 def test_it_has_the_same_verdict_with_reductions(ra: str) -> None:
     assert_reduced_alike((ra,), Bounds(max_election_timeouts=1), "ra")
 
