@@ -12,7 +12,9 @@ _Right: TypeAlias = Literal[
     "holds", "live", "conforms", "linearizable", "proved", "passed", "played"
 ]
 """The command did all its work, and found nothing wrong."""
-_Wrong: TypeAlias = Literal["violated", "violates", "failed-step", "not-linearizable", "unexpected"]
+_Wrong: TypeAlias = Literal[
+    "violated", "violates", "failed", "failed-step", "not-linearizable", "unexpected"
+]
 """Something does not hold, or a result is not the one that was expected."""
 _Unusable: TypeAlias = Literal["malformed"]
 """An option, a file or an input cannot be used, and nothing was checked."""

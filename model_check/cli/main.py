@@ -36,6 +36,7 @@ _PLACES = {
     "toy": "model_check.cli.toy:toy_command",
     "trace": "model_check.cli.trace:trace_command",
     "wire": "model_check.cli.wire:wire_command",
+    "lab": "model_check.cli.lab:lab_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",
     "mutants": "model_check.cli.mutants:mutants_command",
     "mutants detection": "model_check.cli.ladder:detection_command",

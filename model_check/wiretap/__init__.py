@@ -12,4 +12,5 @@ it. `judge.judge_wire` takes records and returns the verdict.
 - `elections`, `commits` and `promises`: the rules, of which `checks` has the names and reasons.
 - `hints`: what may explain a run in which nothing commits.
 - `judge`, `report` and `text`: the verdict, as JSON, and for a terminal.
+- `lab`: records and judges a solution of the Raft lab.
 """

@@ -15,6 +15,8 @@ from model_check.wiretap.format import ServerLabel
 
 MOST_OPEN_CALLS = 256
 """Of one server. Older ones are taken as never answered."""
+FOR_THE_WINNER = ", after the latter has won it"
+"""Ends the summary if a candidate gives up its own vote for the leader, which elects nobody."""
 
 
 @dataclass(slots=True)
@@ -112,11 +114,12 @@ class ElectionChecks:
         if first.sender == request.sender:
             return
         started = self.terms[server].started
+        has_won = 2 * (len(self._grants[request.sender, request.term]) + 1) > self._servers
         self._breaches.add(
             "RESTART-VOTE" if started > earlier else "VOTE-ONCE",
             line,
             f"server {server} votes for {first.sender} and for {request.sender} in term "
-            f"{request.term}",
+            f"{request.term}{FOR_THE_WINNER * (has_won and first.sender == server)}",
             (earlier, f"it votes for {'itself' if first.sender == server else first.sender}"),
             (line, f"it votes for {'itself' if request.sender == server else request.sender}"),
             (started, "it restarts") if started > earlier else None,

@@ -136,7 +136,7 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
         "last_included_index": FieldRole(
             int,
             (
-                f"lastincluded?{_INDEX}",
+                f"lastincluded?(log)?{_INDEX}",
                 f"{_SNAPSHOT}(index|idx)",
                 f"(?!.*commit).*(last|base).*{_INDEX}|index",
             ),

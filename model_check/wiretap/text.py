@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import textwrap
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from model_check.present.text.rows import as_line, as_rows
 from model_check.wiretap.report import QuotedRecord, WireFinding, WireReport, WireVerdict
@@ -34,7 +34,7 @@ def wire_lines(report: WireReport) -> Iterator[str]:
         yield from as_rows([*summary_rows(wire), *(reading if reading != shown else ())])
         shown = reading
         for finding in wire.findings:
-            yield from _finding_lines(finding)
+            yield from finding_lines(finding, {})
         if wire.findings[1:]:
             yield from ("", LATER_FINDINGS)
 
@@ -106,7 +106,8 @@ def quoted_fields(record: QuotedRecord) -> str:
     return abridged(" ".join(pairs), 1000)
 
 
-def _finding_lines(finding: WireFinding) -> Iterator[str]:
+def finding_lines(finding: WireFinding, places: Mapping[str, str]) -> Iterator[str]:
+    """A finding with its messages. ``places`` has a further remark for some lines."""
     yield ""
     yield as_line(f"{finding.rule}, line {finding.line}: {abridged(finding.summary)}")
     yield from textwrap.wrap(finding.explanation, 100, initial_indent="  ", subsequent_indent="  ")
@@ -114,3 +115,5 @@ def _finding_lines(finding: WireFinding) -> Iterator[str]:
         yield as_line(f"  line {each.line:<7} {quoted_what(each)}: {abridged(each.remark)}")
         if each.fields:
             yield as_line(f"{'':15}{quoted_fields(each)}")
+        if place := places.get(str(each.line)):
+            yield as_line(f"{'':15}{place}")

@@ -6,7 +6,7 @@ import os
 import sys
 from typing import Literal, TypeAlias
 
-Part: TypeAlias = Literal["adapters", "cluster", "checkpoints", "spill", "ray"]
+Part: TypeAlias = Literal["adapters", "cluster", "checkpoints", "spill", "ray", "lab"]
 
 NEEDS_POSIX: dict[Part, tuple[str, str]] = {
     "adapters": ("an adapter (which also plays schedules)", "process groups, and select on pipes"),
@@ -14,6 +14,7 @@ NEEDS_POSIX: dict[Part, tuple[str, str]] = {
     "checkpoints": ("a checkpoint", "flock, and fsync on directories"),
     "spill": ("--spill", "sparse files"),
     "ray": ("a search on Ray", "signals, and /tmp"),
+    "lab": ("raft-ref lab", "process groups, and signals"),
 }
 """For each part: its name in a message, and what it uses."""
 

@@ -84,6 +84,7 @@ from model_check.rules.report import (
     SufficiencyReport,
 )
 from model_check.wiretap.format import WireRecord
+from model_check.wiretap.lab.report import LabReport
 from model_check.wiretap.report import WireReport
 from spec import formats
 
@@ -200,6 +201,7 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "simulation_report": Schema("Report of raft-ref cluster simulate", (SimulationReport,)),
     "torture_report": Schema("Report of raft-ref cluster torture", (TortureReport,)),
+    "lab_report": Schema("Report of raft-ref lab", (LabReport,)),
     "trace_report": Schema("Report of raft-ref trace", (TraceReport, MalformedTraceReport)),
     "vectors_report": Schema("Report of raft-ref vectors, or vectors check", (VectorsReport,)),
     "wire_report": Schema("Report of raft-ref wire", (WireReport,)),

@@ -64,6 +64,7 @@ REFUSED = {
     "check --servers 2 --engine ray": "ray",
     "mutants --engine ray": "ray",
     "bench ray": "ray",
+    "lab": "lab",
 }
 
 EACH_IN_TURN = """

@@ -1,0 +1,135 @@
+"""``raft-ref lab``: judge a solution of the Raft lab by its messages."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.values import CountOption
+from model_check.cli.output import live_status, readable, require_writable, usable, write_json
+from model_check.kernel.deadline import enforced
+from model_check.wiretap.corrections import read_corrections
+from model_check.wiretap.lab.plan import STEERED_RUNS, TEST_RUNS, LabOptions, judge_lab
+from model_check.wiretap.lab.text import lab_lines
+from model_check.wiretap.report import wire_report
+from raft_ref.entry.systems import require
+
+
+@click.command("lab")
+@click.argument(
+    "directory", default=".", type=click.Path(exists=True, file_okay=False, path_type=Path)
+)
+@click.option(
+    "--test",
+    metavar="NAME",
+    help="Run this test of the lab until it fails, and judge its messages. A part of a name, such "
+    "as 3C, stands for all tests that have it.",
+)
+@click.option(
+    "--seed",
+    type=CountOption(0, 1 << 62),
+    default=1,
+    help="That of the first run. Each further run has the next.",
+)
+@click.option(
+    "--runs",
+    type=CountOption(1, 1_000_000),
+    help=f"How many runs to make. By default {STEERED_RUNS['virtual']}, or {TEST_RUNS['virtual']} "
+    f"of each test; in real time {STEERED_RUNS['real']}, or {TEST_RUNS['real']}.",
+)
+@click.option("--real-time", is_flag=True, help="Use the real clock, and all processors in a run.")
+@click.option(
+    "--no-restarts", is_flag=True, help="Crash no server: persistence is not written yet."
+)
+@click.option("--no-snapshots", is_flag=True, help="Never call Snapshot.")
+@click.option(
+    "--duplicates",
+    is_flag=True,
+    help="Deliver some requests twice. Raft allows that, but the lab's network never does it.",
+)
+@click.option(
+    "--fields",
+    "fields_path",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="A TOML file that corrects how methods, fields and indexes are read.",
+)
+@click.option(
+    "--keep",
+    type=click.Path(file_okay=False, writable=True, path_type=Path),
+    help="Write the recording and the output of the run that is shown to this directory, not to a "
+    "temporary one.",
+)
+@jobs_option("How many runs to make at once.")
+@max_seconds_option
+@json_option
+@click.option(
+    "--html",
+    "html_path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="If a rule is broken, write an HTML page to this file: each finding with its messages.",
+)
+def lab_command(
+    *,
+    directory: Path,
+    test: str | None,
+    seed: int,
+    runs: int | None,
+    real_time: bool,
+    no_restarts: bool,
+    no_snapshots: bool,
+    duplicates: bool,
+    fields_path: Path | None,
+    keep: Path | None,
+    jobs: int,
+    max_seconds: float | None,
+    json_path: Path | None,
+    html_path: Path | None,
+) -> int:
+    """Judge a solution of the Raft lab of MIT's 6.5840 (6.824) by its messages.
+
+    It finds the Raft in or below DIRECTORY, and builds a copy of it with Go; no file there changes.
+    It then makes runs with late messages, partitions, restarts and snapshots, until one breaks a
+    rule. A finding shows the messages that prove it, and where your code sent or handled them.
+
+    Exit codes: 0 conforms, 1 violates or failed, 2 usage or no build, 4 inconclusive.
+    """
+    require("lab")
+    if test is not None:
+        refuse(given("no_restarts", "no_snapshots", "duplicates"), "does not go with --test")
+    require_writable(json_path, html_path)
+    if keep is not None:
+        with usable(keep):
+            keep.mkdir(parents=True, exist_ok=True)
+    corrections, deadline = None, deadline_of(max_seconds)
+    if fields_path is not None:
+        with readable(fields_path):
+            corrections = read_corrections(fields_path)
+    options = LabOptions(
+        seed=seed,
+        runs=runs,
+        test=test,
+        is_real_time=real_time,
+        has_restarts=not no_restarts,
+        has_snapshots=not no_snapshots,
+        has_duplicates=duplicates,
+        corrections=corrections,
+        keep=keep,
+        jobs=jobs,
+    )
+    with live_status("reading the checkout") as update, enforced(deadline):
+        report = judge_lab(directory, options, deadline, update)
+    has_stdout = write_json(report, json_path)
+    if html_path is not None and report.wire and report.wire.findings:
+        from model_check.pages.wires import write_wires  # it takes long to import
+
+        with usable(html_path):
+            write_wires(wire_report([report.wire]), html_path)
+    is_error = report.verdict == "malformed"
+    if has_stdout or is_error:
+        click.echo("\n".join(lab_lines(report)), err=is_error)
+    return EXIT_CODES[report.verdict]

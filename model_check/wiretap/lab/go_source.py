@@ -1,0 +1,110 @@
+"""Reads and edits a Go file. No edit moves a line, so Go's messages name the user's own lines."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import NamedTuple
+
+_NO_CODE = re.compile(
+    r"""//[^\n]*|/\*.*?\*/|`[^`]*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S
+)
+_IMPORTS = re.compile(r'\bimport\b\s*(?:\([^)]*\)|[\w.]*\s*["`] *["`])')
+_IMPORT = re.compile(r'(?:(?!import\b)(\b\w+|\.)[ \t]*)?["`]( *)["`]')
+
+
+class GoEdit(NamedTuple):
+    """Puts a text without line breaks in the place of a span."""
+
+    start: int
+    end: int
+    text: str
+
+
+class GoImport(NamedTuple):
+    """An import, with the span of its path."""
+
+    path: str
+    alias: str | None
+    start: int
+    end: int
+
+
+@dataclass(frozen=True)
+class GoFile:
+    """A source file."""
+
+    path: Path
+    text: str
+
+    @classmethod
+    def read(cls, path: Path) -> GoFile:
+        """The file at ``path``. Bytes that are no UTF-8 are kept, for the compiler to refuse."""
+        return cls(path, path.read_bytes().decode("utf-8-sig", "surrogateescape"))
+
+    @cached_property
+    def code(self) -> str:
+        """The text, with spaces for comments and for the contents of literals.
+
+        >>> GoFile(Path(), 'f("a{") // b').code
+        'f("  ")     '
+        """
+
+        def blank(found: re.Match[str]) -> str:
+            spaces, first = re.sub(r"[^\n]", " ", found[0]), found[0][0]
+            return spaces if first == "/" else f"{first}{spaces[2:]}{first}"
+
+        return _NO_CODE.sub(blank, self.text)
+
+    @cached_property
+    def imports(self) -> list[GoImport]:
+        """All imports, in order."""
+        return [
+            GoImport(self.text[each.start(2) : each.end(2)], each[1], *each.span(2))
+            for group in _IMPORTS.finditer(self.code)
+            for each in _IMPORT.finditer(self.code, *group.span())
+        ]
+
+    @property
+    def package(self) -> str:
+        """The name of its package; empty if it has none."""
+        found = self.find(r"\bpackage\s+(\w+)")
+        return found[1] if found else ""
+
+    @property
+    def is_test(self) -> bool:
+        """Whether only ``go test`` compiles it."""
+        return self.path.name.endswith("_test.go")
+
+    def find(self, pattern: str) -> re.Match[str] | None:
+        """The first match in the code."""
+        return next(self.find_all(pattern), None)
+
+    def find_all(self, pattern: str) -> Iterator[re.Match[str]]:
+        """All matches in the code. ``^`` and ``$`` match in each line."""
+        return re.finditer(pattern, self.code, re.MULTILINE)
+
+    def line_at(self, position: int) -> int:
+        """The number of the line."""
+        return self.text.count("\n", 0, position) + 1
+
+    def closing(self, position: int) -> int:
+        """The position of the brace that closes the block in which ``position`` is."""
+        depth = 1
+        for each in re.compile(r"[{}]").finditer(self.code, position):
+            depth += 1 if each[0] == "{" else -1
+            if not depth:
+                return each.start()
+        return len(self.code)
+
+    def edited(self, edits: list[GoEdit]) -> str:
+        """The text after edits that do not overlap."""
+        parts: list[str] = []
+        done = 0
+        for start, end, text in sorted(edits, key=lambda each: each[:2]):
+            parts += self.text[done:start], text
+            done = end
+        return "".join([*parts, self.text[done:]])

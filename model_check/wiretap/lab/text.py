@@ -1,0 +1,84 @@
+"""The verdict of ``raft-ref lab`` as text."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator, Mapping
+
+from model_check.present.text.rows import as_line, as_rows
+from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun
+from model_check.wiretap.text import LATER_FINDINGS, finding_lines, reading_rows
+from raft_ref.files.text import abridged, listed
+
+_NEEDED = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
+_ADVICE: Mapping[str, str] = {
+    "panic": "",
+    "exit": "It has printed last:",
+    "deadlock": "A goroutine may hold a lock while it sends on a channel, waits for a reply, or "
+    "takes the same lock again; or a path may return without unlocking.",
+    "order": "The service must get each index once and in order, and after a snapshot the index "
+    "that follows it (APPLY-ORDER, §5.3, §7). Two goroutines may send on the channel, or a "
+    "snapshot may be older than what was applied.",
+    "snapshot": "A snapshot must reach the service, and the persister, with the index that it was "
+    "taken at (§7).",
+    "test": "",
+}
+_UNEXPLAINED = (
+    "The messages break no rule of safety. Read the hints, if there are any; raft-ref lab without "
+    "--test provokes more faults, and go test -race finds data races."
+)
+
+
+def lab_lines(report: LabReport) -> Iterator[str]:
+    """The verdict, what the runs have reached, how fields were read, and what was found."""
+    yield as_line(f"{report.verdict}: {report.reason}")
+    yield from (as_line(f"  {each}") for each in report.details)
+    yield from as_rows(_rows(report))
+    findings = report.wire.findings if report.wire else ()
+    for finding in findings:
+        yield from finding_lines(finding, report.run.places if report.run else {})
+    if report.run and (failure := report.run.failure):
+        is_clean = report.wire is not None and report.wire.verdict == "conforms"
+        yield from _failure_lines(failure, is_unexplained=is_clean)
+    if findings[1:] or (findings and report.run and report.run.failure):
+        yield from ("", LATER_FINDINGS)
+
+
+def _rows(report: LabReport) -> Iterator[tuple[str, str]]:
+    if report.time is None:
+        return
+    yield "built", f"{report.package} with {report.go}, in {report.time} time"
+    yield "runs", f"{report.runs:,} of {report.planned:,}, from seed {report.seed}"
+    yield "reached", ", ".join(f"{name} {n:,}" for name, n in report.reached.items() if n)
+    if lacking := [name for name in _NEEDED if not report.reached.get(name)]:
+        yield "not reached", f"{', '.join(lacking)}: the verdict says nothing about these"
+    if report.run:
+        yield from _run_rows(report.run, report)
+    yield from (("note", each) for each in report.notes)
+    if wire := report.wire:
+        yield from (("note", each) for each in wire.notes)
+        yield from (("hint", f"{each.text}. See line {listed(each.lines)}") for each in wire.hints)
+        if wire.reasons and wire.reading:
+            yield from (("unknown", each) for each in wire.reasons)
+            yield "remedy", "--fields corrects the reading; until then, most rules are not checked"
+        yield from reading_rows(wire)
+
+
+def _run_rows(run: LabRun, report: LabReport) -> Iterator[tuple[str, str]]:
+    yield "recording", f"{run.recording}; what the run printed is in {run.output}"
+    if run.repeats is None and report.verdict == "inconclusive":
+        return
+    options = f"--test {run.test} " * bool(run.test) + f"--seed {run.seed}"
+    if report.time == "real":
+        yield "again", "no seed repeats a run in real time: keep the recording"
+    elif run.repeats is False:
+        yield "again", f"{options} did not repeat it: this Raft has other sources of chance"
+    else:
+        yield "again", f"{options} repeats this run" if run.repeats else options
+
+
+def _failure_lines(failure: LabFailure, *, is_unexplained: bool) -> Iterator[str]:
+    yield from ("", abridged(failure.summary))
+    advice = _UNEXPLAINED if failure.kind == "test" and is_unexplained else _ADVICE[failure.kind]
+    yield from textwrap.wrap(advice, 100, initial_indent="  ", subsequent_indent="  ")
+    yield from (f"  {abridged(each)}" for each in failure.details)

@@ -1,0 +1,28 @@
+"""``raft-ref lab`` with a real Go. ``tests/slow/lab`` has all other cases."""
+
+import json
+import shutil
+
+import jsonschema
+import pytest
+
+from model_check.cli.main import run
+from spec import formats
+from tests.support.labs import CHECKOUT, contents, line_of
+
+
+@pytest.mark.skipif(not shutil.which("go"), reason="needs Go: tests/peers/install-debian")
+def test_a_planted_bug_is_named_with_its_place_and_no_file_changes(monkeypatch, tmp_path, capsys):
+    before, path = contents(CHECKOUT), tmp_path / "report.json"
+    monkeypatch.setenv("BUG", "commits-old-term")
+    monkeypatch.chdir(CHECKOUT)
+    assert run(["lab", "--jobs", "1", "--keep", str(tmp_path), "--json", str(path)]) == 1
+    text = capsys.readouterr().out
+    assert text.startswith("violates: COMMIT-CURRENT-TERM at line ")
+    assert f"sent at raft.go:{line_of('.Call(method,')}" in text
+    assert contents(CHECKOUT) == before
+    report = json.loads(path.read_text())
+    jsonschema.validate(report, formats.schema("lab_report"))
+    assert report["run"]["repeats"]
+    assert run(["wire", report["run"]["recording"]]) == 1
+    assert capsys.readouterr().out.splitlines()[0] == text.splitlines()[0]
