@@ -18,8 +18,8 @@ _Wrong: TypeAlias = Literal[
 """Something does not hold, or a result is not the one that was expected."""
 _Unusable: TypeAlias = Literal["malformed"]
 """An option, a file or an input cannot be used, and nothing was checked."""
-_AdapterFailed: TypeAlias = Literal["adapter-failed"]
-"""An adapter cannot be started, or breaks the protocol."""
+_AdapterFailed: TypeAlias = Literal["adapter-failed", "node-failed"]
+"""An adapter or a node cannot be started, or breaks the protocol."""
 _Unfinished: TypeAlias = Literal["inconclusive", "unknown", "undecided"]
 """A limit or an interrupt came first, the work could not have found a bug, or there is no proof."""
 

@@ -24,6 +24,7 @@ from model_check.cli.options.usage import given
 from model_check.cli.output import readable
 from model_check.cli.schedule import read_schedule, schedule_in
 from model_check.cli.trace import PROFILE_OF
+from model_check.cli.wire import corrections_in
 from model_check.explorer.address import (
     MOST_SERVERS,
     ClusterAddress,
@@ -38,6 +39,7 @@ from model_check.explorer.schedules import on_adapter, on_core
 from model_check.explorer.server import serve
 from model_check.explorer.subjects import adapter_subject
 from model_check.explorer.traces import traced_run
+from model_check.explorer.wires import wire_run
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.oracle.learn.learner import Learner
@@ -46,6 +48,7 @@ from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
+from model_check.wiretap.files import read_and_judge
 from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.finding import files_in
 from spec.monitor.fallbacks import fallbacks_for
@@ -54,6 +57,7 @@ from spec.monitor.profiles import PAPER, PROFILES, Profile
 _MODES = {
     "command": {"replay", "profile", "option", "servers", "network", "at"},
     "trace": {"format", "profile", "at"},
+    "wire": {"fields", "at"},
     "mutant": {"replay"},
     "replay": set(),
     "open": set(),
@@ -93,6 +97,16 @@ class _Subject:
         multiple=True,
         help="Step through a trace; may be repeated for the files of several servers. A directory, "
         "such as that of raft-ref cluster run, stands for all files below it.",
+    )
+    wire: Path | None = option_field(
+        "--wire",
+        type=click.Path(exists=True, dir_okay=False, path_type=Path),
+        help="Step through recorded messages, from the first finding of raft-ref wire.",
+    )
+    fields: Path | None = option_field(
+        "--fields",
+        type=click.Path(exists=True, dir_okay=False, path_type=Path),
+        help="A TOML file that corrects how the wire is read.",
     )
     at: str | None = option_field(
         "--at", metavar="ADDRESS", help="Begin at the address of a page that was shared."
@@ -176,12 +190,14 @@ def _refuse_mixtures(names: set[str]) -> None:
 
 
 def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
-    """The words that name the same adapter or trace again."""
+    """The words that name the same adapter, trace or wire again."""
     single = {
+        "fields": subject.fields,
         "format": subject.format,
         "network": subject.network,
         "replay": subject.replay,
         "servers": subject.servers,
+        "wire": subject.wire,
     }
     yield from (f"--{name}={value}" for name, value in single.items() if name in chosen)
     yield from (f"--trace={path}" for path in subject.trace)
@@ -197,6 +213,8 @@ def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, 
         return _of_adapter(subject, arguments)
     if subject.trace:
         return _of_trace(subject, arguments)
+    if subject.wire is not None:
+        return _of_wire(subject.wire, subject.fields, arguments)
     pages = ExplorerPages()
     if subject.replay is not None:
         return pages, _of_file(pages, subject.replay, subject.mutant)
@@ -243,3 +261,14 @@ def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, R
     run = traced_run(trace, profile, fallbacks_for(subject.profile))
     pages = ExplorerPages(given={"trace": run}, arguments=arguments)
     return pages, pages.address_of(ClusterAddress(of="trace"), ())
+
+
+def _of_wire(
+    path: Path, fields: Path | None, arguments: list[str]
+) -> tuple[ExplorerPages, RunAddress]:
+    with readable(path):
+        wire, verdict = read_and_judge(path, corrections_in(fields))
+    if wire is None:
+        raise click.ClickException(verdict.reasons[0])
+    pages = ExplorerPages(given={"wire": wire_run(wire, verdict)}, arguments=arguments)
+    return pages, pages.address_of(ClusterAddress(of="wire"), ())

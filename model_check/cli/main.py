@@ -37,6 +37,7 @@ _PLACES = {
     "trace": "model_check.cli.trace:trace_command",
     "wire": "model_check.cli.wire:wire_command",
     "lab": "model_check.cli.lab:lab_command",
+    "maelstrom": "model_check.cli.maelstrom:maelstrom_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",
     "mutants": "model_check.cli.mutants:mutants_command",
     "mutants detection": "model_check.cli.ladder:detection_command",

@@ -12,20 +12,30 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.output import live_status, readable, require_writable, usable, write_json
 from model_check.kernel.deadline import enforced
-from model_check.wiretap.corrections import read_corrections
+from model_check.wiretap.corrections import FieldCorrections, read_corrections
 from model_check.wiretap.files import judge_file
 from model_check.wiretap.report import WireVerdict, wire_report
 from model_check.wiretap.text import wire_lines
 
-
-@click.command("wire")
-@files_argument
-@click.option(
+fields_option = click.option(
     "--fields",
     "fields_path",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
     help="A TOML file that corrects how methods, fields and indexes are read.",
 )
+
+
+def corrections_in(path: Path | None) -> FieldCorrections:
+    """Those of ``--fields``."""
+    if path is None:
+        return FieldCorrections()
+    with readable(path):
+        return read_corrections(path)
+
+
+@click.command("wire")
+@files_argument
+@fields_option
 @max_seconds_option
 @json_option
 @click.option(
@@ -51,10 +61,7 @@ def wire_command(
     Exit codes: 0 conforms, 1 violates, 2 usage or malformed input, 4 inconclusive.
     """
     require_writable(json_path, html_path)
-    corrections, deadline = None, deadline_of(max_seconds)
-    if fields_path is not None:
-        with readable(fields_path):
-            corrections = read_corrections(fields_path)
+    corrections, deadline = corrections_in(fields_path), deadline_of(max_seconds)
     wires: list[WireVerdict] = []
     try:
         with live_status("judging") as update, enforced(deadline):

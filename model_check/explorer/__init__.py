@@ -12,6 +12,7 @@ happen next is a button of it. So the pages work without scripts, too.
 `run`         takes moves, and checks each step
 `schedules`   a schedule as a run
 `traces`      a trace as a run
+`wires`       recorded messages as a run
 `choices`     what can happen next at each server, and what cannot
 `inbox`       the messages to a server; those without an effect are folded
 `reasons`     why a server refuses or ignores something, with the rule that demands it

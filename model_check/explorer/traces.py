@@ -7,8 +7,9 @@ which knows what a trace may leave out; nothing is judged from the states that a
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 from msgspec import UnsetType
 
@@ -52,9 +53,18 @@ from spec.observation.observed_step import BARE_ROLES
 _T = TypeVar("_T")
 
 
+class ShownProof(NamedTuple):
+    """A finding on a wire."""
+
+    rule: str
+    summary: str
+    messages: Sequence[tuple[int | None, str, str]]
+    """Each with its position if it has one, what it shows, and its text."""
+
+
 @dataclass(frozen=True, eq=False)
 class TracedRun:
-    """All positions of a trace, and the verdict on it."""
+    """All positions of a trace or a wire, and the verdict on it."""
 
     name: str
     positions: tuple[RunPosition, ...]
@@ -65,6 +75,9 @@ class TracedRun:
     verdict: str
     first_shown: int
     """The position of the violation; 0 if there is none."""
+    source: str = "trace has"
+    """What has shown the fields, with its verb."""
+    proofs: Sequence[ShownProof] = ()
 
 
 def traced_run(trace: Trace, profile: Profile, fallbacks: Fallbacks = ()) -> TracedRun:

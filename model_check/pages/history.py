@@ -66,7 +66,7 @@ def write_histories(outcomes: Sequence[HistoryOutcome], path: Path) -> None:
     Raises:
         OSError: if it cannot be written.
     """
-    sections = [_section(each) for each in outcomes]
+    sections = [history_section(each) for each in outcomes]
     template = environment().get_template("history.html.j2")
     page = template.render(
         sections=sections, verdict=worst_verdict(outcomes), tally=tally(outcomes)
@@ -74,7 +74,8 @@ def write_histories(outcomes: Sequence[HistoryOutcome], path: Path) -> None:
     path.write_text(page, "utf-8", errors="backslashreplace")
 
 
-def _section(outcome: HistoryOutcome) -> dict[str, object]:
+def history_section(outcome: HistoryOutcome) -> dict[str, object]:
+    """What the template shows of one history."""
     judged = outcome if isinstance(outcome, JudgedHistory) else None
     is_early = judged and isinstance(judged.found, RefutedLines) and not judged.found.is_furthest
     return {

@@ -16,10 +16,14 @@ def write_wires(report: WireReport, path: Path) -> None:
         OSError: if it cannot be written.
     """
     template = environment().get_template("wires.html.j2")
-    page = template.render(report=report, text=text, servers_in=_servers_in)
+    page = template.render(report=report, **WIRE_HELPERS)
     path.write_text(page, "utf-8", errors="backslashreplace")
 
 
 def _servers_in(finding: WireFinding) -> list[str]:
     ends = {name for each in finding.messages for name in (each.source, each.destination)}
     return sorted((name for name in ends if name is not None), key=lambda name: (len(name), name))
+
+
+WIRE_HELPERS = {"text": text, "servers_in": _servers_in}
+"""What ``wire_parts.html.j2`` needs."""

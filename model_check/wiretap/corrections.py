@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 import msgspec
 from msgspec import Struct, field
@@ -30,6 +31,24 @@ class FieldCorrections(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     """The value that each kind of index has for an empty log."""
     ignore: frozenset[str] = frozenset()
     """Fields that mean nothing."""
+
+
+def corrections_text(corrections: FieldCorrections) -> str:
+    """The file that has these corrections; empty if there are none."""
+
+    def written(value: object) -> str:
+        return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
+
+    tables: dict[str, Mapping[Any, object]] = {
+        "methods": corrections.methods,
+        **{f"fields.{written(kind)}": roles for kind, roles in corrections.fields.items()},
+        "origins": corrections.origins,
+    }
+    lines = [f"ignore = {written(sorted(corrections.ignore))}"] * bool(corrections.ignore)
+    for name, table in tables.items():
+        lines += [f"[{name}]"] * bool(table)
+        lines += (f"{written(key)} = {written(value)}" for key, value in table.items())
+    return "".join(f"{line}\n" for line in lines)
 
 
 def read_corrections(path: Path) -> FieldCorrections:

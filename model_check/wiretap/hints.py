@@ -15,6 +15,14 @@ RECENT = 100
 """Milliseconds. The paper's shortest election timeout is 150."""
 MANY = 10
 """Refusals or replies from which on a pattern is no chance."""
+OF_STALLS = (
+    "terms-without-leader",
+    "elections-despite-heartbeats",
+    "many-rejections",
+    "follower-behind",
+    "only-old-entries",
+)
+"""The hints that are given only if nothing commits."""
 
 
 class StallSigns:

@@ -22,6 +22,8 @@ class FieldRole(NamedTuple):
     patterns: tuple[str, ...]
     is_required: bool = True
     may_be_null: bool = False
+    may_be_unread: bool = False
+    """Whether it only proves breaches, and excuses none. If two fields fit, neither is read."""
 
 
 METHODS: tuple[tuple[MethodKind, str], ...] = (
@@ -182,6 +184,7 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
                 r"message|request|req",
             ),
             False,
+            may_be_unread=True,
         ),
     },
     "apply": {

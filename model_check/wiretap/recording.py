@@ -70,7 +70,7 @@ class WireRecording:
         again: NumberedRecords | None = None,
     ) -> None:
         self._again = None if again is None else iter(again)
-        self.corrections = corrections
+        self._read_again, self.corrections = 0, corrections
         self.shapes, self.survey = ShapeTable(corrections), OriginSurvey()
         self.events: PackedList[TappedEvent] = PackedList(TappedEvent)
         self.of_leaders: PackedList[TappedRequest] = PackedList(TappedRequest)
@@ -85,7 +85,7 @@ class WireRecording:
         self.notes: list[str] = []
         self.counts: dict[str, int] = defaultdict(int)
         self.first_crash: int | None = None
-        self.lines = 0
+        self.lines = self.last_line = 0
         self._items: PackedTable[TappedItem] = PackedTable(TappedItem)
         self._item_count = 0
         self._records: PackedTable[WireRecord] = PackedTable(WireRecord, in_memory=2)
@@ -106,6 +106,11 @@ class WireRecording:
         assert isinstance(found, TappedReply)
         return found
 
+    def reply_of(self, call: int) -> TappedReply | None:
+        """The reply of any call; None if it has none that was read."""
+        found = self._calls.at(call)
+        return found if isinstance(found, TappedReply) else None
+
     def entry(self, number: int, line: int) -> TappedItem:
         """The item with this number, which the request in ``line`` names.
 
@@ -125,11 +130,9 @@ class WireRecording:
 
     def record(self, line: int) -> dict[str, Any]:
         """The record in a line."""
-        if self._again and self._records.at(line) is None:
-            for number, record in self._again:
-                self._records[number >> BLOCK_BITS][number] = record
-                if number >= line:
-                    break
+        while self._read_again < line and (found := next(self._again or iter(()), None)):
+            self._read_again, record = found
+            self._records[found[0] >> BLOCK_BITS][found[0]] = record
         return dict(msgspec.to_builtins(self._records.at(line) or {}))
 
     def request_of(self, record: dict[str, Any]) -> TappedRequest | None:
@@ -156,7 +159,8 @@ class WireRecording:
             ApplyRecord: self._apply,
             ItemRecord: self._item,
         }
-        kept, events, count = self._records if self._again is None else None, self.events.recent, 0
+        kept, events = self._records if self._again is None else None, self.events.recent
+        count = line = 0
         for count, (line, record) in enumerate(after_starts(records, self.notes), 1):  # noqa: B007
             if kept is not None:
                 kept[line >> BLOCK_BITS][line] = record
@@ -164,7 +168,7 @@ class WireRecording:
             if len(events) >= PAGE:
                 self.events.pack()
                 self.of_leaders.pack()
-        self.lines = count
+        self.lines, self.last_line = count, line
         for table in (self._items, self._requests, self._calls):
             table.freeze()
         self._require_roles()

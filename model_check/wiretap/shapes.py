@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from operator import itemgetter
 from typing import Any, TypeAlias
 
@@ -20,6 +21,7 @@ from model_check.wiretap.names import (
     READ_ORDER,
     ROLES,
     FieldRole,
+    MethodKind,
 )
 from raft_ref.files.loggers import plain
 from raft_ref.files.text import listed
@@ -110,8 +112,7 @@ class ShapeTable:
     def _request(self, method: str, value: Mapping[str, Any]) -> ValueShape:
         if given := self._corrections.methods.get(method):
             return self._shape(given, value)
-        name = plain(method.rpartition(".")[2])
-        kind = next((kind for kind, pattern in METHODS if re.search(pattern, name)), None)
+        name, kind = plain(method.rpartition(".")[2]), kind_by_name(method)
         names = [plain(path[-1]) for path, _ in _leaves(value)]
         if kind is None and not any(map(OF_RAFT.search, names)):
             return ValueShape("other")
@@ -172,6 +173,13 @@ class ShapeTable:
         del free[path]
 
 
+@lru_cache(_MOST_SHAPES)
+def kind_by_name(method: str) -> MethodKind | None:
+    """The kind of request that the name of a method shows, if it shows one."""
+    name = plain(method.rpartition(".")[2])
+    return next((kind for kind, pattern in METHODS if re.search(pattern, name)), None)
+
+
 def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
     is_request = shape.kind in ("vote", "append", "heartbeat", "snapshot")
     for name, value in others.items():
@@ -206,6 +214,8 @@ def _recognised(role: str, wanted: FieldRole, free: Mapping[FieldPath, Any]) -> 
         for pattern in wanted.patterns:
             found = [path for path in fitting if re.fullmatch(pattern, plain(path[-1]))]
             found = found or [p for p in fitting if re.fullmatch(pattern, plain("".join(p)))]
+            if found[1:] and wanted.may_be_unread:
+                return None
             if found[1:]:
                 names = " and ".join(".".join(each) for each in found)
                 raise NotUnderstood(f"each of {names} may be its {role}")

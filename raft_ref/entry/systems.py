@@ -6,10 +6,11 @@ import os
 import sys
 from typing import Literal, TypeAlias
 
-Part: TypeAlias = Literal["adapters", "cluster", "checkpoints", "spill", "ray", "lab"]
+Part: TypeAlias = Literal["adapters", "cluster", "checkpoints", "spill", "ray", "lab", "maelstrom"]
 
 NEEDS_POSIX: dict[Part, tuple[str, str]] = {
     "adapters": ("an adapter (which also plays schedules)", "process groups, and select on pipes"),
+    "maelstrom": ("raft-ref maelstrom", "process groups, and select on pipes"),
     "cluster": ("a live cluster", "signals, resource limits, and fsync on directories"),
     "checkpoints": ("a checkpoint", "flock, and fsync on directories"),
     "spill": ("--spill", "sparse files"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 import socket
@@ -24,6 +25,7 @@ from model_check.oracle.adapter.core import COMMAND
 from tests.oracle.small import small_oracle
 from tests.support.explorer import PAGES, explorer
 from tests.support.paths import PEERS, ROOT
+from tests.support.wire_scripts import led
 
 TOY = ("--", sys.executable, str(PEERS / "toy/adapter.py"))
 Opened = Callable[..., str]
@@ -110,6 +112,24 @@ def test_a_trace(opened: Opened, name: str, verdict: str) -> None:
     assert 'name="do"' not in page
 
 
+def test_a_wire_opens_at_its_finding(opened: Opened, tmp_path: Path) -> None:
+    script = led()
+    script.restart(1)
+    script.vote(2, 1, 1)
+    script.records[-2]["v"]["<i>"] = "<i>"
+    (tmp_path / "wire").write_text("\n".join(map(json.dumps, script.records)))
+    page = opened(f"--wire={tmp_path}/wire")
+    assert "Verdict: <b>violates: RESTART-VOTE at line 19" in page
+    assert "This action breaks" in page
+    assert "<i>=" not in page
+    proof = re.findall(r'id="proof-[^>]*value="(\d+)"[^>]*><b>(.*?)</b>', page)
+    assert len(proof) == 5
+    (restart,) = (at for at, remark in proof if remark == "It restarts.")
+    there = opened(f"--wire={tmp_path}/wire", request=f"at={restart}&view=detail")
+    assert re.search(r'id="now".*line 16, 1 starts', there)
+    assert re.search(r"<title>S1 → S2 RequestVote \([^<]*LastLogIndex=0", there)
+
+
 @pytest.mark.parametrize("name", ["lost-acknowledgement", "lost-vote", "commit-by-half"])
 def test_a_copied_test_fails_only_for_a_violation(name: str, tmp_path: Path) -> None:
     query, is_bug = f"{PAGES.opened(name)}&at=&copy=", name == "commit-by-half"
@@ -131,6 +151,7 @@ def test_a_copied_test_fails_only_for_a_violation(name: str, tmp_path: Path) -> 
         (["--profile=etcd"], 2, "--profile does not go with the reference core"),
         (["--replay", __file__], 2, "is not a schedule"),
         (["--trace", __file__], 2, "line 1"),
+        (["--wire", __file__], 2, "no line of a wire"),
         (["--", "false"], 3, "adapter-failed"),
     ],
 )

@@ -85,6 +85,7 @@ from model_check.rules.report import (
 )
 from model_check.wiretap.format import WireRecord
 from model_check.wiretap.lab.report import LabReport
+from model_check.wiretap.maelstrom.report import MaelstromReport
 from model_check.wiretap.report import WireReport
 from spec import formats
 
@@ -204,6 +205,7 @@ SCHEMAS: Mapping[str, Schema] = {
     "lab_report": Schema("Report of raft-ref lab", (LabReport,)),
     "trace_report": Schema("Report of raft-ref trace", (TraceReport, MalformedTraceReport)),
     "vectors_report": Schema("Report of raft-ref vectors, or vectors check", (VectorsReport,)),
+    "maelstrom_report": Schema("Report of raft-ref maelstrom", (MaelstromReport,)),
     "wire_report": Schema("Report of raft-ref wire", (WireReport,)),
 }
 """By the name of the file."""

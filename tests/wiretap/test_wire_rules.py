@@ -158,6 +158,11 @@ def has_no_term_for_an_empty_log(s):
     s.records[6]["v"]["LastLogTerm"] = None
 
 
+def has_two_fields_that_may_be_its_command(s):
+    s.offer(0, 2, 1)
+    s.records[-1]["v"]["Entries"] = [{"Term": 1, "Op": "y", "Msg": "z"}]
+
+
 def acts_before_its_start_is_recorded(s):
     s.restart(2)
     start = s.records.pop()
@@ -182,6 +187,7 @@ def acts_before_its_start_is_recorded(s):
         replies_that_may_be_of_other_calls,
         says_how_much_it_holds_under_any_name,
         has_no_term_for_an_empty_log,
+        has_two_fields_that_may_be_its_command,
         acts_before_its_start_is_recorded,
     ],
 )

@@ -100,7 +100,7 @@ class AdapterProcess:
                 start_new_session=True,
             )
         except OSError as error:
-            raise AdapterFailed(_cannot_start(command, error)) from None
+            raise AdapterFailed(cannot_start(command, error)) from None
         self._stdin, self._stdout, self._stderr = (
             _non_blocking(pipe)
             for pipe in (self._process.stdin, self._process.stdout, self._process.stderr)
@@ -237,7 +237,8 @@ class AdapterProcess:
         return AdapterFailed(reason, _shown(request), _shown(reply), self._last_lines())
 
 
-def _cannot_start(command: Sequence[str], error: OSError) -> str:
+def cannot_start(command: Sequence[str], error: OSError) -> str:
+    """The message for a command that cannot be started."""
     text = f"cannot start {command[0]}: {error.strerror}"
     words = command[0].split()
     is_missing = isinstance(error, FileNotFoundError) and not os.path.exists(command[0])

@@ -54,6 +54,7 @@ REFUSED = {
     "explore -- adapter": "adapters",
     "adapter test -- adapter": "adapters",
     "bench conform": "adapters",
+    "maelstrom -- node": "maelstrom",
     "cluster demo": "cluster",
     "cluster run --dir cluster": "cluster",
     "cluster node --config settings.toml": "cluster",

@@ -1,0 +1,128 @@
+"""``raft-ref maelstrom``: judge a Raft whose nodes speak Maelstrom's protocol."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from tempfile import mkdtemp
+
+import click
+
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import json_option
+from model_check.cli.options.values import CountOption, DurationOption
+from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.wire import corrections_in, fields_option
+from model_check.wiretap.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, judge_nodes
+from model_check.wiretap.maelstrom.text import maelstrom_lines
+from raft_ref.entry.systems import require
+
+
+@click.command("maelstrom")
+@click.argument("command", metavar="-- COMMAND...", nargs=-1, required=True, type=click.UNPROCESSED)
+@click.option(
+    "--runs",
+    type=CountOption(1),
+    help=f"The most runs. By default {LEAST_RUNS}, and up to {MOST_RUNS} until each fault has had "
+    "its turn.",
+)
+@click.option(
+    "--time-limit",
+    type=DurationOption(),
+    default=f"{MaelstromPlan.seconds}s",
+    help="The length of a run. It then goes on without faults, until writes succeed again.",
+)
+@click.option(
+    "--node-count",
+    type=CountOption(1, 25),
+    help="The number of nodes. By default 5 if the seed is a multiple of 3, and else 3.",
+)
+@click.option(
+    "--rate",
+    type=CountOption(1, 10_000),
+    default=MaelstromPlan.rate,
+    help="Requests a second, of all clients together.",
+)
+@click.option(
+    "--seed",
+    type=CountOption(0),
+    default=MaelstromPlan.seed,
+    help="That of the first run; each further run has the next. It chooses faults and requests, "
+    "but the nodes have their own clocks.",
+)
+@click.option("--no-faults", is_flag=True, help="Deliver every message at once.")
+@click.option(
+    "--init-timeout",
+    type=DurationOption(),
+    default=f"{MaelstromPlan.init_seconds}s",
+    help="The time in which a node must start and answer init.",
+)
+@fields_option
+@click.option(
+    "--keep",
+    type=click.Path(file_okay=False, path_type=Path),
+    help="Write the files of each run to this directory, not to a temporary one.",
+)
+@max_seconds_option
+@json_option
+@click.option(
+    "--html",
+    "html_path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write an HTML page to this file: each finding with the messages or the operations that "
+    "prove it.",
+)
+def maelstrom_command(
+    *,
+    command: tuple[str, ...],
+    runs: int | None,
+    time_limit: float,
+    node_count: int | None,
+    rate: int,
+    seed: int,
+    no_faults: bool,
+    init_timeout: float,
+    fields_path: Path | None,
+    keep: Path | None,
+    max_seconds: float | None,
+    json_path: Path | None,
+    html_path: Path | None,
+) -> int:
+    """Judge a Raft whose nodes speak Maelstrom's protocol.
+
+    COMMAND starts one node of a key-value store for the workload lin-kv, in any language. This
+    command is the network and the clients; Maelstrom itself is not needed. It holds and loses
+    messages where that matters to Raft, and judges the messages by the rules and the clients'
+    history for linearizability. The runs end at the first finding.
+
+    Exit codes: 0 conforms, 1 violates or not linearizable, 2 usage, 3 a node failed, 4
+    inconclusive.
+    """
+    require("maelstrom")
+    require_writable(json_path, html_path)
+    corrections = corrections_in(fields_path)
+    directory = keep or Path(mkdtemp(prefix="raft-ref-maelstrom-"))
+    plan = MaelstromPlan(
+        command=command,
+        directory=directory,
+        seed=seed,
+        runs=runs,
+        nodes=node_count,
+        seconds=time_limit,
+        rate=rate,
+        init_seconds=init_timeout,
+        has_faults=not no_faults,
+        corrections=corrections,
+    )
+    with usable(directory), live_status("starting") as update:
+        report, history = judge_nodes(plan, deadline_of(max_seconds), update)
+    has_stdout = write_json(report, json_path)
+    if html_path is not None:
+        from model_check.pages.maelstrom import write_maelstrom  # it takes long to import
+
+        with usable(html_path):
+            write_maelstrom(report, history, html_path)
+    is_error = report.verdict == "node-failed"
+    if has_stdout or is_error:
+        click.echo("\n".join(maelstrom_lines(report)), err=is_error)
+    return EXIT_CODES[report.verdict]

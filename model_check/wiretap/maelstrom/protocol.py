@@ -1,0 +1,71 @@
+"""The messages of Maelstrom's protocol, and the log in which a run keeps them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any, Literal, Protocol, TypeAlias
+
+import msgspec
+from msgspec import Struct
+
+NodeMessage: TypeAlias = dict[str, Any]
+"""A message, with ``src``, ``dest`` and ``body``."""
+
+NODE_NOT_FOUND, NOT_SUPPORTED, NO_SUCH_KEY, PRECONDITION_FAILED = 1, 10, 20, 22
+DEFINITE = frozenset({1, 10, 11, 12, 14, 20, 21, 22, 30})
+"""The error codes which say that an operation has not happened, and never will."""
+
+
+class NodeFailed(Exception):
+    """A node does not start, ends, or breaks the protocol. This says nothing about its Raft."""
+
+    def __init__(self, node: str, reason: str, output: str = "") -> None:
+        super().__init__(node, reason, output)
+        self.node, self.reason, self.output = node, reason, output
+
+
+class NodeGroup(Protocol):
+    """The running nodes of a cluster, and their clock."""
+
+    names: Sequence[str]
+
+    def now(self) -> float:
+        """The seconds since they were started."""
+
+    def write(self, node: str, message: NodeMessage) -> None:
+        """Give a message to a node, without waiting for it."""
+
+    def read(self, until: float) -> Iterator[tuple[str, NodeMessage]]:
+        """What has been written, each after its node. If there is nothing, wait at most ``until``.
+
+        Raises:
+            NodeFailed: after the messages that came before the failure.
+        """
+
+    def unfinished_line(self, node: str) -> str:
+        """The beginning of what a node has written since its last line feed."""
+
+
+class LoggedMessage(Struct, omit_defaults=True):
+    """A line of ``messages.ndjson``. A message that is lost has no second line."""
+
+    t: float
+    """In milliseconds."""
+    e: Literal["sent", "delivered"]
+    id: int
+    by: str = ""
+    """Who wrote it. A node that forwards a request may leave the client in ``src``."""
+    message: NodeMessage | None = None
+
+
+def logged_in(path: Path) -> Iterator[LoggedMessage]:
+    """The lines of a log."""
+    with path.open("rb") as file:
+        yield from map(msgspec.json.Decoder(LoggedMessage).decode, file)
+
+
+def answer(request: NodeMessage, kind: str, **fields: object) -> NodeMessage:
+    """The reply to a request."""
+    body = {"type": kind, "in_reply_to": request["body"].get("msg_id"), **fields}
+    return {"src": request["dest"], "dest": request["src"], "body": body}

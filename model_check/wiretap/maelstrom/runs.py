@@ -1,0 +1,272 @@
+"""Makes runs of new clusters, and judges the wire and the history of each."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+from pathlib import Path
+from random import Random
+from typing import NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from model_check.kernel.deadline import Deadline
+from model_check.linearizability.check import SearchBudget
+from model_check.linearizability.files import HistoryFile, read_history
+from model_check.linearizability.judging import JudgedHistory, details, judge_history, verdict_of
+from model_check.linearizability.stores.check import RefutedLines
+from model_check.present.text.linearizable import history_headline
+from model_check.wiretap.corrections import FieldCorrections, corrections_text
+from model_check.wiretap.files import judge_file
+from model_check.wiretap.hints import MANY, OF_STALLS
+from model_check.wiretap.judge import SELF_CONTAINED
+from model_check.wiretap.maelstrom.cluster import MaelstromCluster
+from model_check.wiretap.maelstrom.pairing import write_wire
+from model_check.wiretap.maelstrom.processes import last_errors, started
+from model_check.wiretap.maelstrom.protocol import NodeFailed, NodeGroup
+from model_check.wiretap.maelstrom.report import (
+    ClientsVerdict,
+    MaelstromReport,
+    MaelstromRunPart,
+    NodeFailurePart,
+    NodesWord,
+)
+from model_check.wiretap.maelstrom.steering import FAULTS, PATIENCE, FaultOrder
+from model_check.wiretap.report import WireWord
+from model_check.wiretap.text import wire_headline
+from raft_ref.files.text import listed
+
+_MESSAGES, _WIRE, _FIELDS, _HISTORY = (
+    "messages.ndjson",
+    "wire.ndjson",
+    "fields.toml",
+    "history.ndjson",
+)
+_SEARCH_SECONDS = 60.0
+LEAST_RUNS, MOST_RUNS = 3, 6
+
+
+@dataclass(frozen=True, kw_only=True)
+class MaelstromPlan:
+    """The runs to make."""
+
+    command: Sequence[str]
+    directory: Path
+    seed: int = 1
+    runs: int | None = None
+    """By default `LEAST_RUNS`, and up to `MOST_RUNS` until each fault has had its turn."""
+    nodes: int | None = None
+    """By default five in every third run, and else three."""
+    seconds: float = 20
+    rate: float = 30
+    init_seconds: float = 20
+    has_faults: bool = True
+    corrections: FieldCorrections = field(default_factory=FieldCorrections)
+    start: Callable[[Sequence[str], Sequence[str], Path], AbstractContextManager[NodeGroup]] = (
+        started
+    )
+
+
+class JudgedNodes(NamedTuple):
+    """The report, and the history of the run that it shows."""
+
+    report: MaelstromReport
+    history: JudgedHistory | None
+
+
+def judge_nodes(
+    plan: MaelstromPlan, deadline: Deadline, on_progress: Callable[[str], None] = lambda _: None
+) -> JudgedNodes:
+    """Make runs until one finds something. After an interrupt, the run so far is judged.
+
+    Raises:
+        OSError: if the directory cannot be written.
+    """
+    has_faults = plan.has_faults and plan.nodes != 1
+    faults = FaultOrder(Random(plan.seed)) if has_faults else None  # noqa: S311
+    runs: list[MaelstromRunPart] = []
+    shown, history = 0, None
+    for number in range(plan.runs or MOST_RUNS):
+        if plan.runs is None and number >= LEAST_RUNS and not (faults and faults.is_first_round):
+            break
+        on_progress(f"run {number + 1}")
+        current = _NodesRun(plan, number, deadline)
+        run, judged = current.judged(faults)
+        runs.append(run)
+        has_found = run.verdict not in ("conforms", "inconclusive")
+        if has_found or not number or runs[shown].verdict == "conforms":
+            shown, history = number, judged
+        if has_found or not current.is_worth_repeating:
+            break
+    verdict, reason = runs[shown].verdict, runs[shown].reason
+    if verdict == "conforms" and has_faults and not any(any(r.faults.values()) for r in runs):
+        verdict, reason = "inconclusive", "no fault has run its course; raise --time-limit"
+    report = MaelstromReport(
+        verdict=verdict, reason=reason, node=plan.command, runs=runs, shown=shown
+    )
+    return JudgedNodes(report, history)
+
+
+class _NodesRun:
+    def __init__(self, plan: MaelstromPlan, number: int, deadline: Deadline) -> None:
+        self._plan, self._deadline, self._seed = plan, deadline, plan.seed + number
+        count = plan.nodes or (3 if self._seed % 3 else 5)
+        self._names = [f"n{each}" for each in range(count)]
+        self._directory = plan.directory / f"seed-{self._seed}"
+        self._cluster: MaelstromCluster | None = None
+        """Is set once all nodes have answered ``init``."""
+
+    @property
+    def is_worth_repeating(self) -> bool:
+        cluster = self._cluster
+        is_working = cluster is not None and cluster.clients.writes_done > 0
+        return is_working and self._deadline.ended is None
+
+    def judged(self, faults: FaultOrder | None) -> tuple[MaelstromRunPart, JudgedHistory | None]:
+        directory = self._directory
+        directory.mkdir(parents=True, exist_ok=True)
+        for name in (_WIRE, _FIELDS, _HISTORY):
+            (directory / name).unlink(missing_ok=True)
+        run = MaelstromRunPart(
+            verdict="conforms",
+            reason="the messages break no rule, and the clients' history is linearizable",
+            seed=self._seed,
+            nodes=len(self._names),
+            directory=str(directory),
+        )
+        try:
+            self._run(faults)
+        except NodeFailed as failed:
+            stderr = [] if failed.output else last_errors(failed.node, directory)
+            failure = NodeFailurePart(
+                node=failed.node, reason=failed.reason, output=failed.output, stderr=stderr
+            )
+            run = replace(run, verdict="node-failed", reason=failed.reason, failure=failure)
+        except KeyboardInterrupt as interrupt:
+            reason = f"stopped by {self._deadline.interrupted(interrupt)}"
+            run = replace(run, verdict="inconclusive", reason=reason)
+        if self._cluster is None:
+            return run, None
+        history = self._history(self._cluster)
+        run = self._with_results(run, self._cluster, history)
+        verdict, reason = _verdict(run, self._cluster)
+        return replace(run, verdict=verdict, reason=reason), history
+
+    def _run(self, faults: FaultOrder | None) -> None:
+        plan, check = self._plan, self._deadline.check
+        with (
+            (self._directory / _MESSAGES).open("wb") as log,
+            plan.start(plan.command, self._names, self._directory) as nodes,
+        ):
+            random = Random(self._seed)  # noqa: S311
+            cluster = MaelstromCluster(nodes, log, plan.corrections, plan.rate, random)
+            cluster.initialise(plan.init_seconds, check)
+            self._cluster = cluster
+            cluster.run(faults, plan.seconds, check)
+
+    def _history(self, cluster: MaelstromCluster) -> JudgedHistory | None:
+        lines = [msgspec.json.encode(each) + b"\n" for each in cluster.clients.history()]
+        path, left = self._directory / _HISTORY, self._deadline.left
+        path.write_bytes(b"".join(lines))
+        seconds = _SEARCH_SECONDS if left is None else min(max(left, 1), _SEARCH_SECONDS)
+        budget = SearchBudget(max_seconds=seconds)
+        return judge_history(read_history([HistoryFile(path)]), budget) if lines else None
+
+    def _with_results(
+        self, run: MaelstromRunPart, cluster: MaelstromCluster, history: JudgedHistory | None
+    ) -> MaelstromRunPart:
+        directory, clients = self._directory, cluster.clients
+        given, path, fields = self._plan.corrections, directory / _WIRE, directory / _FIELDS
+        corrections, notes, doubt = write_wire(directory / _MESSAGES, self._names, given, path)
+        if text := corrections_text(corrections):
+            fields.write_text(text, "utf-8")
+        wire = judge_file(path, corrections)
+        if doubt:
+            findings = [each for each in wire.findings if each.rule in SELF_CONTAINED]
+            word: WireWord = "violates" if findings else "inconclusive"
+            wire = replace(wire, verdict=word, findings=findings, reasons=[doubt, *wire.reasons])
+        if not _is_stalled(cluster):  # the faults explain these signs
+            wire = replace(wire, hints=[each for each in wire.hints if each.kind not in OF_STALLS])
+        if overflow := cluster.network.counts["overflow"]:
+            notes.append(f"{overflow:,} messages were lost since their link was overloaded")
+        odd = clients.oddities | cluster.notes
+        notes += [f"{what}, such as {example}" for what, example in odd.items()]
+        reached = cluster.steering.reached
+        return replace(
+            run,
+            seconds=round(cluster.now, 1),
+            wire=wire,
+            fields=str(fields) if text else None,
+            history=history and _clients_verdict(history, directory / _HISTORY),
+            operations=clients.outcomes(),
+            messages={name: cluster.network.counts[name] for name in ("sent", "late", "lost")},
+            faults={name: reached[name] for name in FAULTS},
+            hints=list(_hints(cluster)),
+            notes=notes,
+        )
+
+
+def _clients_verdict(history: JudgedHistory, path: Path) -> ClientsVerdict:
+    return ClientsVerdict(
+        file=str(path),
+        verdict=verdict_of(history),
+        explanation=history_headline(history).partition(": ")[2],
+        details=details(history.found) if isinstance(history.found, RefutedLines) else (),
+    )
+
+
+def _stalled_for(cluster: MaelstromCluster) -> float:
+    """The seconds at the end in which no write has succeeded, though the network was whole."""
+    return cluster.now - max(cluster.steering.healed, cluster.clients.last_success)
+
+
+def _is_stalled(cluster: MaelstromCluster) -> bool:
+    return not cluster.clients.writes_done or _stalled_for(cluster) > PATIENCE
+
+
+def _hints(cluster: MaelstromCluster) -> Iterator[str]:
+    clients = cluster.clients
+    if seen := clients.refused_but_read():
+        yield seen
+    if not _is_stalled(cluster):
+        return
+    for node, count in sorted(cluster.unanswered.items()):
+        if count >= MANY:
+            yield f"{node} has answered nobody during its last {count:,} requests; see {node}.log"
+    if clients.errors:
+        common = [f"{text} ({count:,} times)" for text, count in clients.errors.most_common(3)]
+        yield f"the clients' commonest errors are {listed(common, width=100)}"
+
+
+def _verdict(run: MaelstromRunPart, cluster: MaelstromCluster) -> tuple[NodesWord, str]:
+    wire, history = run.wire, run.history
+    assert wire is not None
+    if wire.findings:
+        return "violates", wire_headline(wire)
+    if history and history.verdict == "not-linearizable":
+        return "not-linearizable", history.explanation
+    if run.verdict != "conforms":
+        return run.verdict, run.reason
+    doubt = _doubt(run, cluster)
+    return ("inconclusive", doubt) if doubt else (run.verdict, run.reason)
+
+
+def _doubt(run: MaelstromRunPart, cluster: MaelstromCluster) -> str:
+    assert run.wire is not None
+    if cluster.cut_short:
+        return cluster.cut_short
+    if not cluster.clients.writes_done or run.history is None:
+        slow = "; if elections take longer, raise --time-limit" * (not cluster.network.leader)
+        return f"nothing unsafe was seen, but no write succeeded in {run.seconds:g} s{slow}"
+    if (stalled := _stalled_for(cluster)) > PATIENCE:
+        return (
+            f"nothing unsafe was seen, but no write succeeded in the last {stalled:.0f} s, though "
+            "the network was whole"
+        )
+    if run.history.verdict != "linearizable":
+        return "the history was not decided in time; give it to raft-ref linearizable"
+    if run.wire.verdict != "conforms":
+        return f"the history is linearizable, but the wire was not judged: {run.wire.reasons[0]}"
+    return ""
