@@ -118,6 +118,7 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
         """All renamings of servers and commands that keep the scope as it is."""
         scope = self.scope
         fixed = (*zip(scope.candidates), *scope.participants, *scope.configurations[:1])
+        fixed += tuple(zip(range(1, scope.servers + 1))) if scope.relayed else ()
         special = [{frozenset(each)} for each in fixed]
         special.append({frozenset(each) for each in scope.configurations})
         for renaming in Renaming.all_of(self.count, scope.commands):

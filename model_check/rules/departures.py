@@ -28,8 +28,10 @@ from spec.most_general.server import GUARDS
 from spec.observation.aspects import ASPECTS
 from spec.observation.observed_step import ObservedStep
 from spec.properties import PROPERTY_NAMES
+from spec.properties.reads import ReadsOfAppliedWrites
 from spec.property_forms import Milestone
 from spec.rule_forms import Mismatch, Rule
+from spec.rules.commit import commit_current_term
 
 DepartureVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
 
@@ -114,19 +116,33 @@ _AFTER_JOINT = (
     ),
 )
 """For departures in the configuration that follows a joint one."""
+_SOLE_SURVIVOR = _changing(
+    max_term=5,
+    values=0,
+    configurations=((1, 2, 3), (1,)),
+    joint=True,
+    candidates=(2, 3, 2, 1, 3),
+    participants=((1, 2, 3), (1, 3), (1, 2), (1,), (1, 3)),
+)
+"""Figure 8 among two servers that a joint configuration removes, and the only one that stays."""
+_two_readers = partial(SearchScope, servers=2, restarts=False, rounds=1, candidates=(1, 2))
+_BY_NEED = {
+    "joint": _AFTER_JOINT,
+    # Not reduced: the leader's next AppendEntries would always arrive before its reply.
+    "read_commits": (_two_readers(max_term=1, candidates=(1,), requests=1, read_commits=True),),
+    "late_applying": (
+        _two_readers(late_applying=True),
+        _two_readers(max_term=1, max_log=2, candidates=(1,), late_applying=True),
+        replace(NECESSITY["READ-CONFIRMED"].searches[0], late_applying=True),
+    ),
+}
+"""The scopes of departures whose conditions are never true in those of their rule."""
 
 
 def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
     """The scopes that show what each departed rule is needed for, those for every profile, and
     those of its variant of membership."""
-    of_rules = [
-        scope
-        for each in profile.safety_departures
-        for scope in (
-            _AFTER_JOINT if "joint" in each.keeps.needs else NECESSITY[each.rule.id].searches
-        )
-        if scope.configurations or "configurations" not in each.keeps.needs
-    ]
+    of_rules = [scope for each in profile.safety_departures for scope in _scopes_of(each)]
     needs = {name for each in profile.departures for name in each.keeps.needs | each.promises.needs}
     chosen = [*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ())]
     chosen += [_EVEN_READERS] if "even_readers" in needs else []
@@ -137,13 +153,15 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
         chosen += _AFTER_A_CHANGE
     if "joint" in needs:  # also if only a promise is about it
         chosen += _AFTER_JOINT
+    if "joint_consensus" in (profile.membership or ()):
+        chosen += [_SOLE_SURVIVOR for _ in profile.departing_from(commit_current_term)]
     if profile.membership:
         chosen += [*_CHANGING, *map(_with_removal, filter(_has_other_feature, of_rules))]
     on_apply = ON_APPLY in (profile.membership or ())
     scopes = (
         replace(
             each,
-            reduced=True,
+            reduced=not each.read_commits,
             on_apply=on_apply and bool(each.configurations),
             direct_replies="direct_replies" in needs,
             commit_claims="commit_claims" in needs,
@@ -151,6 +169,15 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
         for each in chosen
     )
     return tuple(dict.fromkeys(scopes))
+
+
+def _scopes_of(departure: Departure) -> Iterator[SearchScope]:
+    """The scopes in which the departure can do the harm that its rule prevents."""
+    own = [scope for need in sorted(departure.keeps.needs) for scope in _BY_NEED.get(need, ())]
+    scopes = own or NECESSITY[departure.rule.id].searches
+    return (
+        it for it in scopes if it.configurations or "configurations" not in departure.keeps.needs
+    )
 
 
 def _has_other_feature(scope: SearchScope) -> bool:
@@ -162,7 +189,8 @@ def _has_other_feature(scope: SearchScope) -> bool:
 def _with_removal(scope: SearchScope) -> SearchScope:
     voters = tuple(range(1, scope.servers + 1))
     changing = replace(scope, configurations=(voters, voters[:-1]), joint=True)
-    return replace(changing, max_log=max(scope.max_log, 1))
+    values = 0 if scope.read_commits else scope.values  # the configuration is the entry to commit
+    return replace(changing, max_log=max(scope.max_log, 1), values=values)
 
 
 @dataclass(frozen=True)
@@ -201,7 +229,7 @@ def explore_departures(
     on_progress: Callable[[Figures], None] = ignore,
 ) -> Explored:
     """Check the properties on servers that do everything that ``profile`` tolerates."""
-    steps = StepChecker(scope.servers)
+    steps, replaced = StepChecker(scope.servers), profile.replaced_properties
 
     def uses(departure: Departure, step: object) -> bool:
         return any(
@@ -212,13 +240,14 @@ def explore_departures(
     return explore_most_general(
         scope,
         tuple(_guards(profile)),
-        set(PROPERTY_NAMES) - profile.replaced_properties,
+        set(PROPERTY_NAMES) - replaced,
         budget,
         on_progress,
         [
             Milestone(each.id, each.statement, partial(uses, each))
             for each in profile.safety_departures
         ],
+        [ReadsOfAppliedWrites()] if "LinearizableReads" in replaced and scope.rounds else [],
     )
 
 
@@ -226,7 +255,7 @@ def _guards(profile: Profile) -> Iterator[Rule]:
     """The weakened rules, and the promises. These have new ids, so the most general server takes
     none of the shortcuts that rely on the original rules."""
     for rule in GUARDS:
-        departures = tuple(profile.departing_from(rule))
+        departures = tuple(each for each in profile.departing_from(rule) if each.concerns_safety)
         if not departures:
             yield rule
             continue

@@ -29,7 +29,7 @@ from raft_ref.disk import ServerEvent
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS
 from spec.properties import PROPERTY_NAMES, properties_of
-from spec.property_forms import Milestone
+from spec.property_forms import Milestone, Property
 from spec.rule_forms import Rule
 
 Need: TypeAlias = Literal["needed", "redundant", "inconclusive"]
@@ -283,6 +283,7 @@ SUFFICIENT: tuple[SearchScope, ...] = (
     replace(_STALE_READS, restarts=True),
     replace(_STALE_READS, rounds=2),
     replace(_READS, servers=2, requests=1, reduced=True),
+    replace(_READS, requests=1, relayed=True, participants=((1, 2),), reduced=True),
     replace(_LEASES, restarts=True),
     replace(_LEASES, transfers=True),
     _TWO_REMOVALS,
@@ -352,11 +353,12 @@ def explore_most_general(
     budget: Budget = UNLIMITED,
     on_progress: Callable[[Figures], None] = ignore,
     milestones: Iterable[Milestone[NodeState, ServerEvent, Output]] = (),
+    more: Iterable[Property] = (),
 ) -> Explored:
     """Explore a cluster of most general servers that obey ``guards``; replay a violation."""
     names = set(properties)
     chosen = [item for item in properties_of(search.features) if item.name in names]
-    system = most_general_system(search, chosen, guards, milestones)
+    system = most_general_system(search, (*chosen, *more), guards, milestones)
     means = Means(eager=search.reduced, forget=search.reduced)
     found = explore_system(system, budget, means, on_progress)
     return Explored(search, found, None if found.violation is None else replayed(system, found))

@@ -27,6 +27,18 @@ class Departure:
     """Conditions on all steps, without which the departure would not be safe."""
 
     @property
+    def concerns_safety(self) -> bool:
+        """Whether it must be explored: not if its rule serves only liveness, or is about a hint to
+        a client, which no server receives."""
+        return not self.rule.serves_liveness and self.rule.group != "client"
+
+    @property
+    def answers_from_applied(self) -> bool:
+        """Whether a read may miss what is committed, but not applied yet. That is linearizable only
+        if clients learn of writes in a certain way, which no check observes."""
+        return "late_applying" in self.keeps.needs
+
+    @property
     def keeps(self) -> StepConditions:
         """`tolerates`, as far as it is stated in conditions."""
         return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
@@ -70,6 +82,8 @@ def _departure(key: str, table: object) -> Departure:
                 raise ValueError(f"there is no rule {name!r}: see raft-ref rules")
             rule = RULES_BY_ID[name]
             keeps = _conditions(rest.get("keeps", []), _readable_by(rule))
+            if "read_commits" in keeps.needs and rule.group != "commit":
+                raise ValueError("commit.read_index is only for rules on commits")
             if "commit_claims" in keeps.needs and any(
                 "before." in str(each) for each in keeps.parts
             ):
@@ -89,7 +103,9 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         return ("",)
     if "outputs" in rule.observes:
         return "after", "sent"
-    if rule.observes & {"applied", "redirect"}:
+    if "redirect" in rule.observes:
+        return "after", "redirect"
+    if "applied" in rule.observes:
         return ("after",)
     return (
         "before",
@@ -98,6 +114,7 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         "evidence",
         "commit",
         *(("vote",) if rule.group == "commit" else ()),
+        *(("read.",) if rule.id == "READ-INDEX" else ()),
         *(("change",) if rule.group == "membership" else ()),
         *(("nonvoter.self",) if rule.group == "vote" else ()),
     )

@@ -18,7 +18,8 @@ from spec.rules.restart import restart_vote
 
 Fallbacks: TypeAlias = Sequence[Departure]
 
-FALLBACKS: Fallbacks = tuple(DEPARTURES.values())
+FALLBACKS: Fallbacks = tuple(each for each in DEPARTURES.values() if not each.answers_from_applied)
+"""A read at the applied index looks the same where it is a bug. So the user must ask for that."""
 
 
 def fallbacks_for(given: Profile | None) -> Fallbacks:
@@ -28,8 +29,8 @@ def fallbacks_for(given: Profile | None) -> Fallbacks:
         return FALLBACKS
     if given.is_strict:
         return ()
-    of_liveness = tuple(each for each in FALLBACKS if each.rule.serves_liveness)
-    return of_liveness if given.departures else DEFAULT_DEPARTURES
+    unexplored = tuple(each for each in FALLBACKS if not each.concerns_safety)
+    return unexplored if given.departures else DEFAULT_DEPARTURES
 
 
 class Accusation(NamedTuple):
@@ -47,7 +48,8 @@ def rules_behind(name: str, profile: Profile) -> frozenset[str]:
 
     It may break others: an implementation with a bug still has its harmless departures.
     """
-    return profile.weakened | {restart_vote.id if name in profile.replaced_properties else name}
+    is_of_votes = name == "VoteOncePerTerm" and name in profile.replaced_properties
+    return profile.weakened | {restart_vote.id if is_of_votes else name}
 
 
 def fits(profile: Profile, features: frozenset[str], hidden: frozenset[str] = frozenset()) -> bool:
@@ -94,7 +96,7 @@ def _with_one_more(
     for each in fallbacks:
         if name in Profile("", (each,)).weakened:
             found.append(added | {each})
-            wanted = {it for it in found[-1] if not it.rule.serves_liveness}
+            wanted = {it for it in found[-1] if it.concerns_safety}
             found += [
                 added.union(profile.departures)
                 for profile in PROFILES.values()

@@ -28,11 +28,18 @@ from spec.monitor.conditions import StepCondition
 from spec.monitor.departures import Departure, departures_in
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, NotDecidable, Rule
-from spec.rules.vote import vote_once
 
 ON_APPLY = "members_on_apply"
 VARIANT_FEATURES = MEMBERSHIP | {ON_APPLY}
 """The features that tell the protocols of membership apart."""
+
+_RESTATED = {"VOTE-ONCE": "VoteOncePerTerm", "REDIRECT-LEADER": "ClientRedirection"}
+REPLACING = {
+    "VoteOncePerTerm": "RESTART-VOTE and the weakened VOTE-ONCE",
+    "ClientRedirection": "the weakened REDIRECT-LEADER",
+    "LinearizableReads": "the rules on reads, with the weakened READ-INDEX",
+}
+"""By property that a profile may replace: the rules that are checked in its place."""
 
 
 class ProfileError(ValueError):
@@ -65,7 +72,7 @@ class Profile:
     def includes(self, departures: Iterable[Departure]) -> bool:
         """Whether its exploration also shows these to be safe: they tolerate no more, and promise
         no less."""
-        theirs = {each for each in departures if not each.rule.serves_liveness}
+        theirs = {each for each in departures if each.concerns_safety}
         own = {*self.safety_departures}
         return theirs <= own and _promises(own) <= _promises(theirs)
 
@@ -128,14 +135,16 @@ class Profile:
 
     @property
     def replaced_properties(self) -> frozenset[str]:
-        """VoteOncePerTerm, if VOTE-ONCE is weakened. It is no property of a cluster: it says of one
-        step what VOTE-ONCE and RESTART-VOTE say, and these are checked in its place."""
-        return frozenset("VoteOncePerTerm" for _ in self.departing_from(vote_once))
+        """The properties that only restate a rule which it weakens. The rules of `REPLACING` are
+        checked in their place."""
+        names = {_RESTATED.get(each.rule.id) for each in self.departures}
+        names |= {"LinearizableReads" for each in self.departures if each.answers_from_applied}
+        return frozenset(filter(None, names))
 
     @property
     def safety_departures(self) -> tuple[Departure, ...]:
-        """The departures that must be explored: all but those from rules of liveness."""
-        return tuple(each for each in self.departures if not each.rule.serves_liveness)
+        """The departures that must be explored; see `Departure.concerns_safety`."""
+        return tuple(each for each in self.departures if each.concerns_safety)
 
     @property
     def weakened(self) -> frozenset[str]:
@@ -223,7 +232,7 @@ def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:
         return profile
     names = (*(() if profile == PAPER else (profile.name,)), *(each.id for each in new))
     wider = replace(profile, name="+".join(names), departures=(*profile.departures, *new))
-    if all(each.rule.serves_liveness for each in new):
+    if not any(each.concerns_safety for each in new):
         return wider
     for each in PROFILES.values() if profile == PAPER else ():
         if {*each.departures} == {*new}:
@@ -272,13 +281,34 @@ def _profile_in(name: str, data: dict[str, Any]) -> Profile:
         if any(other.id == each for other in departures):
             raise ValueError(f"includes: the profile already has a departure {each!r}")
         departures.append(DEPARTURES[each])
-    variant = _variant(named, [each.rule for each in departures])
+    variant = _variant(named, [each.rule for each in departures if each.concerns_safety])
+    _require_explorable(departures, variant)
     return Profile(name, tuple(departures), variant, is_strict=is_strict)
 
 
-def _variant(named: object, rules: list[Rule]) -> frozenset[str] | None:
+def _require_explorable(departures: list[Departure], variant: frozenset[str] | None) -> None:
+    """Refuse what is unsafe only in larger scopes than those that are explored."""
+    needs = {name for each in departures if each.concerns_safety for name in each.keeps.needs}
+    if variant and "fixed_members" in needs:
+        raise ValueError(
+            "commit.is_on_all is only for fixed members: otherwise, a server that is no voter for "
+            "the leader may be elected, and overwrite the entry"
+        )
+    at_leader = StepCondition("sent.read_is_of_leader", "==", "true")
+    if "late_applying" in needs and at_leader not in _promises(departures):
+        raise ValueError(
+            f'read.reflects_applied needs promises = ["{at_leader}"]: a follower may have applied '
+            "more than the leader"
+        )
+    if "true_snapshots" in needs and any(it.rule.id == "SNAPSHOT-TRUTHFUL" for it in departures):
+        raise ValueError(
+            "request.sender cannot go with a departure from SNAPSHOT-TRUTHFUL, with which the "
+            "sender of a snapshot may be no leader: use request.source"
+        )
+
+
+def _variant(named: object, of_safety: list[Rule]) -> frozenset[str] | None:
     """`Profile.membership`: as it is ``named``, or else as the departed rules imply."""
-    of_safety = [each for each in rules if not each.serves_liveness]
     if named is None:
         needed = frozenset[str]().union(*(each for rule in of_safety for each in rule.features))
         if needed & VARIANT_FEATURES:

@@ -17,9 +17,11 @@ from raft_ref.messages import (
     RequestVoteReply,
     TimeoutNow,
 )
-from raft_ref.types import Members, NodeId, NodeState, PreCandidate
+from raft_ref.types import Members, NodeState, PreCandidate
 from spec.extensions.membership.rules import is_direct_change
 from spec.extensions.snapshots.rules import snapshot_truthful
+from spec.monitor import read_quantities
+from spec.monitor.read_quantities import is_half
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
 
 
@@ -39,10 +41,15 @@ class Quantity(NamedTuple):
             "even_readers",
             "configurations",
             "joint",
+            "fixed_members",
+            "true_snapshots",
+            "read_commits",
+            "late_applying",
         ]
         | None
     ) = None
-    """The kind of `spec.most_general.scope.Scope` without which it is not explored."""
+    """The kind of `spec.most_general.scope.Scope` without which it is not explored; or, as
+    ``fixed_members`` and ``true_snapshots``, that on which its exploration relies."""
     evidence: str | None = None
     """The variable of the evidence that must be recorded for it."""
 
@@ -103,7 +110,7 @@ def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
 
 
 def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
-    yield _is_half(step.committing_members, step.holders(step.after.state.commit_index))
+    yield is_half(step.committing_members, step.holders(step.after.state.commit_index))
 
 
 def _commit_is_on_old_quorum(step: ObservedStep) -> Iterator[bool]:
@@ -115,6 +122,22 @@ def _commit_is_on_old_quorum(step: ObservedStep) -> Iterator[bool]:
 
 def _commits_alone(step: ObservedStep) -> Iterator[bool]:
     yield step.committing_members.is_quorum(frozenset({step.after.id}))
+
+
+def _commit_is_on_all(step: ObservedStep) -> Iterator[bool]:
+    yield step.committing_members.voters <= step.holders(step.after.state.commit_index)
+
+
+def _request_sender(step: ObservedStep) -> Iterator[object]:
+    request = step.received(AppendEntries) or step.received(InstallSnapshot)
+    if request is not None and request.term == step.after.state.current_term:
+        yield request.source
+
+
+def _named_have_led(step: ObservedStep) -> Iterator[bool]:
+    evidence = step.after.evidence
+    known = evidence.leaders.union(evidence.earlier_leaders or ())
+    return (each.leader is None or each.leader in known for each in step.redirected)
 
 
 def _commit_term(step: ObservedStep) -> Iterator[int]:
@@ -179,22 +202,9 @@ def _refusal_keeps_term(step: ObservedStep) -> Iterator[bool]:
         yield step.keeps_term
 
 
-def _is_half(members: Members, servers: Iterable[NodeId]) -> bool:
-    """Whether every quorum includes one of ``servers``."""
-    return not members.is_quorum((members.voters | members.outgoing).difference(servers))
-
-
-def _reads_are_on_half(step: ObservedStep) -> Iterator[bool]:
-    own, reads = step.after, step.after.evidence.reads
-    for _, read in step.answered_reads:
-        answered = reads.answered.items() if reads and step.leads else ()
-        servers = [peer for peer, number in answered if number > read.round]
-        yield read.is_confirmed or (step.leads and _is_half(own.members, [own.id, *servers]))
-
-
 def _has_heard_half(step: ObservedStep) -> Iterator[bool]:
     own = step.before
-    yield _is_half(own.members, own.members.servers - (own.evidence.silent_peers or frozenset()))
+    yield is_half(own.members, own.members.servers - (own.evidence.silent_peers or frozenset()))
 
 
 def _snapshots_are_committed(step: ObservedStep) -> Iterator[bool]:
@@ -248,6 +258,7 @@ QUANTITIES: Mapping[str, Quantity] = {
     **_of_state("inherited_index", "index", "current_term log", _inherited_index),
     **_of_state("commit_index", "index", "commit_index", lambda state: state.commit_index),
     "request.source": _of_request("server", lambda each: each.source),
+    "request.sender": Quantity("server", "current_term", _request_sender, "true_snapshots"),
     "request.prev_log_index": _of_request("index", lambda each: each.prev_log_index),
     "request.prev_log_term": _of_request("term", lambda each: each.prev_log_term),
     "request.last_index": _of_request(
@@ -271,6 +282,12 @@ QUANTITIES: Mapping[str, Quantity] = {
     ),
     "commit.is_on_old_quorum": Quantity(
         "truth", "current_term log commit_index", _commit_is_on_old_quorum, "configurations"
+    ),
+    "commit.is_on_all": Quantity(
+        "truth", "current_term log commit_index", _commit_is_on_all, "fixed_members"
+    ),
+    "commit.read_index": Quantity(
+        "index", "current_term", read_quantities.received_read_index, "read_commits"
     ),
     "commit.is_alone": Quantity("truth", "log", _commits_alone, "configurations"),
     "change.returns_to_old_voters": _after_joint(
@@ -299,7 +316,19 @@ QUANTITIES: Mapping[str, Quantity] = {
         "truth", "current_term log commit_index outputs", _snapshots_are_committed
     ),
     "sent.read_is_on_half": Quantity(
-        "truth", "current_term role outputs", _reads_are_on_half, "even_readers"
+        "truth", "current_term role outputs", read_quantities.reads_are_on_half, "even_readers"
+    ),
+    "sent.read_is_of_leader": Quantity(
+        "truth", "current_term role read", read_quantities.reads_are_of_leader
+    ),
+    "sent.read_index_is_committed": Quantity(
+        "truth", "current_term commit_index outputs", read_quantities.read_indexes_are_committed
+    ),
+    "read.reflects_applied": Quantity(
+        "truth", "applied read", read_quantities.reads_reflect_applied, "late_applying"
+    ),
+    "redirect.has_led": Quantity(
+        "truth", "current_term redirect", _named_have_led, evidence="earlier_leaders"
     ),
     "sent.leader_commit": Quantity(
         "index", "outputs", lambda step: (each.leader_commit for each in step.sent(AppendEntries))

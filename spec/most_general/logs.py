@@ -94,7 +94,9 @@ class LogCandidates:
         entries = log.between(first, max(step.after.state.commit_index, step.applied_before))
         applied = tuple(Apply(index, each) for index, each in enumerate(entries, start=first + 1))
         yield (Restore(*log.base), *applied) if loads else applied
-        if self._scope.on_apply and not loads:  # a configuration may take effect later
+        if self._scope.late_applying and not loads:
+            yield from (applied[:count] for count in range(len(applied)))
+        elif self._scope.on_apply and not loads:  # a configuration may take effect later
             yield from (applied[:count] for count, each in enumerate(applied) if each.entry.members)
         if applied and self._scope.snapshots and "SNAPSHOT-APPLIED" not in self._rules:
             yield ()

@@ -12,7 +12,7 @@ Three simplifications lose nothing:
 - *One read.* No rule allows anything because of another read. So a run that violates
   LinearizableReads does so without all reads but one.
 - *Requests and replies are of term 1.* No rule reads their terms, and a server may enter a later
-  term without them.
+  term without them. (With `Scope.read_commits`, replies are of any term.)
 """
 
 from __future__ import annotations
@@ -97,12 +97,14 @@ def _of_follower_reads(
     """The next request, to all peers; and each reply."""
     own, peers = server.id, server.default_members.peers(server.id)
     numbers = range(1, (scope.requests or 0) + 1)
-    if last + 1 in numbers:
+    asked = [each for each in peers if each == own - 1 or not scope.relayed]
+    if asked and last + 1 in numbers:
         yield tuple(
-            Send(ReadIndex(source=own, destination=to, term=1, id=last + 1)) for to in peers
+            Send(ReadIndex(source=own, destination=to, term=1, id=last + 1)) for to in asked
         )
-    for peer, number, index in product(peers, numbers, range(scope.max_log + 1)):
-        yield (Send(ReadIndexReply(source=own, destination=peer, term=1, id=number, index=index)),)
+    terms = scope.terms[1:] if scope.read_commits else (1,)
+    for to, term, number, index in product(peers, terms, numbers, range(scope.max_log + 1)):
+        yield (Send(ReadIndexReply(source=own, destination=to, term=term, id=number, index=index)),)
 
 
 def _round(server: MonitorState, number: int) -> Iterator[Send]:

@@ -43,6 +43,8 @@ class Scope:
     """Whether there is TimeoutNow beside the leases."""
     requests: int | None = None
     """If followers answer reads: the most requests for an index that a server sends."""
+    relayed: bool = False
+    """Whether each server sends these requests only to the one before it, and not to all."""
     configurations: tuple[tuple[NodeId, ...], ...] = ()
     """If the members change: the sets of voters that there are, the initial one first."""
     joint: bool = False
@@ -53,6 +55,10 @@ class Scope:
     """Whether a reply may depend on the request that has just arrived, as in some departures."""
     commit_claims: bool = False
     """Whether vote messages may name a committed entry, which only departures read."""
+    read_commits: bool = False
+    """Whether the reply to a ReadIndex may allow a commit, as in a departure."""
+    late_applying: bool = False
+    """Whether a server may apply an entry later than it commits it, which a departure reads."""
     candidates: tuple[NodeId, ...] = ()
     """The only server that may stand for election in term 1, in term 2, ...; in later terms, all
     may."""

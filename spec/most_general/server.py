@@ -26,7 +26,7 @@ Seven simplifications lose nothing:
   restart, it applies again, in the restart, what it had applied before. Applied later, it would be
   the same entry, since committed entries never change (CommitStability, Leader Completeness), and
   no rule allows anything else because of it. (A configuration that takes effect on apply does, so
-  it may be applied later.)
+  it may be applied later; and so may every entry with `Scope.late_applying`.)
 - *Timers of extensions.* No rule of safety tells `ContactLost`, `QuorumCheck` or the events of a
   transfer from a `HeartbeatTimeout`, which therefore stands for them. An `ElectionTimeout` stands
   for every other event on which a server may choose a later term, such as a completed write.
@@ -118,7 +118,7 @@ class MostGeneralServer:
         self.scope = scope
         guards = tuple(guards)
         self._rules = frozenset(rule.id for rule in guards)
-        guards = self._guards = tuple(rule for rule in guards if _matters(rule, scope))
+        guards = self._guards = tuple(rule for rule in guards if matters(rule, scope))
         self._candidates = LogCandidates(scope, self._rules)
         self._messages = AllowedMessages(scope, guards)
         of_states = [rule for rule in guards if rule.observes <= {*FIELDS, "contact_lost"}]
@@ -188,6 +188,8 @@ class MostGeneralServer:
             case RequestVoteReply() | AppendEntriesReply():
                 # Without a claim, a reply allows no state that an election timeout does not.
                 allowed = self._states(before, event) if claim_in(event.message) else ()
+            case ReadIndexReply() if self.scope.read_commits:
+                allowed = self._states(before, event)
             case ReadIndex() | ReadIndexReply():
                 allowed = ()  # they are only evidence
             case _:
@@ -359,7 +361,7 @@ class MostGeneralServer:
                     yield answer
 
 
-def _matters(rule: Rule, scope: Scope) -> bool:
+def matters(rule: Rule, scope: Scope) -> bool:
     """Whether a rule is to be checked within a scope."""
     if rule.group == "snapshot":
         return scope.snapshots

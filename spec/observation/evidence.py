@@ -110,6 +110,8 @@ class Evidence:
     highest_commit: Index | None = None
     """The highest ``leaderCommit`` that a leader has sent it while that leader's term was current,
     whether or not the log matched. Only departures read it; None unless one does."""
+    earlier_leaders: frozenset[NodeId] | None = None
+    """The servers that may have led an earlier term, by their messages of that term. Likewise."""
     reads: ReadEvidence | None = None
     """Rounds and pending reads; None unless a rule reads them."""
     lease: LeaseEvidence | None = None
@@ -135,7 +137,7 @@ class Evidence:
         """This initial evidence, with those of ``names`` that are only recorded on demand."""
         starts = {name: each.start for name, each in EXPIRING_VARIABLES.items()}
         starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": LeaseEvidence()}
-        starts["effective_index"] = self.applied_unseen
+        starts |= {"effective_index": self.applied_unseen, "earlier_leaders": frozenset()}
         return replace(self, **{name: starts[name] for name in names & starts.keys()})
 
     @property
@@ -147,8 +149,13 @@ class Evidence:
         """The evidence when the term changes: what messages brought is gone."""
         applied = {name: getattr(self, name) for name in APPLY_EVIDENCE}
         started = {name: EXPIRING_VARIABLES[name].start for name in self.expiring}
+        earlier = self.earlier_leaders
+        if earlier is not None:
+            senders = (each.source for each in self.unknown_messages if each.source is not None)
+            earlier = earlier.union(self.leaders, senders)
         return Evidence(
             highest_commit=self.highest_commit,
+            earlier_leaders=earlier,
             reads=self.reads and self.reads.in_next_term(),
             lease=self.lease and self.lease.in_next_term(),
             effective_index=self.effective_index,
@@ -176,6 +183,8 @@ class Evidence:
         if (self.lease, self.replaced_log) != (other.lease, other.replaced_log):
             return False
         if not {*self.confirmed_earlier} >= {*other.confirmed_earlier}:
+            return False
+        if not {*(self.earlier_leaders or ())} >= {*(other.earlier_leaders or ())}:
             return False
         if self.effective_index != other.effective_index:
             return False

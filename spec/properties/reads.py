@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from raft_ref.events import Event, Output, ReadLost, ReadReady, ReadRequest, Restart
+from raft_ref.events import Apply, Event, Output, ReadLost, ReadReady, ReadRequest, Restart
 from raft_ref.types import Index, NodeId, NodeState, ReadId
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import HistoryProperty, Renaming
@@ -79,6 +79,29 @@ class LinearizableReads(HistoryProperty[NodeState, Event, Output, ReadFact, Read
     def rename(self, memory: ReadHistory, renaming: Renaming) -> ReadHistory:
         pending = ((renaming.node(server), read, least) for server, read, least in memory.pending)
         return replace(memory, pending=frozenset(pending))
+
+
+class ReadsOfAppliedWrites(LinearizableReads):
+    """The answer to a read reflects all entries that a client could know of when the read began:
+    those applied by a server that voted for itself in their term or has left that term, and those
+    that an earlier answer reflects."""
+
+    # Only the leader that appended an entry answers its client, and it is such a server. The upper
+    # bound needs no check here: READ-APPLIED and State Machine Safety give it.
+    def fact(self, step: RaftStep) -> ReadFact | None:
+        event = step.event if isinstance(step.event, ReadRequest | Restart) else None
+        answers = tuple(each for each in step.outputs if isinstance(each, ReadReady | ReadLost))
+        state = step.after
+        known = [each.index for each in answers if isinstance(each, ReadReady)]
+        known += (
+            each.index
+            for each in step.outputs
+            if isinstance(each, Apply)
+            and (state.voted_for == step.node or each.entry.term < state.current_term)
+        )
+        if event is None and not answers and not known:
+            return None
+        return ReadFact(step.node, event, 0, max(known, default=0), answers)
 
 
 def _problem(index: Index, least: Index, most: Index) -> str | None:

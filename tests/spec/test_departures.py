@@ -11,6 +11,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.rules.departures import scopes_for
+from model_check.rules.necessity import SearchScope
 from raft_ref import Entry, Event, HeartbeatTimeout, Restart
 from spec import formats
 from spec.monitor.checker import RuleChecker
@@ -23,6 +24,7 @@ from spec.rules.log import follower_splice_conflict
 from spec.rules.message import message_well_formed
 from spec.rules.restart import restart_vote
 from spec.rules.vote import vote_once
+from tests.support.locks import explored_scopes, implies
 from tests.support.markdown import FENCED
 from tests.support.observed_steps import LEADER, A, append, request_vote, server, step
 from tests.support.paths import PEERS, TESTS
@@ -91,16 +93,53 @@ def test_a_claim_cannot_be_tied_to_the_state_before() -> None:
 def test_every_built_in_profile_was_explored(name: str) -> None:
     assert profile_named(name) is PROFILES[name]
     lock = tomllib.loads(lock_of(BUILT_IN / f"{name}.toml").read_text())
-    scopes, implied = scopes_for(PROFILES[name]), lock.get("implied", [])
-    assert lock["scopes"] == [str(each) for each in scopes if str(each) not in implied]
-    if implied:
-        other = PROFILES[lock["implied_by"]]
-        explored = tomllib.loads(lock_of(BUILT_IN / f"{other.name}.toml").read_text())["scopes"]
-        assert {*implied} <= {*explored}
-        for each in {*PROFILES[name].safety_departures} - {*other.departures}:
-            needs_changes = each.keeps.needs & {"configurations", "joint"}
-            assert needs_changes or each.rule.group in ("snapshot", "read")
-        assert not any(it.configurations or it.features for it in scopes if str(it) in implied)
+    profile = PROFILES[name]
+    implied = {
+        str(scope)
+        for other, listed in lock.get("implied", {}).items()
+        for scope in explored_scopes(PROFILES[other])
+        if str(scope) in listed and implies(PROFILES[other], profile, scope)
+    }
+    assert lock["scopes"] == [str(each) for each in scopes_for(profile) if str(each) not in implied]
+
+
+@pytest.mark.parametrize(
+    ("other", "profile", "scope", "is_implied"),
+    [
+        ("etcd", "common", SearchScope(), True),
+        ("etcd", "common", SearchScope(snapshots=True), False),
+        ("etcd", "common", SearchScope(configurations=((1, 2), (1,))), False),
+        ("etcd", "openraft", SearchScope(), False),  # its departures on votes apply everywhere
+        ("etcd", "read-index-commits", SearchScope(rounds=1, requests=1), False),
+        ("even-quorum", "microraft", SearchScope(rounds=1), False),
+        ("openraft", "etcd", SearchScope(), False),  # it was explored with a promise
+        ("fixed-members", "etcd", SearchScope(), False),  # and this without VoteOncePerTerm
+    ],
+)
+def test_one_exploration_stands_for_another_only_if_that_allows_no_more(
+    other: str, profile: str, scope: SearchScope, is_implied: bool
+) -> None:
+    assert implies(PROFILES[other], PROFILES[profile], scope) == is_implied
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        (
+            'membership = ["joint_consensus"]\nincludes = ["commits-what-all-hold"]',
+            "only for fixed",
+        ),
+        ('includes = ["moves-its-vote-to-the-leader", "follower-sends-its-snapshot"]', "no leader"),
+        (
+            '[departure.x]\nrule = "READ-INDEX"\nreason = "x"\n'
+            'keeps = ["read.reflects_applied == true"]',
+            "needs promises",
+        ),
+    ],
+)
+def test_what_only_larger_scopes_would_refute_is_refused(text: str, words: str) -> None:
+    with pytest.raises(ValueError, match=words):
+        parse_profile("", text)
 
 
 def test_the_file_in_the_current_directory_is_the_default(

@@ -68,9 +68,14 @@ def chosen(*names: str, features: frozenset[str] = frozenset()) -> set[str] | No
     return {each.id for each in profile.departures}
 
 
-@pytest.mark.parametrize("name", DEPARTURES)
+@pytest.mark.parametrize("name", sorted({*DEPARTURES} - {"reads-at-the-applied-index"}))
 def test_every_built_in_departure_is_a_fallback_and_goes_with_those_of_liveness(name: str) -> None:
-    assert chosen(name, STAYS) >= {name, STAYS}
+    wanted = {name, STAYS, "names-an-earlier-leader"}
+    assert chosen(*sorted(wanted)) >= wanted
+
+
+def test_a_departure_that_assumes_something_of_clients_must_be_asked_for() -> None:
+    assert chosen("reads-at-the-applied-index") is None
 
 
 def test_only_the_departures_that_are_needed_are_taken() -> None:
@@ -87,6 +92,8 @@ def test_a_departure_comes_with_the_promises_beside_which_it_was_explored() -> N
 
 def test_nothing_is_chosen_that_was_not_explored() -> None:
     assert chosen("half-commits", ACKS) is None
+    assert chosen("commits-what-all-hold", features=frozenset({"single_server_changes"})) is None
+    assert chosen("sole-voter-commits-older-entries", features=MEMBERSHIP) is None
     assert chosen("half-commits", features=MEMBERSHIP) is None
     assert chosen("nonvoter-keeps-its-vote", features=VARIANT_FEATURES) is None
 

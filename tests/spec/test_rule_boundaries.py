@@ -8,6 +8,7 @@ from raft_ref import Apply, HeartbeatTimeout, PreVoteReply, Restart
 from spec.extensions.disk.rules import vote_stored_with_term
 from spec.monitor.checker import STRICT
 from spec.observation.observed_step import ObservedStep
+from spec.rules.vote import vote_once
 from tests.support.observed_steps import (
     LEADER,
     LED,
@@ -102,6 +103,7 @@ def test_only_a_refused_pre_vote_may_be_of_term_0_and_none_of_a_lower_term(
         ((1, None), (1, 3), (1, 3), True),
         ((1, 2), (1, 3), (1, 3), False),
         ((1, 2), (1, None), (1, None), False),
+        ((1, 2), (1, 3), (1, 2), False),
         ((1, 2), (2, 3), (2, 3), True),
         ((1, 2), (2, None), (2, 3), True),
         ((1, None), (1, 3), (2, 3), False),
@@ -119,4 +121,5 @@ def test_a_disk_stores_a_vote_only_with_its_term_and_never_replaces_it(
     seen = writing(
         step(server(*durable), TICK, server(*current)), server(*durable), server(*stored)
     )
-    assert (vote_stored_with_term.check(seen) is None) == is_allowed
+    changes_in_memory = vote_once.check(seen) is not None
+    assert (vote_stored_with_term.check(seen) is None and not changes_in_memory) == is_allowed

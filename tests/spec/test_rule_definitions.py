@@ -307,7 +307,7 @@ def _(s):
     states = [old.durable, new.durable, *(each.persistent for each in new.writes)]
     for earlier, stored in zip(states, states[1:], strict=False):  # noqa: RUF007
         kept = earlier.voted_for if earlier.current_term == stored.current_term else None
-        is_given = not kept and (stored.current_term, stored.voted_for) == (s.new.term, s.new.vote)
+        is_given = (stored.current_term, stored.voted_for) == (s.new.term, s.new.vote)
         is_legal = stored.current_term >= earlier.current_term and (
             stored.voted_for == kept or is_given
         )

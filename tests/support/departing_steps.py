@@ -6,15 +6,18 @@ from dataclasses import replace
 
 from raft_ref import (
     ChangeRequest,
+    ClientRequest,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
     IndexMap,
     Members,
+    NotLeader,
     PreCandidate,
     PreVote,
     PreVoteReply,
     QuorumCheck,
+    ReadIndexReply,
     ReadReady,
     TimeoutNow,
 )
@@ -24,6 +27,7 @@ from tests.support.observed_steps import (
     CANDIDATE,
     LEADER,
     A,
+    append,
     request_vote,
     server,
     snapshot,
@@ -72,7 +76,42 @@ def with_one_answer(*servers: int):
     return stays(leader, HeartbeatTimeout(), ReadReady(1, 1), reads=reads)
 
 
+def with_read_at(index: int):
+    """A leader has committed two entries, and applied one."""
+    reads = ReadEvidence(pending=(PendingRead(1, 0, 2, 0, is_confirmed=True),))
+    leader = server(1, 1, LEADER, (A, A), commit=2)
+    return stays(leader, HeartbeatTimeout(), ReadReady(1, index), reads=reads, highest_applied=1)
+
+
 STEPS = {
+    "records-the-leader-as-its-vote": [
+        step(server(), append(), server(vote=vote)) for vote in (2, 3)
+    ],
+    "moves-its-vote-to-the-leader": [
+        step(server(vote=3), message, server(vote=2)) for message in (append(), request_vote())
+    ],
+    "commits-what-all-hold": [
+        step(
+            server(2, 1, LEADER, (A,)),
+            success(1, term=2),
+            server(2, 1, LEADER, (A,), commit=1),
+            evidence=Evidence(match_index=IndexMap(others)),
+        )
+        for others in (((3, 1),), ())
+    ],
+    "names-an-earlier-leader": [
+        stays(server(2), ClientRequest("a"), NotLeader(named), earlier_leaders=S2)
+        for named in (2, 3)
+    ],
+    "commits-up-to-a-read-index": [
+        step(
+            server(2, log=(A,)),
+            ReadIndexReply(source=2, destination=1, term=term, id=1, index=1),
+            server(2, log=(A,), commit=1),
+        )
+        for term in (2, 1)
+    ],
+    "reads-at-the-applied-index": [with_read_at(1), with_read_at(0)],
     "sole-voter-commits-older-entries": [
         step(server(2, 1, LEADER, log), success(1, term=2), server(2, 1, LEADER, log, commit=1))
         for log in ((voters(1),), (voters(1, 2),))

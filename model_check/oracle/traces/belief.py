@@ -109,10 +109,12 @@ def belief_amid(step: TraceStep, chains: Chains) -> Belief:
 
 def recording(first: Belief, names: frozenset[str], servers: frozenset[NodeId]) -> Belief:
     """A first belief whose evidence also has the variables ``names``. Before the trace, any of the
-    ``servers`` may have granted a pre-vote."""
+    ``servers`` may have granted a pre-vote, or have led a term."""
     evidence = first.evidence.recording(names)
     if "pre_votes" in names and (evidence.unknown_messages or first.role == "pre_candidate"):
         evidence = replace(evidence, pre_votes=servers)
+    if "earlier_leaders" in names and first.current_term > 0:
+        evidence = replace(evidence, earlier_leaders=servers)
     is_term_hidden = first.role == "leader" and first.log.beginning.last_term == first.current_term
     if evidence.reads and is_term_hidden:  # its own term may begin at any of the entries not shown
         evidence = replace(evidence, reads=replace(evidence.reads, inherited_index=0))

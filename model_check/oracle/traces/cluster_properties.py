@@ -22,6 +22,7 @@ from typing import NamedTuple
 from msgspec import UnsetType
 
 from model_check.oracle.traces.belief import Belief
+from model_check.oracle.traces.refusals import changing_a_vote
 from model_check.oracle.traces.spilling import NumberedDict, SpillingDict
 from model_check.oracle.traces.steps import (
     ElidedEntries,
@@ -43,6 +44,7 @@ from raft_ref import (
     Term,
 )
 from spec.describe import entry_text, position_text, servers_text
+from spec.monitor.departures import Departure
 from spec.observation.shared_log import Chain
 from spec.properties import (
     ElectionSafety,
@@ -59,6 +61,8 @@ class PropertyViolation(NamedTuple):
 
     property: str
     explanation: str
+    suspected: frozenset[Departure] | None = None
+    """All built-in departures that may explain it, if these are known."""
 
 
 class LogPosition(NamedTuple):
@@ -322,6 +326,10 @@ class ClusterProperties:
         insort(self._elected, elected, key=lambda each: each.term)
         yield from self._leader_completeness(elected)
 
+    def leader_of(self, term: Term) -> NodeId | None:
+        """The leader of a term, if a line has shown it so far."""
+        return self._leaders.get(term)
+
     def _vote(
         self, term: Term, server: NodeId, candidate: NodeId | None
     ) -> Iterator[PropertyViolation]:
@@ -332,6 +340,7 @@ class ClusterProperties:
             yield PropertyViolation(
                 VoteOncePerTerm().name,
                 f"S{server} voted for S{first} and for S{candidate} in term {term}",
+                changing_a_vote(term, server, self.leader_of(term), first, candidate),
             )
 
     def _leader_completeness(self, elected: LeaderOfTerm) -> Iterator[PropertyViolation]:

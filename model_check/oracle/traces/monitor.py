@@ -99,14 +99,17 @@ class TraceMonitor:
     """If ids must be unique: the servers that a leader has removed."""
 
     def __post_init__(self) -> None:
+        replaced = self.profile.replaced_properties
         cluster = ClusterProperties(
-            self.trace.changes_members, checks_votes=not self.profile.replaced_properties
+            self.trace.changes_members, checks_votes="VoteOncePerTerm" not in replaced
         )
         self.properties = PropertyChecks(
             self.trace, self.profile, self.delivery, self.servers, cluster
         )
         self.lookahead = Lookahead(self.trace)
-        self.reads = TracedReads(self.trace, self.delivery)
+        self.reads = TracedReads(
+            self.trace, self.delivery, counts_commits="LinearizableReads" not in replaced
+        )
         self.routine = RoutineCluster(self.servers, self.chains, cluster)
         claims = map(self.trace.claims_of, self.trace.steps.by_server)
         if self.trace.steps.has_restores or any(each.has_all_restores for each in claims):

@@ -13,6 +13,7 @@ from model_check.oracle.traces.estimator import (
 )
 from model_check.oracle.traces.late import in_time
 from model_check.oracle.traces.outputs import COVERED_ENTRY
+from model_check.oracle.traces.refusals import changing_a_vote
 from model_check.oracle.traces.server import TracedServer
 from model_check.oracle.traces.single_steps import (
     violated_property,
@@ -42,11 +43,14 @@ from raft_ref import (
 )
 from raft_ref.types import Members
 from spec.monitor.checker import RuleChecker
+from spec.monitor.departures import Departure
 from spec.monitor.profiles import Profile
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.rule_forms import Mismatch
 from spec.rules.message import message_well_formed, with_unknown_log
+from spec.rules.restart import restart_vote
+from spec.rules.vote import vote_once
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,14 +72,33 @@ class PropertyChecks:
         server = self.servers[step.server]
         if server.is_exact:
             return None  # the rules say more
-        broken = server.promises.broken_by(step)
+        broken, suspected = server.promises.broken_by(step), frozenset[Departure]()
+        if broken is not None and broken[0] in (vote_once, restart_vote):
+            suspected = self._changing_vote(step)
+        if not suspected.isdisjoint(self.profile.departures):
+            server.promises.voted_for = step.observed.voted_for or None
+            broken, suspected = server.promises.broken_by(step), frozenset()
         if broken is not None:
             rule, mismatch = broken
-            return TraceViolation(step, rule.id, str(mismatch))
+            return TraceViolation(
+                step,
+                rule.id,
+                str(mismatch),
+                suspected=suspected,
+                has_all_suspects=rule is vote_once,
+            )
         server.promises.add_shown(step.observed)
         if isinstance(step.cause, Restart) and step.observed.role == "follower":
             server.promises.add_stored(step.observed)  # it was read from the disk
         return _violation(step, next(self.cluster.show(step), None))
+
+    def _changing_vote(self, step: TraceStep) -> frozenset[Departure]:
+        """The departures that explain why a line shows another vote than the promised one."""
+        promised, new = self.servers[step.server].promises, step.observed.voted_for or None
+        leader = self.cluster.leader_of(promised.term)
+        if promised.voted_for is None or (isinstance(step.cause, Restart) and new != leader):
+            return frozenset()
+        return changing_a_vote(promised.term, step.server, leader, promised.voted_for, new)
 
     def check_base(self, step: TraceStep) -> TraceViolation | None:
         """Check a snapshot that a line shows against the commits of all servers."""
@@ -104,9 +127,13 @@ class PropertyChecks:
     def _check_step_properties(
         self, step: TraceStep, allowed: list[CheckedStep]
     ) -> TraceViolation | None:
-        """The property that a step violates, however it was taken. No profile tolerates that."""
+        """The property that a step violates, however it was taken."""
         has_all_applied = self.servers[step.server].claims.has_all_applied
-        violated = [violated_property(each, has_all_applied=has_all_applied) for each in allowed]
+        replaced = self.profile.replaced_properties
+        violated = [
+            violated_property(each, has_all_applied=has_all_applied, replaced=replaced)
+            for each in allowed
+        ]
         return None if None in violated else _violation(step, violated[0])
 
     def _check_applied(self, step: TraceStep, allowed: list[CheckedStep]) -> TraceViolation | None:
@@ -168,4 +195,10 @@ class PropertyChecks:
 def _violation(step: TraceStep, violated: PropertyViolation | None) -> TraceViolation | None:
     if violated is None:
         return None
-    return TraceViolation(step, violated.property, violated.explanation)
+    return TraceViolation(
+        step,
+        violated.property,
+        violated.explanation,
+        suspected=violated.suspected or frozenset(),
+        has_all_suspects=violated.suspected is not None,
+    )

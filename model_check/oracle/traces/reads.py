@@ -36,7 +36,10 @@ _index = itemgetter(0)
 class TracedReads:
     """The reads that have begun, each with the highest commit that precedes it."""
 
-    def __init__(self, trace: Trace, delivery: Delivery) -> None:
+    def __init__(self, trace: Trace, delivery: Delivery, *, counts_commits: bool = True) -> None:
+        """Unless it ``counts_commits``, a read need only reflect earlier reads, and the entries
+        that a leader has applied. The profile that asks for this leaves no step routine."""
+        self._shown_in = _shown_commits if counts_commits else _shown_to_clients
         self._delivery, self._is_chronological = delivery, trace.is_chronological
         self._logs, self._has_plain = trace.reading.logs, trace.steps.stay_packed
         self._commits: dict[NodeId, list[ShownCommit]] = {}
@@ -61,7 +64,7 @@ class TracedReads:
                 heard = max(heard, self._before(message, digest) or heard, key=_index)
             case _:
                 pass
-        shown = sorted(_shown_commits(step), key=itemgetter(1, 2, 3))
+        shown = sorted(self._shown_in(step), key=itemgetter(1, 2, 3))
         sends = {_shown(0, sent.place)[1:]: sent for sent in step.sent}
         for each in shown:
             heard = max(heard, each, key=_index)
@@ -160,6 +163,18 @@ def _shown_commits(step: TraceStep) -> Iterator[ShownCommit]:
         yield _shown(committed_in(step.cause.message) or 0, step.place)
     yield from (_shown(committed_in(each.message) or 0, each.place) for each in step.sent)
     yield from (_shown(each.index, each.place) for each in step.to_state_machine)
+    yield from _answered(step)
+
+
+def _shown_to_clients(step: TraceStep) -> Iterator[ShownCommit]:
+    """Those commits that an answer to a client may have told; one for each message, too."""
+    yield from (_shown(0, each.place) for each in step.sent)
+    if step.observed.role == "leader":
+        yield from (_shown(each.index, each.place) for each in step.to_state_machine)
+    yield from _answered(step)
+
+
+def _answered(step: TraceStep) -> Iterator[ShownCommit]:
     for ended in step.answered:
         if isinstance(ended.answer, ReadReady):
             yield _shown(ended.answer.index, ended.place)

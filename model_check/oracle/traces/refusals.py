@@ -12,9 +12,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from model_check.oracle.traces.estimator import CheckedStep
+from raft_ref import AppendEntries, Members, NodeId, NodeState, PersistentState, Receive, Term
 from spec.monitor.checker import atomic_steps
 from spec.monitor.departures import Departure
 from spec.monitor.fallbacks import FALLBACKS
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import BARE_ROLES, observe
+from spec.rules.vote import vote_once
 
 MAX_REFUSALS = 1024
 """The number of refused ways to take a step that are remembered of a server."""
@@ -49,3 +53,29 @@ def _may_tolerate(departure: Departure, way: CheckedStep) -> bool:
     if any(getattr(evidence, name) is None for name in departure.keeps.evidence):
         return True  # that is recorded only once the departure is in force
     return any(map(departure.tolerates, atomic_steps(way.observed)))
+
+
+def changing_a_vote(
+    term: Term, server: NodeId, leader: NodeId | None, old: NodeId, new: NodeId | None
+) -> frozenset[Departure]:
+    """The departures by which a vote may have become ``new`` once the ``leader`` of the term was
+    heard, in a step that need not have a line. A vote that was cleared may be given again."""
+    if leader is None or leader == server:
+        return frozenset()
+    role = BARE_ROLES["candidate" if old == server else "follower"]
+    state = NodeState(PersistentState(term, old), role)
+    before = MonitorState(server, Members.all_voting((server, leader)), state)
+    heartbeat = AppendEntries(
+        source=leader,
+        destination=server,
+        term=term,
+        prev_log_index=0,
+        prev_log_term=0,
+        entries=(),
+        leader_commit=0,
+    )
+    afters = (NodeState(PersistentState(term, vote)) for vote in (new, None))
+    steps = [observe(before, Receive(heartbeat), after, ()) for after in afters]
+    return frozenset(
+        each for each in FALLBACKS if each.rule is vote_once and any(map(each.tolerates, steps))
+    )

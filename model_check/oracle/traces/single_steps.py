@@ -75,8 +75,10 @@ def describe_impossible_log(step: TraceStep) -> str:
     )
 
 
-def violated_property(step: CheckedStep, *, has_all_applied: bool) -> PropertyViolation | None:
-    """The first property of single steps that ``step`` violates."""
+def violated_property(
+    step: CheckedStep, *, has_all_applied: bool, replaced: frozenset[str] = frozenset()
+) -> PropertyViolation | None:
+    """The first property of single steps that ``step`` violates, except the ``replaced`` ones."""
     observed = step.observed
     # StateMachineOrder needs the entries applied before, which a rule knows as evidence.
     order = apply_order.predicate(observed) if has_all_applied else None
@@ -91,6 +93,6 @@ def violated_property(step: CheckedStep, *, has_all_applied: bool) -> PropertyVi
     )
     for item in _STEP_PROPERTIES:
         explanation = item.violation(taken)
-        if explanation is not None:
+        if explanation is not None and item.name not in replaced:
             return PropertyViolation(item.name, explanation)
     return None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from raft_ref.files.text import abridged
-from spec.monitor.profiles import Profile
+from spec.monitor.profiles import REPLACING, Profile
 
 
 def describe_departures(profile: Profile) -> str:
@@ -20,5 +20,5 @@ def notes_on_departures(profile: Profile) -> Iterator[str]:
         rule = each.rule.id + (", which serves only liveness" if each.rule.serves_liveness else "")
         note = f"note: tolerates {each.id}, a departure from {rule}: {each.statement}"
         yield abridged(note, 2000)
-    for name in profile.replaced_properties:
-        yield f"note: {name} is checked as RESTART-VOTE and the weakened VOTE-ONCE"
+    for name in sorted(profile.replaced_properties):
+        yield f"note: {name} is checked as {REPLACING[name]}"

@@ -29,6 +29,7 @@ from model_check.raft.mutants import (
     quorums,
     reads,
     replication,
+    shortcuts,
     snapshots,
     stale_members,
     voters,
@@ -64,6 +65,7 @@ MUTANTS: Mapping[str, Mutant] = MappingProxyType(
             stale_members,
             libraries,
             habits,
+            shortcuts,
         )
         for value in vars(module).values()
         if isinstance(value, Mutant)

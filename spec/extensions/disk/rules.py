@@ -112,7 +112,7 @@ def vote_stored_with_term(step: ObservedStep) -> Mismatch | None:
     current = step.after.state
     for before, stored in step.stored:
         allowed = {before.voted_for} if stored.current_term == before.current_term else {None}
-        if stored.current_term == current.current_term and allowed == {None}:
+        if stored.current_term == current.current_term:  # VOTE-ONCE judges a change in memory
             allowed |= {current.voted_for}
         if stored.current_term < before.current_term:
             return _forgotten_term(stored, before.current_term)

@@ -223,17 +223,15 @@ class ReadEvidence:
     def with_begun(self, event: ObservedEvent) -> ReadEvidence:
         """The evidence with the read or request that begins with ``event``, if one does."""
         if isinstance(event, ReadRequest) and all(each.id != event.id for each in self.pending):
-            read = PendingRead(
-                event.id, self.sent, self.commit_index, last_request=self.last_request
-            )
-            return changed(self, pending=(*self.pending, read))
+            return changed(self, pending=(*self.pending, self._beginning(event.id)))
         request = event.message if isinstance(event, Receive) else None
         if isinstance(request, ReadIndex) and not self.requested(request.source, request.id):
-            asked = PendingRequest(
-                request.source, PendingRead(request.id, self.sent, self.commit_index)
-            )
+            asked = PendingRequest(request.source, self._beginning(request.id))
             return changed(self, asked=(*self.asked, asked))
         return self
+
+    def _beginning(self, number: ReadId) -> PendingRead:
+        return PendingRead(number, self.sent, self.commit_index, last_request=self.last_request)
 
     def requested(self, follower: NodeId, number: ReadRequestId) -> PendingRead | None:
         """The read that stands for a request of a follower; None if no such request has arrived."""
@@ -312,7 +310,8 @@ class ReadEvidence:
             is_new = reply.id > read.last_request
             return changed(read, given_index=reply.index) if is_new and is_lower else read
 
-        return changed(self, pending=tuple(map(noted, self.pending)))
+        asked = tuple(changed(each, read=noted(each.read)) for each in self.asked)
+        return changed(self, pending=tuple(map(noted, self.pending)), asked=asked)
 
     def _with_message(self, message: Message, step: ReadStep) -> ReadEvidence:
         if not isinstance(message, (AppendEntries, AppendEntriesReply)):

@@ -5,7 +5,7 @@ reflects. A *round* is a number in an AppendEntries, which the reply repeats.
 
 A server may also ask a leader for the index (`ReadIndex`). The leader then owes all that it owes
 for a read of its own, except to apply the entries. The server that asked must only reach that
-index.
+index, or may pass it on to a server that had asked it in turn.
 """
 
 from __future__ import annotations
@@ -167,13 +167,19 @@ def read_applied(step: ObservedStep) -> Mismatch | None:
     implemented_by=follower_reads.may_reply,
 )
 def read_reply(step: ObservedStep) -> Mismatch | None:
-    """A server gives another a read index only if, as the leader, it could answer a read at that
-    index which began when the request first arrived; it need not have applied the entries."""
+    """A server gives another a read index only if it could answer a read at that index which began
+    when the request first arrived, as the leader or by a reply to a later request of its own; it
+    need not have applied the entries."""
     for reply in step.sent(ReadIndexReply):
         read = read_evidence(step).requested(reply.destination, reply.id)
         request = f"request {reply.id} of S{reply.destination}"
         if read is None:
             return Mismatch("the request replied to", "one that has arrived", request)
+        if read.given_index is not None and reply.index >= read.given_index:
+            continue
+        if read.given_index is not None and read.inherited_index is None:
+            given = f"at least {read.given_index}, the index that the leader has given"
+            return Mismatch(f"the index in the reply to {request}", given, str(reply.index))
         if read.inherited_index is None:
             role = role_name(step.after.state.role)
             return Mismatch(f"the role of the server that replies to {request}", "leader", role)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import tomllib
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 
 import pytest
@@ -106,7 +107,8 @@ def test_the_lock_of_a_built_in_profile_is_true(lock: Path, tmp_path: Path) -> N
     assert run(["rules", "sufficient", "--departure", str(path)]) == 0
     found, recorded = (tomllib.loads(each.read_text()) for each in (lock_of(path), lock))
     assert found["digest"] == recorded["digest"]
-    assert sorted(found["scopes"]) == sorted([*recorded["scopes"], *recorded.get("implied", [])])
+    implied = chain.from_iterable(recorded.get("implied", {}).values())
+    assert sorted(found["scopes"]) == sorted([*recorded["scopes"], *implied])
 
 
 @pytest.mark.parametrize("rule", ["SNAPSHOT-AHEAD", "READ-CONFIRMED"])
@@ -125,3 +127,29 @@ def test_a_non_voter_may_ask_for_votes_once_only_its_term_is_durable() -> None:
     scope = replace(ONE_ELECTION, configurations=((2, 3),), restarts=True, asynchronous_disks=True)
     found = explore_departures(PROFILES["hashicorp"], scope).exploration
     assert (found.verdict, "nonvoter-keeps-its-vote" in found.reached) == ("holds", True)
+
+
+def test_a_sole_voter_may_not_commit_older_entries_after_a_joint_configuration() -> None:
+    text = (BUILT_IN / "cowsql.toml").read_text("utf-8")
+    profile = parse_profile("", text.replace("single_server_changes", "joint_consensus"))
+    (scope,) = {*scopes_for(profile)} - {*scopes_for(PROFILES["cowsql"])}
+    assert explore_departures(profile, scope).exploration.verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    ("name", "old", "new"),
+    [
+        ("read-index-commits", "promises", "# promises"),
+        ("applied-reads", "read.reflects_applied == true", "after.role == leader"),
+    ],
+)
+def test_a_wider_departure_on_reads_is_refuted(name: str, old: str, new: str) -> None:
+    text = (BUILT_IN / f"{name}.toml").read_text("utf-8")
+    profile = parse_profile("", text.replace(old, new))
+    assert explore_departures(profile, scopes_for(profile)[0]).exploration.verdict == "violated"
+
+
+def test_a_vote_may_move_to_the_leader_on_an_asynchronous_disk() -> None:
+    scope = replace(ONE_ELECTION, restarts=True, asynchronous_disks=True)
+    found = explore_departures(PROFILES["fixed-members"], scope).exploration
+    assert (found.verdict, "moves-its-vote-to-the-leader" in found.reached) == ("holds", True)

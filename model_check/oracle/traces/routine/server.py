@@ -50,9 +50,10 @@ ABSENT_QUANTITIES = frozenset(
         *("sent.candidate", "sent.grant_is_due", "change.is_settled_in_term"),
         *("sent.commit_index", "sent.commit_is_in_log", "sent.commit_message_term"),
         *("election.refusal_keeps_term", "election.learns_term"),
+        "sent.read_index_is_committed",
     }
 )
-"""Those of votes and changes, which a routine step lacks. It keeps every promise about them."""
+"""Those of messages and changes that a routine step lacks. It keeps every promise about them."""
 
 
 def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:

@@ -1,0 +1,48 @@
+"""The values of those `spec.monitor.quantities` that are about reads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from raft_ref.messages import ReadIndexReply
+from raft_ref.types import Index, Members, NodeId
+from spec.observation.observed_step import ObservedStep
+
+
+def is_half(members: Members, servers: Iterable[NodeId]) -> bool:
+    """Whether every quorum includes one of ``servers``."""
+    return not members.is_quorum((members.voters | members.outgoing).difference(servers))
+
+
+def reads_are_on_half(step: ObservedStep) -> Iterator[bool]:
+    """For each answered read, whether at least half of the servers have confirmed it."""
+    own, reads = step.after, step.after.evidence.reads
+    for _, read in step.answered_reads:
+        answered = reads.answered.items() if reads and step.leads else ()
+        servers = [peer for peer, number in answered if number > read.round]
+        yield read.is_confirmed or (step.leads and is_half(own.members, [own.id, *servers]))
+
+
+def reads_are_of_leader(step: ObservedStep) -> Iterator[bool]:
+    """For each answered read, whether the server has confirmed it as the leader."""
+    return (read.is_confirmed for _, read in step.answered_reads)
+
+
+def reads_reflect_applied(step: ObservedStep) -> Iterator[bool]:
+    """For each answered read, whether it reflects all that the server has applied before."""
+    applied = step.before.evidence.highest_applied
+    return (answer.index >= applied for answer, _ in step.answered_reads)
+
+
+def received_read_index(step: ObservedStep) -> Iterator[Index]:
+    """The index in a ReadIndexReply of the current term that has just arrived."""
+    reply = step.received(ReadIndexReply)
+    if reply is not None and reply.term == step.after.state.current_term:
+        yield reply.index
+
+
+def read_indexes_are_committed(step: ObservedStep) -> Iterator[bool]:
+    """For each ReadIndexReply sent, whether it has the sender's term and a committed index."""
+    state = step.after.state
+    for each in step.sent(ReadIndexReply):
+        yield each.term == state.current_term and each.index <= state.commit_index

@@ -1,0 +1,72 @@
+"""The locks of the built-in profiles, in which one exploration may stand for another.
+
+In a scope, a profile allows the most general server no more than another one does, if the other has
+all its departures that can apply there, and promises no more. Then each of its runs is one of the
+other profile, and need not be explored again.
+"""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Mapping
+
+from model_check.rules.departures import scopes_for
+from model_check.rules.necessity import SearchScope
+from spec.monitor.departures import Departure
+from spec.monitor.profiles import BUILT_IN, PROFILES, Profile, lock_of
+from spec.most_general.server import matters
+
+
+def can_apply(departure: Departure, scope: SearchScope) -> bool:
+    """Whether a step within ``scope`` may use the departure: its rule binds the servers, and the
+    scope has the changes or the messages that its conditions are about."""
+    needs = departure.keeps.needs
+    lacks_changes = needs & {"configurations", "joint"} and not scope.configurations
+    lacks_replies = "read_commits" in needs and not scope.requests
+    return matters(departure.rule, scope) and not (lacks_changes or lacks_replies)
+
+
+def implies(other: Profile, profile: Profile, scope: SearchScope) -> bool:
+    """Whether the properties hold of ``profile`` within ``scope``, if they hold of ``other``."""
+    used = {each for each in profile.safety_departures if can_apply(each, scope)}
+    own, theirs = (
+        {promise for each in it.safety_departures for promise in each.promises.parts}
+        for it in (profile, other)
+    )
+    checks_as_much = other.replaced_properties <= profile.replaced_properties
+    return used <= {*other.safety_departures} and theirs <= own and checks_as_much
+
+
+def explored_scopes(profile: Profile) -> tuple[SearchScope, ...]:
+    """The scopes that were explored with a built-in profile as it now is, by its lock."""
+    path = lock_of(BUILT_IN / f"{profile.name}.toml")
+    lock = tomllib.loads(path.read_text("utf-8")) if path.exists() else {}
+    listed = lock["scopes"] if lock.get("digest") == profile.digest else ()
+    return tuple(each for each in scopes_for(profile) if str(each) in listed)
+
+
+def implied_scopes(profile: Profile) -> dict[SearchScope, str]:
+    """The scopes of a built-in profile that another one's lock implies, with the other's name."""
+    own = scopes_for(profile)
+    return {
+        scope: other.name
+        for other in reversed(PROFILES.values())
+        if other.name != profile.name and other.safety_departures
+        for scope in explored_scopes(other)
+        if scope in own and implies(other, profile, scope)
+    }
+
+
+def built_in_lock_text(profile: Profile, implied: Mapping[SearchScope, str]) -> str:
+    """The lock of a profile that was explored in all its scopes but the ``implied`` ones."""
+
+    def listed(source: str | None) -> str:
+        scopes = (each for each in scopes_for(profile) if implied.get(each) == source)
+        return "[\n" + "".join(f'  "{each}",\n' for each in scopes) + "]\n"
+
+    others = "".join(f"{name} = {listed(name)}" for name in sorted({*implied.values()}))
+    return (
+        "# Written by tests.support.write_locks: the properties hold in these scopes.\n"
+        f'digest = "{profile.digest}"\nscopes = {listed(None)}'
+        + (others and f"\n# By profile whose exploration implies them.\n[implied]\n{others}")
+    )
