@@ -150,7 +150,7 @@ def _pass_on(config: Config, before: NodeState, event: Event, transition: Transi
     rule=FOLLOWERS,
     seen_in="no report known: a deposed leader that forwards what it is asked",
     bounds=following(
-        "timeout 1, heartbeat 1, timeout 2, request 2, read 3", reads="index", follower_reads=True
+        "timeout 1, timeout 2, request 2, heartbeat 2, read 3", reads="index", follower_reads=True
     ),
 )
 def read_index_passed_on(config: Config, state: NodeState, request: ReadIndex) -> Transition:

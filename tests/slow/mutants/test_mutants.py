@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from model_check.kernel.explore import Beam, Budget
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
+from model_check.raft.fallbacks import check_with_fallbacks
 from model_check.raft.mutant_run import WORKERS_OF_BEAM, run_mutant
 from model_check.raft.mutants import MUTANTS
+from spec.monitor.fallbacks import FALLBACKS
 from spec.properties import PROPERTY_NAMES
 from tests.spec.test_mutants import assert_expected_verdict
 
@@ -74,7 +78,9 @@ def test_the_core_itself_holds_within_the_bounds_of_every_mutant(
 
 @pytest.mark.parametrize("name", [name for name in OF_FEATURES if MUTANTS[name].kind != "bug"])
 def test_a_legal_variant_of_a_feature_breaks_no_rule(name: str) -> None:
+    """None but as a built-in departure allows."""
     setup = Setup(bounds=MUTANTS[name].bounds, mutant=name, rules=True)
-    found = check(setup, means=Means(eager=True)).exploration
+    checked = partial(check, means=Means(eager=True))
+    found = check_with_fallbacks(checked, setup, FALLBACKS).exploration
     assert found.verdict == "holds", found.violation
     assert found.reached.keys() & {"snapshot_installed", "read", "second_configuration"}
