@@ -31,7 +31,7 @@ from model_check.oracle.consequences.causes import (
 from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of, known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, Cost, FailOn, rank
-from model_check.oracle.failures import is_failure
+from model_check.oracle.foreign.failures import is_failure
 from model_check.oracle.guided.precursors import Precursors
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Servers

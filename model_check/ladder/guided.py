@@ -11,7 +11,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
-from model_check.oracle.failures import TOO_MANY, is_known
+from model_check.oracle.foreign.failures import TOO_MANY, is_known
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import GuidedSearch, Reach
 from model_check.oracle.guided.servers import M, Servers

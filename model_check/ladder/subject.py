@@ -15,7 +15,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.rungs import Rung, SubjectKind
 from model_check.oracle.consequences.guides import ClusterShape
 from model_check.oracle.cost import Cost
-from model_check.oracle.failures import is_known
+from model_check.oracle.foreign.failures import is_known
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import Reach
 from model_check.oracle.guided.servers import Servers
@@ -47,7 +47,7 @@ class RungFault(Generic[F]):
     cost: Cost | None = None
     """Known once the ladder has ended; see `model_check.ladder.costs`."""
     failure: str | None = None
-    """The label of a failed step, if its kind is known; see `model_check.oracle.failures`."""
+    """The label of a failed step, if its kind is known; see `model_check.oracle.foreign.failures`."""
 
     @property
     def labels(self) -> tuple[str, ...]:

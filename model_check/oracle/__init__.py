@@ -38,6 +38,5 @@ rule to a violated property, and `cost` says what that means to a user.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
 order of their modules. `coverage` decides whether finding nothing means anything, `stall` is the
-finding that progress has stopped, `failures` tells failed steps apart, and `describe` turns runs
-into text.
+finding that progress has stopped, and `describe` turns runs into text.
 """

@@ -16,10 +16,10 @@ from model_check.ladder.costs import with_costs
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import DEPTHS
-from model_check.oracle import failures
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.consequences.causes import Blame, all_causes, blamed, single_causes
+from model_check.oracle.foreign import failures
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.precursors import Precursors
 from model_check.oracle.guided.run import Run, RunMove

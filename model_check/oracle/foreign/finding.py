@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import local_event
-from model_check.oracle.failures import failure_label
+from model_check.oracle.foreign.failures import failure_label
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.setup import ConformanceVerdict
 from model_check.raft.monitored import step_of

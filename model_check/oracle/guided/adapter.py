@@ -22,8 +22,8 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.states import ReadProgress
-from model_check.oracle.failures import failure_label, waste_of
 from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.failures import failure_label, waste_of
 from model_check.oracle.foreign.finding import Finding, first_rule_violation
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of

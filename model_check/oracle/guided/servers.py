@@ -31,7 +31,7 @@ class Stepped(NamedTuple, Generic[M]):
     messages: tuple[M, ...]
     """Those that leave the server."""
     failure: str | None = None
-    """If the server has failed, the label of that; see `model_check.oracle.failures`."""
+    """If the server has failed, the label of that; see `model_check.oracle.foreign.failures`."""
 
 
 @dataclass(frozen=True, kw_only=True)

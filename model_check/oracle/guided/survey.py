@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import cast
 
-from model_check.oracle.failures import MOST_WASTE, is_known
+from model_check.oracle.foreign.failures import MOST_WASTE, is_known
 from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import GuidedSearch

@@ -10,8 +10,8 @@ from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
-from model_check.oracle.failures import waste_of
 from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.failures import waste_of
 from model_check.oracle.foreign.finding import Finding, finding_in
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.reader import StepReader
