@@ -33,6 +33,10 @@ ON_APPLY = "members_on_apply"
 VARIANT_FEATURES = MEMBERSHIP | {ON_APPLY}
 """The features that tell the protocols of membership apart."""
 
+_PROMISE_BY_NEED = {
+    "late_applying": ("read.reflects_applied", "sent.read_is_of_leader"),
+    "read_commits": ("commit.read_index", "sent.read_index_is_committed"),
+}
 _RESTATED = {"VOTE-ONCE": "VoteOncePerTerm", "REDIRECT-LEADER": "ClientRedirection"}
 REPLACING = {
     "VoteOncePerTerm": "RESTART-VOTE and the weakened VOTE-ONCE",
@@ -294,12 +298,9 @@ def _require_explorable(departures: list[Departure], variant: frozenset[str] | N
             "commit.is_on_all is only for fixed members: otherwise, a server that is no voter for "
             "the leader may be elected, and overwrite the entry"
         )
-    at_leader = StepCondition("sent.read_is_of_leader", "==", "true")
-    if "late_applying" in needs and at_leader not in _promises(departures):
-        raise ValueError(
-            f'read.reflects_applied needs promises = ["{at_leader}"]: a follower may have applied '
-            "more than the leader"
-        )
+    for need, (quantity, promised) in _PROMISE_BY_NEED.items():
+        if need in needs and StepCondition(promised, "==", "true") not in _promises(departures):
+            raise ValueError(f'{quantity} needs promises = ["{promised} == true"] to be safe')
     if "true_snapshots" in needs and any(it.rule.id == "SNAPSHOT-TRUTHFUL" for it in departures):
         raise ValueError(
             "request.sender cannot go with a departure from SNAPSHOT-TRUTHFUL, with which the "

@@ -150,3 +150,16 @@ def test_a_read_at_the_applied_index_needs_its_profile(profile, applied, is_accu
     found = verdict_on(encoded([SPARSE | WITH_READS, START, *lines]), profile)
     assert found.verdict == ("violates" if is_accused else "conforms")
     assert judged(*lines, **WITH_READS)[0] == "READ-INDEX"
+
+
+@pytest.mark.parametrize(
+    ("before", "vote", "verdict"),
+    [
+        ((*VOTED, voting(HEARS, 2)), 2, "conforms"),
+        ((*VOTED, voting(HEARS, 2)), 3, "inconclusive"),  # no line shows what was written
+        ((*VOTED, voting(HEARS, 2)), None, "RESTART-VOTE"),
+        ((*STANDS, voting(HEARS, None)), None, "conforms"),
+    ],
+)
+def test_a_crash_keeps_the_promised_vote_or_the_changed_one(before, vote, verdict) -> None:
+    assert judged(*before, voting(RESTART, vote), **CLAIMS["lossy"])[0] == verdict

@@ -135,6 +135,11 @@ def test_one_exploration_stands_for_another_only_if_that_allows_no_more(
             'keeps = ["read.reflects_applied == true"]',
             "needs promises",
         ),
+        (
+            '[departure.x]\nrule = "COMMIT-CLAIMED"\nreason = "x"\n'
+            'keeps = ["after.commit_index <= commit.read_index"]',
+            "needs promises",
+        ),
     ],
 )
 def test_what_only_larger_scopes_would_refute_is_refused(text: str, words: str) -> None:

@@ -46,6 +46,8 @@ class Promises:
     """The highest index that it has acknowledged to the leader of the term."""
     shown_vote: Term = 0
     """The last term in which a state has shown a vote."""
+    changed_votes: frozenset[NodeId | None] = frozenset()
+    """The votes that a departure has put in place of the promised one. A crash may keep either."""
 
     def add(self, message: ObservedMessage, *, counts_itself: bool) -> None:
         """Add the promise that a message of the server makes, if it makes one. A request promises
@@ -59,7 +61,7 @@ class Promises:
             case RequestVoteReply(vote_granted=True):
                 self._begin(message.term)
                 if message.term == self.term:
-                    self.voted_for = message.destination
+                    self.voted_for, self.changed_votes = message.destination, frozenset()
             case AppendEntriesReply(success=True) if message.match_index:
                 self._begin(message.term)
                 if message.term == self.term:
@@ -84,6 +86,7 @@ class Promises:
     def _begin(self, term: Term) -> None:
         if term > self.term:
             self.term, self.voted_for, self.acknowledged = term, None, 0
+            self.changed_votes = frozenset()
 
     def broken_by(self, step: TraceStep) -> tuple[Rule, Mismatch] | None:
         """The rule that the server breaks if its state after ``step`` breaks a promise."""
@@ -94,7 +97,8 @@ class Promises:
             expected = f"at least {self.term}, which it has stored or promised in a message"
             mismatch = Mismatch("the term", expected, str(seen.current_term))
             return restart_term if is_restart else term_monotonic, mismatch
-        is_kept = self.voted_for is None or seen.voted_for in (UNSET, self.voted_for)
+        allowed = UNSET, self.voted_for, *self.changed_votes
+        is_kept = self.voted_for is None or seen.voted_for in allowed
         # A candidate's requests may leave before its vote for itself shows (`late.VOTES_LATER`).
         is_pending = (seen.role, seen.voted_for, self.voted_for) == ("candidate", None, step.server)
         if not is_kept and (is_restart or not is_pending or self.shown_vote == self.term):

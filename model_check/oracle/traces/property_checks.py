@@ -76,7 +76,7 @@ class PropertyChecks:
         if broken is not None and broken[0] in (vote_once, restart_vote):
             suspected = self._changing_vote(step)
         if not suspected.isdisjoint(self.profile.departures):
-            server.promises.voted_for = step.observed.voted_for or None
+            server.promises.changed_votes |= {step.observed.voted_for or None}
             broken, suspected = server.promises.broken_by(step), frozenset()
         if broken is not None:
             rule, mismatch = broken

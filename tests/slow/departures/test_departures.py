@@ -136,16 +136,11 @@ def test_a_sole_voter_may_not_commit_older_entries_after_a_joint_configuration()
     assert explore_departures(profile, scope).exploration.verdict == "violated"
 
 
-@pytest.mark.parametrize(
-    ("name", "old", "new"),
-    [
-        ("read-index-commits", "promises", "# promises"),
-        ("applied-reads", "read.reflects_applied == true", "after.role == leader"),
-    ],
-)
-def test_a_wider_departure_on_reads_is_refuted(name: str, old: str, new: str) -> None:
-    text = (BUILT_IN / f"{name}.toml").read_text("utf-8")
-    profile = parse_profile("", text.replace(old, new))
+def test_a_read_below_the_applied_index_is_refuted() -> None:
+    text = (BUILT_IN / "applied-reads.toml").read_text("utf-8")
+    profile = parse_profile(
+        "", text.replace("read.reflects_applied == true", "after.role == leader")
+    )
     assert explore_departures(profile, scopes_for(profile)[0]).exploration.verdict == "violated"
 
 
