@@ -1,4 +1,4 @@
-"""``raft-ref maelstrom`` on nodes in virtual time. ``tests/slow/wires`` has the large cases."""
+"""``raft-ref maelstrom`` on nodes in virtual time; ``tests/slow/maelstrom`` has more."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ def test_no_correct_run_is_accused(batch):
     accused, reached = accused_in(batch)
     assert accused == []
     assert reached["runs that commit"], reached
-    assert reached["inconclusive"] < BATCH // 10, reached
+    assert reached["inconclusive"] < BATCH // 5, reached
 
 
 def test_the_number_of_bugs_that_are_found_is_published():

@@ -1,0 +1,1 @@
+"""Many runs of `raft-ref maelstrom`."""
