@@ -58,7 +58,7 @@ class GuidedRung(Generic[F, M]):
             return self._result(search.reach, f"stopped by {self._deadline.interrupted(interrupt)}")
         if run is not None and is_known(run.label, self._servers.setup.ignored):
             return self._result(search.reach, "a server failed on a step")
-        self._add([run] if run else [], among=1)
+        self._add([run] if run else [], among=1 + len(self._servers.setup.ignored))
         return self._result(search.reach, None)
 
     def _all(self) -> RungResult[F]:

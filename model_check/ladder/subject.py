@@ -47,7 +47,7 @@ class RungFault(Generic[F]):
     cost: Cost | None = None
     """Known once the ladder has ended; see `model_check.ladder.costs`."""
     failure: str | None = None
-    """The label of a failed step, if its kind is known; see `model_check.oracle.foreign.failures`."""
+    """The label of a failed step, if its kind is known."""
 
     @property
     def labels(self) -> tuple[str, ...]:

@@ -318,8 +318,9 @@ def _describe(message: Json, term: int) -> tuple[str, Json]:
         case "append_entries" if "entries" in message:
             return "AppendEntries", {
                 "term": message["term"],
-                "prev_log_index": message["prevLogIdx"],
-                "prev_log_term": message["prevLogTerm"],
+                # A leader whose nextIndex is beyond its log names no entry, and sends none.
+                "prev_log_index": message["prevLogIdx"] or 0,
+                "prev_log_term": message["prevLogTerm"] or 0,
                 "entries": _entries(message["entries"]),
                 "leader_commit": message["commit_index"],
             }
