@@ -210,3 +210,24 @@ READ_ORDER: Mapping[str, tuple[str, ...]] = {
     "apply": tuple(ROLES["apply"]),
 }
 """The order in which roles are read. All requests are alike in it, and so are all replies."""
+
+
+_WORDS = ("term", "prev", "index", "commit", "entries", "success", "granted", "included")
+
+
+def respelt(name: str) -> str:
+    """A name in lower case, with a word of Figure 2 for each word that is a typing error away.
+
+    >>> respelt("PervLogIdnex"), respelt("Team"), respelt("Sucess"), respelt("Time")
+    ('prevlogindex', 'term', 'success', 'time')
+    """
+    words = map(str.lower, re.findall(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+", name))
+    return "".join(next((each for each in _WORDS if _is_near(word, each)), word) for word in words)
+
+
+def _is_near(one: str, other: str) -> bool:
+    """Whether one letter after the first is added, left out, replaced, or swapped with the next."""
+    same = next(n for n in range(len(one), -1, -1) if other.startswith(one[:n]))
+    one, other = one[same:], other[same:]
+    is_swapped = one[:2] == other[1::-1] and one[2:] == other[2:]
+    return same > 0 and (is_swapped or one[1:] in (other, other[1:]) or one == other[1:])

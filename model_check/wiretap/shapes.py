@@ -22,6 +22,7 @@ from model_check.wiretap.names import (
     ROLES,
     FieldRole,
     MethodKind,
+    respelt,
 )
 from raft_ref.files.loggers import plain
 from raft_ref.files.text import listed
@@ -221,7 +222,11 @@ def _recognised(role: str, wanted: FieldRole, free: Mapping[FieldPath, Any]) -> 
                 raise NotUnderstood(f"each of {names} may be its {role}")
             if found:
                 return found[0]
-    return None
+    if not wanted.is_required and role not in ("entries", "success"):
+        return None
+    fitting = [path for path in free if not path[1:] and _fits(free[path], wanted)]
+    misspelt = [path for path in fitting if re.fullmatch(wanted.patterns[0], respelt(path[0]))]
+    return misspelt[0] if len(misspelt) == 1 else None
 
 
 def _fits(value: object, wanted: FieldRole) -> bool:

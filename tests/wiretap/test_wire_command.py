@@ -131,6 +131,15 @@ def test_it_does_not_guess(wire, names, reason):
     assert reason in text
 
 
+def test_a_misspelt_name_is_read(wire):
+    script = led()
+    script.apply(1, 1)
+    code, _, text = wire(renamed(script.records, Term="Trem", Entries="Entires"))
+    assert code == 1
+    assert "term = Trem" in text
+    assert "entries = Entires" in text
+
+
 def test_a_wire_that_begins_late_or_contradicts_itself_at_once_is_inconclusive():
     late = Script()
     late.append(0, 1, 7, (5, 7))

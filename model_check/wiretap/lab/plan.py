@@ -31,7 +31,7 @@ from model_check.wiretap.lab.failures import failure_of, running_place
 from model_check.wiretap.lab.process import CLOCK_STANDS, EndedRun, RunOrder, run_once
 from model_check.wiretap.lab.program import LabProgram, build
 from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun, LabWord
-from model_check.wiretap.lab.statuses import learnt_successes
+from model_check.wiretap.lab.statuses import WITHOUT_REPLIES, learnt_successes
 from model_check.wiretap.lab.toolchain import find_go
 from model_check.wiretap.report import WireVerdict
 from model_check.wiretap.text import wire_headline
@@ -215,11 +215,9 @@ class LabPlan:
             self._settings["AGREES"] = 0  # its elections can still be judged
         if "forgetful" in notes and self._options.has_restarts and not run.faults:
             self._settings["RESTARTS"] = 0
-            reason = "the Raft persists nothing, so no server was restarted"
+            self._notes["no server was restarted, since the calm run has persisted nothing"] = None
             if "stall" not in notes:
-                self._doubt = f"{reason}; --no-restarts accepts that", None
-            else:
-                self._notes[reason] = None
+                self._doubt = "the Raft persists nothing yet; --no-restarts accepts that", None
         return self._take(run)
 
     def _with_statuses(self, calm: JudgedRun) -> JudgedRun:
@@ -239,7 +237,7 @@ class LabPlan:
 
     def _finding(self, run: JudgedRun) -> LabReport:
         reason = wire_headline(run.wire)
-        if not self._learnt:
+        if not self._learnt or not WITHOUT_REPLIES.isdisjoint(run.faults):
             return self._report("violates", reason, run)
         tests = " and ".join(dict.fromkeys(self._learnt.values()))
         condition = f"if only {tests} means success: confirm that with --fields"
@@ -261,8 +259,6 @@ class LabPlan:
         if wire.reasons:
             return self._report("inconclusive", f"a run cannot be judged: {wire.reasons[0]}", run)
         if (reason := _doubt_about(ended)) and not (self._doubt and self._doubt[1]):
-            if self._doubt:
-                self._notes[self._doubt[0]] = None
             self._doubt = reason, run
         else:
             ended.discard()

@@ -13,7 +13,14 @@ from typing import Any
 
 from model_check.wiretap.report import WireVerdict
 
-_STATUS = re.compile(r"(?i).*(status|state|err(or)?|code|res(ult)?|ret|info|type|outcome|msg)")
+WITHOUT_REPLIES = frozenset(
+    {"ElectionSafety", "StateMachineSafety", "LogMatching", "LEADER-APPEND-ONLY", "APPEND-TRUTHFUL"}
+)
+"""The rules whose breach no reply is needed to prove."""
+_STATUS = re.compile(
+    r"(?i).*(status|state|err(or)?|code|res(ult)?|ret|info|type|outcome|msg|ok|flag)"
+    r"|.*(grant|succ|accept|agree)(?!.*(index|idx|term|id$)).*"
+)
 
 
 def learnt_successes(recording: Path, wire: WireVerdict) -> dict[str, str]:

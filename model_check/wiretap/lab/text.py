@@ -68,6 +68,8 @@ def _run_rows(run: LabRun, report: LabReport) -> Iterator[tuple[str, str]]:
     yield "recording", f"{run.recording}; what the run printed is in {run.output}"
     if run.repeats is None and report.verdict == "inconclusive":
         return
+    if report.verdict == "violates":
+        yield "explore", f"raft-ref explore --wire {run.recording}"
     options = f"--test {run.test} " * bool(run.test) + f"--seed {run.seed}"
     if report.time == "real":
         yield "again", "no seed repeats a run in real time: keep the recording"
