@@ -225,7 +225,7 @@ class PromiseChecks:
             return
         # The wire does not show the step that lost the entry, so the rule is that of the likeliest.
         rule = "RESTART-LOG" if vote.started > since else "FOLLOWER-SPLICE-CONFLICT"
-        if vote.snapshot and vote.snapshot.line > since:
+        if vote.snapshot and (vote.snapshot.line > since or vote.snapshot.request.index >= index):
             rule = "SNAPSHOT-KEEPS"
             proof.append((vote.snapshot.request.line, "a snapshot, which reaches it"))
         if self._loss is None or line < self._loss[1]:

@@ -31,7 +31,7 @@ from model_check.wiretap.lab.failures import failure_of, running_place
 from model_check.wiretap.lab.process import CLOCK_STANDS, EndedRun, RunOrder, run_once
 from model_check.wiretap.lab.program import LabProgram, build
 from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun, LabWord
-from model_check.wiretap.lab.statuses import WITHOUT_REPLIES, learnt_successes
+from model_check.wiretap.lab.statuses import is_proved, learnt_successes
 from model_check.wiretap.lab.toolchain import find_go
 from model_check.wiretap.report import WireVerdict
 from model_check.wiretap.text import wire_headline
@@ -237,7 +237,7 @@ class LabPlan:
 
     def _finding(self, run: JudgedRun) -> LabReport:
         reason = wire_headline(run.wire)
-        if not self._learnt or not WITHOUT_REPLIES.isdisjoint(run.faults):
+        if is_proved(run.faults, self._learnt):
             return self._report("violates", reason, run)
         tests = " and ".join(dict.fromkeys(self._learnt.values()))
         condition = f"if only {tests} means success: confirm that with --fields"

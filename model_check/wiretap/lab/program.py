@@ -76,7 +76,7 @@ def build(checkout: LabCheckout, go: GoToolchain, kind: BuildKind, place: Path) 
 
 
 def _lacks_module(errors: list[str]) -> bool:
-    return any(re.search(r"go: (downloading|finding)|module lookup", each) for each in errors)
+    return any(re.search(r"go: (downloading|finding|\S+@v)|module lookup", each) for each in errors)
 
 
 def _as_the_user_wrote(line: str, root: Path) -> str:
