@@ -104,6 +104,8 @@ class PyraftlogServer(AdapterServer):
             node.on_timeout_candidate(self._outbox, neighbour)
             if node.state.current_term != term:  # a new election has reset all timeouts
                 waiting = [each for each in node.neighbours if each != neighbour]
+                # The threads before it have asked in the old term, which one step cannot show.
+                self._outbox.sent = [it for it in self._outbox.sent if it.term != term]
         return self._settle()
 
     def heartbeat_timeout(self) -> list[Json]:

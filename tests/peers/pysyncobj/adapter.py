@@ -143,6 +143,9 @@ class PySyncObjServer(AdapterServer):
         """One tick takes a snapshot of all that is applied, and the next discards entries."""
         if index > self._get("raftLastApplied"):
             return []
+        committed, earlier = self._get("raftCommitIndex"), self._tick()
+        if earlier or self._get("raftCommitIndex") != committed:  # that is a step of its own
+            return earlier
         log = self._get("raftLog")[:]
         self._raft.forceLogCompaction()
         messages = self._tick() + self._tick()
