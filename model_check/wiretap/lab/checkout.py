@@ -27,9 +27,9 @@ HOST = re.compile(r"[\w.-]+\.[a-z]{2,}/")
 class LabError(Exception):
     """The solution cannot be run. The message says why, and what to do."""
 
-    def __init__(self, message: str, details: list[str] | None = None) -> None:
+    def __init__(self, message: str, details: tuple[str, ...] = ()) -> None:
         super().__init__(message)
-        self.details = details or []
+        self.details = details
         """Lines that Go has printed."""
 
 

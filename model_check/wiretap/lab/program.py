@@ -72,7 +72,7 @@ def build(checkout: LabCheckout, go: GoToolchain, kind: BuildKind, place: Path) 
     else:
         message += ": mend these errors first"
     lines = [_as_the_user_wrote(each, copy.program.root) for each in errors]
-    raise LabError(message, [each for each in lines if not each.startswith("#")][:_MOST_LINES])
+    raise LabError(message, tuple(each for each in lines if not each.startswith("#"))[:_MOST_LINES])
 
 
 def _lacks_module(errors: list[str]) -> bool:

@@ -96,7 +96,7 @@ def find_go(directory: Path) -> GoToolchain:
             own = root / "bin" / "go"
             return GoToolchain(own if own.exists() else Path(program), root, lines[-1])
     raise LabError(
-        f"{program} does not work, or is older than 1.{OLDEST}: install a newer Go", lines
+        f"{program} does not work, or is older than 1.{OLDEST}: install a newer Go", tuple(lines)
     )
 
 
