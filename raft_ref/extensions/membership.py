@@ -127,4 +127,5 @@ def recover_commit_index(config: Config, state: NodeState) -> Transition:
     if not config.members_on_apply:
         return Transition(state)
     last = state.log.configuration_index(state.log.last_index)
-    return commit.advance_commit(state, state.log.configuration_index(last - 1))
+    committed = state.log.configuration_index(last - 1)
+    return commit.advance_commit(state, max(state.commit_index, committed))

@@ -28,6 +28,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.extensions.membership import recover_commit_index
 from raft_ref.members import members
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import milestones_of
@@ -278,6 +279,13 @@ def test_on_apply_a_restart_forgets_at_most_one_change() -> None:
     assert cluster.has(2, "123")
     assert [each.index for each in cluster.applied[2]] == [1, 2]
     assert "second_configuration" in cluster.reached
+
+
+def test_a_commit_index_that_has_outlasted_a_restart_is_not_lowered() -> None:
+    config = Config(id=1, servers=frozenset({1, 2}), **{SINGLE: True, ON_APPLY: True})
+    kept = Changing("12", SINGLE, ON_APPLY).changed("1")[1]
+    assert kept.commit_index == kept.log.last_index
+    assert recover_commit_index(config, kept).state == kept
 
 
 def test_a_snapshot_has_the_members_of_its_index_not_the_latest() -> None:

@@ -23,27 +23,34 @@ from model_check.ladder.plan import RUNGS
 from model_check.oracle.stall import PROGRESS
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.mutants import MUTANTS
-from raft_ref.features import supported
+from raft_ref.features import MEMBERSHIP, supported
 from spec.monitor.profiles import VARIANT_FEATURES
 
 CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
 SHAPES = [each for each in RUNGS["core"] if each.steps and each.depth != "deep"]
 STEPS = 3_000, 11_000, 11_000
-"""The batches of a trial. The first has three servers, as on the ladder, and takes up departures."""
+"""The batches of a trial. The first has three servers, and takes up departures."""
 HEALED = 5
 """One of so many trials has healing phases. Their steps are not judged, and not counted."""
 
 IS_A_BUG_WITH = {
     # It takes the no-op, and the target of a transfer, for replicated.
     "match-index-starts-at-last": {"noop", "transfer"},
+    # It counts half of all servers, whichever of them are voters.
+    "commit-by-half-of-four": MEMBERSHIP,
 }
-"""The features with which a control is none."""
+"""The features with which a control is unsafe."""
+IS_ACCUSED_WITH = {
+    "candidate-does-not-step-down": {"lease_reads"},
+    "acknowledges-in-old-term": {"read_index", "lease_reads"},
+}
+"""The known false accusations, which docs/explanation/rules.md lists."""
 
 
 class WithAllFeatures(CoreSubject):
     def _features(self) -> frozenset[str]:
         others = VARIANT_FEATURES - self._variant if self._variant is not None else set()
-        wrong = IS_A_BUG_WITH.get(self.mutant or "", set())
+        wrong = (IS_A_BUG_WITH | IS_ACCUSED_WITH).get(self.mutant or "", set())
         return supported((super()._features() | ALL_FEATURES - {ASYNC_DISK}) - others - wrong)
 
 
