@@ -45,7 +45,7 @@ def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
         ("term-not-persisted", "commit-old-term-by-counting", "heartbeat-truncates"),
         ("duplicate-vote-counted", "acknowledges-own-last-index", "follower-commit-falls"),
         ("vote-forgets-voted-for", "prev-log-term-not-checked", "last-entry-lost"),
-        ("up-to-date-by-index-only", "stale-acknowledgement-counted", "commit-to-own-last-index"),
+        ("up-to-date-by-index-only", "term-restored-from-log", "commit-to-own-last-index"),
     ],
 )
 def test_three_bugs_have_three_causes_with_their_consequences(bugs, monkeypatch):
