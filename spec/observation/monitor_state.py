@@ -214,8 +214,17 @@ def updated_evidence(
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
     election_step = elections.ElectionStep(event, message, after, sent, asked, removes)
-    evidence = _with_expiring(evidence, election_step)
+    evidence = _without_removed(_with_expiring(evidence, election_step), before, after)
     return _with_event(evidence, taken_part(event, log), after, is_same_term=is_same_term)
+
+
+def _without_removed(evidence: Evidence, before: MonitorState, after: NodeState) -> Evidence:
+    """A server that is removed and added again is a new member, which has missed no quorum
+    check."""
+    if not evidence.silent_peers:
+        return evidence
+    remaining = _members(after, evidence, before.default_members).servers
+    return changed(evidence, silent_peers=evidence.silent_peers & remaining)
 
 
 def _removes_target(before: MonitorState, after: NodeState, evidence: Evidence) -> bool:

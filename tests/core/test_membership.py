@@ -21,6 +21,7 @@ from raft_ref import (
     NodeId,
     NodeState,
     NotLeader,
+    QuorumCheck,
     ReadReady,
     ReadRequest,
     ResetElectionTimer,
@@ -294,6 +295,14 @@ def test_a_snapshot_has_the_members_of_its_index_not_the_latest() -> None:
     assert cluster.changed("1234").has(4, "1234")
     assert cluster[4].log.snapshot_members == configuration("123")
     assert "configuration_compacted" in cluster.reached
+
+
+def test_a_server_that_is_added_again_has_missed_no_quorum_check() -> None:
+    cluster = Changing("123", SINGLE, "check_quorum")
+    cluster.occur(1, QuorumCheck())
+    assert cluster._monitor.evidence(1).silent_peers == {2, 3}
+    cluster.change("12")
+    assert cluster._monitor.evidence(1).silent_peers == {2}
 
 
 def test_a_transfer_delays_changes() -> None:

@@ -38,6 +38,8 @@ IS_A_BUG_WITH = {
     "match-index-starts-at-last": {"noop", "transfer"},
     # It counts half of all servers, whichever of them are voters.
     "commit-by-half-of-four": MEMBERSHIP,
+    # A snapshot may discard the configuration that it has not applied yet.
+    "campaign-waits-for-apply": {"snapshots"},
 }
 """The features with which a control is unsafe."""
 IS_ACCUSED_WITH = {

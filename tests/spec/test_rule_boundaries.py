@@ -4,9 +4,21 @@ from __future__ import annotations
 
 import pytest
 
-from raft_ref import Apply, HeartbeatTimeout, PreVoteReply, Restart
+from raft_ref import (
+    Apply,
+    Compact,
+    HeartbeatTimeout,
+    Log,
+    Members,
+    NodeState,
+    PersistentState,
+    PreVoteReply,
+    Restart,
+)
+from raft_ref.disk import AsyncDisk, Write
 from spec.extensions.disk.rules import vote_stored_with_term
 from spec.monitor.checker import STRICT
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rules.vote import vote_once
 from tests.support.observed_steps import (
@@ -123,3 +135,17 @@ def test_a_disk_stores_a_vote_only_with_its_term_and_never_replaces_it(
     )
     changes_in_memory = vote_once.check(seen) is not None
     assert (vote_stored_with_term.check(seen) is None and not changes_in_memory) == is_allowed
+
+
+@pytest.mark.parametrize(("first_vote", "is_allowed"), [(2, True), (3, False)])
+def test_a_compaction_may_change_outstanding_writes_but_not_their_votes(
+    first_vote: int, is_allowed: bool
+) -> None:
+    def known(log: Log, vote: int) -> MonitorState:
+        durable, *writes = (PersistentState(*each, log) for each in ((1, None), (2, vote), (3, 3)))
+        disk = AsyncDisk(durable, tuple(map(Write, writes)))
+        return MonitorState(1, Members.all_voting((1, 2, 3)), NodeState(writes[-1]), disk=disk)
+
+    log = Log((A,))
+    seen = ObservedStep(known(log, 2), Compact(1), known(log.compacted(1), first_vote), ())
+    assert (vote_stored_with_term.check(seen) is None) == is_allowed

@@ -311,7 +311,9 @@ def _(s):
         is_legal = stored.current_term >= earlier.current_term and (
             stored.voted_for == kept or is_given
         )
-        if stored not in known and not is_legal:
+        votes = [(each.current_term, each.voted_for) for each in (earlier, stored, *known)]
+        is_rewritten = any(votes[:2] == votes[at : at + 2] for at in range(2, len(votes)))
+        if stored not in known and not is_legal and not is_rewritten:
             return True
     return False
 

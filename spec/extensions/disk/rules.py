@@ -8,6 +8,8 @@ durable before its messages leave, so that no step can break these rules.
 
 from __future__ import annotations
 
+from itertools import pairwise
+
 from raft_ref import disk, election, role_name
 from raft_ref.messages import AppendEntriesReply, RequestVote, RequestVoteReply
 from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
@@ -109,8 +111,13 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
 def vote_stored_with_term(step: ObservedStep) -> Mismatch | None:
     """A disk stores a vote together with its term: it never replaces the one before the other. Only
     a new term without a vote may be stored first."""
-    current = step.after.state
+    current, disk = step.after.state, step.before.disk
+    # A compaction may change the logs of outstanding writes. Their votes have been judged.
+    outstanding = (disk.durable, *(each.persistent for each in disk.writes)) if disk else ()
+    judged = {*pairwise(map(_term_and_vote, outstanding))}
     for before, stored in step.stored:
+        if (_term_and_vote(before), _term_and_vote(stored)) in judged:
+            continue
         allowed = {before.voted_for} if stored.current_term == before.current_term else {None}
         if stored.current_term == current.current_term:  # VOTE-ONCE judges a change in memory
             allowed |= {current.voted_for}
@@ -143,6 +150,10 @@ def candidate_new_term(step: ObservedStep) -> Mismatch | None:
         return None
     term = f"the term of the new {role_name(after.role)}"
     return Mismatch(term, f"above {before.current_term}", str(after.current_term))
+
+
+def _term_and_vote(state: PersistentState) -> tuple[Term, NodeId | None]:
+    return state.current_term, state.voted_for
 
 
 def _forgotten_vote(durable: PersistentState, term: Term, candidate: NodeId) -> Mismatch | None:
