@@ -22,7 +22,9 @@ def test_an_exploration_keeps_the_evidence_of_a_rule(rule: str) -> None:
     script = ("timeout 1", "request 1" if rule == "TRANSFER-TARGET" else "restart 1", "timeout 1")
     bounds = Bounds(servers=2, max_term=2, max_log=2, values=1, restarts=True, script=script)
     result = explore(BROKEN, bounds, eager=True, options=(("breaks", rule),))
-    assert [each.violation.property for each in result.findings] == [rule]
+    # A server that forgets its leader on a pre-vote then also answers that leader's RequestVote.
+    following = ["CONTACT-VOTE"] if rule == "PREVOTE-CONTACT" else []
+    assert [each.violation.property for each in result.findings] == [rule, *following]
 
 
 @pytest.mark.parametrize("disk", ["sync", "async"])
