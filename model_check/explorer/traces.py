@@ -76,7 +76,7 @@ class TracedRun:
     first_shown: int
     """The position of the violation; 0 if there is none."""
     source: str = "trace has"
-    """What has shown the fields, with its verb."""
+    """The source of the fields, with its verb."""
     proofs: Sequence[ShownProof] = ()
 
 

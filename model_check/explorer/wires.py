@@ -198,7 +198,7 @@ def _kind_of(reply: TappedReply) -> str:
 
 
 def _text(records: list[QuotedRecord]) -> str:
-    """Of a broadcast, only the first message has its fields."""
+    """Only the first message of a broadcast has its fields."""
     shown = records[:2] if records[0].event == "deliver" else records[:1]
     parts = [
         ": ".join(filter(None, [f"line {each.line}, {quoted_what(each)}", quoted_fields(each)]))

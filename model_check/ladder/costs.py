@@ -1,4 +1,4 @@
-"""What the findings of a ladder cost: their causes, and a search for the consequences of each.
+"""The costs of the findings of a ladder: their causes, and a search for the consequences of each.
 
 A search keeps to runs that break no rule of another cause, so that a harmless departure is not
 blamed for a bug beside it. The causes that do no damage alone are then searched together.
@@ -50,7 +50,7 @@ OF_LIVENESS = 5
 SHORTENING = 3_000
 """A run that turns out to have another cause counts as so many steps."""
 TWO_LEADERS = "ElectionSafety"
-"""Of the lesser violations on the way to `DAMAGE`, only this one is reported, too."""
+"""The only lesser violation on the way to `DAMAGE` that is reported, too."""
 LOSS, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
 AFTER_DIVERGENCE = 5
 """Two leaders soon commit different entries. The search then goes on for a lost commit, for a fifth

@@ -81,7 +81,7 @@ class PlanPart(ReportPart, frozen=True, kw_only=True):
 
 
 class CoveragePart(ReportPart, frozen=True, kw_only=True):
-    """What was reached on this subject, also by rungs that were cut short."""
+    """The coverage of this subject, also by rungs that were cut short."""
 
     steps: Count
     """The steps of guided runs."""
@@ -103,7 +103,7 @@ class CausePart(ReportPart, frozen=True, kw_only=True):
     """The findings that have one cause, and what that costs."""
 
     kind: CostKind
-    """Of the worst consequence. `safety`: a property is violated. `failure`: a server fails on a
+    """The worst consequence. `safety`: a property is violated. `failure`: a server fails on a
     step. `progress`: the cluster does not recover. `unknown`: the search was not completed.
     `none`: it found nothing."""
     consequence: str

@@ -87,7 +87,7 @@ class RungResult(Generic[F]):
     """The states explored, or the steps taken."""
     reached: Mapping[str, int] = field(default_factory=dict)
     reach: Reach | None = None
-    """What its guided runs have reached."""
+    """The coverage of its guided runs."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     seconds: float = 0.0
     source: CheckResult | Campaign | None = None
@@ -190,9 +190,9 @@ class Subject(ABC, Generic[F]):
 
     # --- what a search for consequences needs ---------------------------------------------------
 
+    @abstractmethod
     def observed(self, finding: F) -> ObservedRun:
         """The run of ``finding`` as the rules see it."""
-        raise NotImplementedError
 
     def configuration_of(self, finding: F) -> Hashable:
         """All of ``finding`` that `servers_like` depends on."""
@@ -203,9 +203,9 @@ class Subject(ABC, Generic[F]):
         start."""
         return None
 
+    @abstractmethod
     def confirmed(self, run: Run[Any]) -> RungFault[F]:
         """The violation of a run on such servers, repeated by independent means."""
-        raise NotImplementedError
 
     # --- running a rung ------------------------------------------------------------------------
 
@@ -233,7 +233,7 @@ class Subject(ABC, Generic[F]):
         return self.profile != profile
 
     def uncleared(self, fault: RungFault[F]) -> RungFault[F] | None:
-        """What is left of ``fault`` once the fallbacks that it needs are in force."""
+        """The remainder of ``fault`` once the fallbacks that it needs are in force."""
         return None if self.clears(fault) else fault
 
     def clears(self, fault: RungFault[F]) -> bool:

@@ -38,7 +38,7 @@ _SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
     ("json", re.compile(rb'type\\*"\s*:\s*\\*":?(?i:invoke)\\*"')),
 )
 _OF_A_RUN = re.compile(r"(?:history|results|test|jepsen)\.[a-z.]+|independent")
-"""What else a run has. It repeats the history, or is none."""
+"""The other files of a run. They repeat the history, or have none."""
 _FIRST_EVENT = re.compile(rb'[^}]*index"?:? ?0\b')
 _MAP = re.compile(rb":type :invoke\b")
 

@@ -1,4 +1,4 @@
-"""What a finding costs: its consequences in a user's words, the worst first."""
+"""The cost of a finding: its consequences in a user's words, the worst first."""
 
 from __future__ import annotations
 

@@ -75,7 +75,7 @@ def write_histories(outcomes: Sequence[HistoryOutcome], path: Path) -> None:
 
 
 def history_section(outcome: HistoryOutcome) -> dict[str, object]:
-    """What the template shows of one history."""
+    """One history, as the template shows it."""
     judged = outcome if isinstance(outcome, JudgedHistory) else None
     is_early = judged and isinstance(judged.found, RefutedLines) and not judged.found.is_furthest
     return {

@@ -26,4 +26,4 @@ def _servers_in(finding: WireFinding) -> list[str]:
 
 
 WIRE_HELPERS = {"text": text, "servers_in": _servers_in}
-"""What ``wire_parts.html.j2`` needs."""
+"""The values that ``wire_parts.html.j2`` needs."""

@@ -1,4 +1,4 @@
-"""What a wire can prove: each check with its rule of the specification, and its reason."""
+"""The checks of a wire, each with its rule of the specification, and its reason."""
 
 from __future__ import annotations
 

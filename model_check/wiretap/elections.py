@@ -14,7 +14,7 @@ from model_check.wiretap.checks import FirstBreaches
 from model_check.wiretap.format import ServerLabel
 
 MOST_OPEN_CALLS = 256
-"""Of one server. Older ones are taken as never answered."""
+"""The limit for one server. Older calls are taken as never answered."""
 FOR_THE_WINNER = ", after the latter has won it"
 """Ends the summary if a candidate gives up its own vote for the leader, which elects nobody."""
 

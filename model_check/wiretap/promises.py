@@ -38,7 +38,7 @@ class CastVote(NamedTuple):
 
 @dataclass(slots=True)
 class TermPledges:
-    """What one server has done in one term."""
+    """The acts of one server in one term."""
 
     met_leader: int | None = None
     """The line of the first delivery of a leader's request."""
@@ -52,7 +52,7 @@ class TermPledges:
 
 @dataclass(slots=True)
 class ServerPledges:
-    """What one server has been sent, and has done."""
+    """The messages to one server, and its acts."""
 
     terms: dict[int, TermPledges] = field(default_factory=lambda: defaultdict(TermPledges))
     offered: dict[int, int] = field(default_factory=dict)

@@ -28,7 +28,7 @@ class QuotedRecord(ReportPart, frozen=True, kw_only=True):
     fields: Mapping[str, Any]
     """As they were recorded. Of a long list of entries, only the first and the last are shown."""
     remark: str
-    """What it shows."""
+    """Its part in the proof."""
 
 
 class WireFinding(ReportPart, frozen=True, kw_only=True):
@@ -38,7 +38,7 @@ class WireFinding(ReportPart, frozen=True, kw_only=True):
     """A rule or a property of the specification; see raft-ref rules."""
     line: int
     summary: str
-    """What happened. Indexes are numbered as in the previous index of an AppendEntries."""
+    """The event in words. Indexes are numbered as in the previous index of an AppendEntries."""
     explanation: str
     """The rule and its reason, with the section of the paper."""
     messages: Sequence[QuotedRecord]
@@ -79,7 +79,7 @@ class WireVerdict(ReportPart, frozen=True, kw_only=True):
     findings: Sequence[WireFinding] = ()
     """By line. Later ones may follow from the first."""
     reasons: Sequence[str] = ()
-    """What is malformed, or was not understood."""
+    """The parts that are malformed, or were not understood."""
     hints: Sequence[WireHint] = ()
     notes: Sequence[str] = ()
     lines: Count = 0

@@ -54,7 +54,7 @@ def wire_headline(wire: WireVerdict) -> str:
 
 
 def summary_rows(wire: WireVerdict) -> Iterator[tuple[str, str]]:
-    """What was read, what the run has reached, and the hints."""
+    """The rows on the input, the milestones of the run, and the hints."""
     if not wire.reached:
         yield "not judged", wire.file * (wire.verdict != "malformed")
         return

@@ -1,4 +1,4 @@
-"""What loggers and container runtimes do to a line."""
+"""The prefixes and wrappers that loggers and container runtimes add to a line."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def cleaned(line: bytes) -> str:
 
 
 class Piece(NamedTuple):
-    """What a container runtime has logged: a line of its program, or a part of a long one."""
+    """A record of a container runtime: a line of its program, or a part of a long one."""
 
     stream: str
     text: bytes

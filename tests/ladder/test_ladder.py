@@ -70,6 +70,11 @@ class Prepared(Subject[str]):
             raise fields
         return replace(RungResult[str](rung=rung, reached=REACHED), **fields)
 
+    def observed(self, finding):
+        pytest.fail("its findings have no run")
+
+    confirmed = observed
+
     def obeys(self, finding: str, profile: Profile) -> bool:
         return any(each.id == finding for each in profile.departures)
 

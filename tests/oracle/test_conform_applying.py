@@ -95,6 +95,7 @@ def test_a_client_sends_a_command_to_non_leaders_at_the_end_of_a_run(
     """In runs of the core it does not, so no redirection would be observed."""
     report = tmp_path / "report.json"
     options = ["--schedules", "mutants", "--workers", "1", "--json", str(report)]
+    options += ["--profile", "paper"]  # a built-in departure tolerates a former leader
     options += ["--option", f"fault={fault}", "--", sys.executable, str(adapter)]
     assert run(["conform", *options]) == (verdict == "violates")
     data = json.loads(report.read_text())

@@ -7,6 +7,7 @@ from itertools import combinations, product
 from operator import ne
 
 from model_check.oracle import describe
+from model_check.oracle.state_changes import changes
 from model_check.oracle.traces import describe as of_traces
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.steps import LogBase, LogChange, ObservedFields
@@ -63,7 +64,7 @@ def test_the_changes_of_a_step_are_the_fields_that_differ() -> None:
         if old.leads and new.leads:
             for name, peer in product(("next_index", "match_index"), roles[1].next_index):
                 pairs[f"{name}[S{peer}]"] = tuple(getattr(each, name).get(peer) for each in roles)
-        named = [each.partition(": ")[0] for each in describe.changes(old.state, new.state)]
+        named = [each.partition(": ")[0] for each in changes(old.state, new.state)]
         assert sorted(named) == sorted(name for name, (one, other) in pairs.items() if one != other)
 
 

@@ -94,7 +94,7 @@ def _(s, old):
     if s.on == "UnknownMessage":
         heard = {s.step.event.source} - {None} or old
     silent = s.old.in_force.servers - {1} if s.on == "QuorumCheck" else old - heard
-    return silent if s.new.leads else NOBODY
+    return silent & s.new.in_force.servers if s.new.leads else NOBODY
 
 
 @defines("transfer_abandoned", False)

@@ -1,4 +1,4 @@
-"""What the later operations on a register say about its present value.
+"""Conclusions about the present value of a register from the later operations on it.
 
 If every value is written once, these rules leave the search no choice. It then takes polynomial
 time, as is known to be possible (P. Gibbons and E. Korach, "Testing Shared Memories", 1997).

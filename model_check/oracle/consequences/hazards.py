@@ -84,7 +84,7 @@ def _position(log: Log) -> tuple[int, int]:
 
 
 class Outlook(Generic[M]):
-    """What the servers of ``run`` could do next, if they obeyed the rules from now on."""
+    """The possible next moves of the servers of ``run``, if they obeyed the rules from now on."""
 
     def __init__(self, run: Run[M]) -> None:
         self._run: Run[M] = run

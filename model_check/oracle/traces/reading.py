@@ -1,4 +1,4 @@
-"""What was read of the files of a trace, and what was not understood."""
+"""An account of the files of a trace: the lines read, and those not understood."""
 
 from __future__ import annotations
 

@@ -91,7 +91,7 @@ class TraceFilePart(ReportPart, frozen=True, kw_only=True):
 
 
 class ReadingPart(ReportPart, frozen=True, kw_only=True):
-    """What was read, and what was not understood."""
+    """The lines that were read, and those that were not understood."""
 
     files: Sequence[TraceFilePart]
     """In the order in which they were read."""

@@ -80,7 +80,7 @@ def history_headline(outcome: HistoryOutcome) -> str:
 
 
 def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
-    """What was read, how it was understood, and the work that it took."""
+    """The rows on the input, its interpretation, and the work that it took."""
     history, work, initial = judged.history, judged.found.work, judged.model.initial
     yield from _read_rows(history)
     yield (

@@ -104,7 +104,7 @@ class Mutant:
     initial: NodeState = field(default_factory=NodeState)
     """The initial state of a server; a subclass of `NodeState` if the mutant keeps more state."""
     declares: tuple[str, ...] = ()
-    """What its adapter declares besides its features: ``apply_turn``, or ``unique_ids``."""
+    """The declarations of its adapter besides its features: ``apply_turn``, or ``unique_ids``."""
 
     @property
     def is_of_disk(self) -> bool:

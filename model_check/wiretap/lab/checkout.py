@@ -35,7 +35,7 @@ class LabError(Exception):
 
 @dataclass(frozen=True, kw_only=True)
 class HarnessDemands:
-    """What the tests of a checkout ask of a Raft. A steered run asks no more."""
+    """The demands of a checkout's tests on a Raft. A steered run asks no more."""
 
     has_snapshots: bool
     asks_to_install: bool

@@ -49,7 +49,7 @@ func init() {{ {HOOK}.NewPersister = func() interface{{}} {{ return MakePersiste
 
 @dataclass(frozen=True, kw_only=True)
 class BuildKind:
-    """What a copy is made for."""
+    """The purpose of a copy."""
 
     is_test: bool
     """Whether for a test of the lab, not for steered runs."""

@@ -35,7 +35,11 @@ class GoImport(NamedTuple):
 
 @dataclass(frozen=True)
 class GoFile:
-    """A source file."""
+    """A source file.
+
+    >>> GoFile(Path(), 'f("a{") // b').code
+    'f("  ")     '
+    """
 
     path: Path
     text: str
@@ -47,11 +51,7 @@ class GoFile:
 
     @cached_property
     def code(self) -> str:
-        """The text, with spaces for comments and for the contents of literals.
-
-        >>> GoFile(Path(), 'f("a{") // b').code
-        'f("  ")     '
-        """
+        """The text, with spaces for comments and for the contents of literals."""
 
         def blank(found: re.Match[str]) -> str:
             spaces, first = re.sub(r"[^\n]", " ", found[0]), found[0][0]

@@ -38,7 +38,7 @@ from model_check.wiretap.text import wire_headline
 
 STEERED_RUNS = {"virtual": 100, "real": 16}
 TEST_RUNS = {"virtual": 20, "real": 4}
-"""Of each test."""
+"""The number for each test."""
 SLEEPERS = 4
 """In real time a run mostly sleeps, so each job makes so many steered runs at once."""
 

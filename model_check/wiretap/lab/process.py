@@ -32,7 +32,7 @@ _FRAME = re.compile(rb"\x00\x00PB.{12}", re.DOTALL)
 
 @dataclass(frozen=True, kw_only=True)
 class RunOrder:
-    """What to run."""
+    """A run to be made."""
 
     seed: int
     test: str | None = None
@@ -46,7 +46,7 @@ class RunOrder:
 
 @dataclass(frozen=True, kw_only=True)
 class EndedRun:
-    """What a process has left."""
+    """The results of a process."""
 
     order: RunOrder
     exit_code: int
@@ -58,7 +58,7 @@ class EndedRun:
     printed: Path
 
     def output(self) -> str:
-        """What it has printed last."""
+        """The end of its output."""
         with self.printed.open("rb") as file:
             file.seek(max(0, self.printed.stat().st_size - _TAIL))
             return _FRAME.sub(b"", file.read()).decode("utf-8", "replace")

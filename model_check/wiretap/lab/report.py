@@ -14,7 +14,7 @@ LabWord: TypeAlias = Literal["violates", "failed", "malformed", "inconclusive", 
 
 
 class LabFailure(ReportPart, frozen=True, kw_only=True):
-    """What has ended a run, apart from the rules of messages."""
+    """A failure that has ended a run, apart from the rules of messages."""
 
     kind: Literal["panic", "deadlock", "test", "exit", "order", "snapshot"]
     """`order` and `snapshot`: the service got a command or a snapshot that the lab refuses."""

@@ -32,7 +32,7 @@ TIMEOUT = 1.0
 """Seconds after which a client is replaced, as in Maelstrom. Its answer still counts later."""
 WRITES_PER_KEY = 30
 OPEN_PER_NODE = 3
-"""Of reads, and of other operations. Writes that hang must not keep reads from an old leader."""
+"""Reads count apart from the rest: writes that hang must not keep reads from an old leader."""
 _UNWRITTEN = 0
 """A key that never gets a value."""
 _FIRST_KEY = 101

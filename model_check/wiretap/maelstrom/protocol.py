@@ -37,7 +37,7 @@ class NodeGroup(Protocol):
         """Give a message to a node, without waiting for it."""
 
     def read(self, until: float) -> Iterator[tuple[str, NodeMessage]]:
-        """What has been written, each after its node. If there is nothing, wait at most ``until``.
+        """The lines written, each after its node. If there are none, wait at most ``until``.
 
         Raises:
             NodeFailed: after the messages that came before the failure.
