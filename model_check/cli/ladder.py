@@ -126,13 +126,13 @@ def run_ladder(
         except KeyboardInterrupt as interrupt:  # the ladder then ends at once, with a report
             deadline.interrupted(interrupt)
             pool = None
-        result = run(workers=pool)
-    return with_costs(
-        result,
-        deadline,
-        fail_on=options.fail_on,
-        on_search=lambda names: click.echo(f"looking for consequences of {names}", err=True),
-    )
+        return with_costs(
+            run(workers=pool),
+            deadline,
+            fail_on=options.fail_on,
+            on_search=lambda names: click.echo(f"looking for consequences of {names}", err=True),
+            workers=None if options.stop_at_first else pool,  # they may still be busy with rungs
+        )
 
 
 def ladder_exit_code(result: Climb[F]) -> int:

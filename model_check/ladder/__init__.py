@@ -8,7 +8,7 @@ guided random `runs`, which know no particular bug (`guided`), and small exhaust
 The `verdict` is positive only if the whole plan was done, and all that the subject declares had an
 effect. The clock can only make it inconclusive.
 
-Findings are grouped by their cause, and each cause is searched for its consequences (`costs`).
+Findings are grouped by their cause (`costs`), and `searches` look for the consequences of each.
 
 The *detection power* of a run is the number of known bugs that it would have found (`detection`).
 It is measured on the mutants of the catalogue (`measure`).

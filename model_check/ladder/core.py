@@ -203,15 +203,11 @@ class CoreSubject(Subject[CheckResult]):
         assert run is not None
         return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
 
-    def configuration_of(self, finding: CheckResult) -> Bounds:
-        """Its features, and the sizes of its messages and windows."""
-        own = finding.setup.bounds
-        sizes = Bounds(max_entries=own.max_entries, window=own.window, max_size=own.max_size)
-        return bounds_with(sizes, features_in(own))
-
     def servers_like(self, finding: CheckResult, shape: ClusterShape) -> CoreServers:
-        """With the features of the finding."""
-        bounds, features = self.configuration_of(finding), features_in(finding.setup.bounds)
+        """With the features of the finding, and its sizes of messages and windows."""
+        own, features = finding.setup.bounds, features_in(finding.setup.bounds)
+        sizes = Bounds(max_entries=own.max_entries, window=own.window, max_size=own.max_size)
+        bounds = bounds_with(sizes, features)
         has_spares = shape.voters < shape.servers and not features.isdisjoint(MEMBERSHIP)
         bounds = replace(bounds, servers=shape.servers, voters=shape.voters if has_spares else None)
         swarm = Swarm(features=features, required=features)

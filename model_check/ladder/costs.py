@@ -7,13 +7,14 @@ blamed for a bug beside it. The causes that do no damage alone are then searched
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack, closing
+from contextlib import closing
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Any, Generic
 
 from model_check.kernel.deadline import Deadline, enforced
+from model_check.ladder.climb import Workers
 from model_check.ladder.rungs import Depth
+from model_check.ladder.searches import PlannedSearch, Scouts
 from model_check.ladder.subject import F, RungFault, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
@@ -28,13 +29,12 @@ from model_check.oracle.consequences.causes import (
     serve_liveness,
     single_causes,
 )
-from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of, known_guides
+from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, Cost, FailOn, rank
 from model_check.oracle.foreign.failures import is_failure
 from model_check.oracle.guided.precursors import Precursors
 from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.servers import Servers
 from model_check.oracle.guided.shortening import shortened_within
 from model_check.oracle.stall import PROGRESS
 from raft_ref.files.text import printable
@@ -64,23 +64,23 @@ def with_costs(
     fail_on: FailOn = "any",
     on_search: Callable[[str], None] = lambda _: None,
     withheld: frozenset[str] = frozenset(),
+    workers: Workers | None = None,
 ) -> Climb[F]:
     """``result`` with its `Climb.costed` findings.
 
     ``on_search`` gets the names of each cause before its search. The known runs of the
-    ``withheld`` bugs guide no search.
+    ``withheld`` bugs guide no search. ``workers`` only make it faster.
     """
     if not result.faults:
         return result
-    with ExitStack() as stack:
-        costs = _Costs(result, deadline, stack, withheld)
-        try:
-            with enforced(deadline), deadline.phase("looking for consequences"):
-                costs.search_all(on_search)
-        except KeyboardInterrupt as interrupt:
-            costs.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
-        except AdapterFailed as failed:
-            costs.stopped_by = f"the adapter has failed: {printable(failed.reason)}"
+    costs = _Costs(result, deadline, workers, withheld)
+    try:
+        with enforced(deadline), deadline.phase("looking for consequences"):
+            costs.search_all(on_search)
+    except KeyboardInterrupt as interrupt:
+        costs.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
+    except AdapterFailed as failed:
+        costs.stopped_by = f"the adapter has failed: {printable(failed.reason)}"
     return replace(result, costed=costs.findings(fail_on))
 
 
@@ -115,14 +115,18 @@ class _Group(Generic[F]):
 
 
 class _Costs(Generic[F]):
-    """The findings so far. ``stack`` closes the servers that the searches start."""
+    """The findings so far."""
 
     def __init__(
-        self, result: Climb[F], deadline: Deadline, stack: ExitStack, withheld: frozenset[str]
+        self,
+        result: Climb[F],
+        deadline: Deadline,
+        workers: Workers | None,
+        withheld: frozenset[str],
     ) -> None:
         self._subject: Subject[F] = result.subject
         self._most_steps = STEPS[result.depth]
-        self._deadline, self._stack, self._withheld = deadline, stack, withheld
+        self._deadline, self._withheld = deadline, withheld
         self._cases = [self._case(each, is_of_rung=True) for each in result.faults]
         self._of_rungs = {name for each in result.faults for name in each.names}
         self._routine = frozenset[str]()
@@ -130,8 +134,9 @@ class _Costs(Generic[F]):
             it.reach.precursors for it in result.results if it.reach
         )
         self._shortening: int | None = None
-        self._servers: dict[tuple[object, ClusterShape], Servers[Any] | None] = {}
-        self._searches: list[tuple[frozenset[str], ConsequenceSearch[Any]]] = []
+        self._scouts = Scouts(result.subject, workers, deadline)
+        self._taken: list[tuple[frozenset[str], int]] = []
+        """The culprits and the steps of each search."""
         self._done: set[str] = set()
         """The names of the causes whose own search is completed."""
         self.stopped_by: str | None = None
@@ -199,7 +204,7 @@ class _Costs(Generic[F]):
         return Cost(
             rules=tuple(name for name in names if name in RULES_BY_ID),
             violated=tuple(dict.fromkeys(it.name for it in cases if it.name in CONSEQUENCES)),
-            steps=sum(search.steps for own, search in self._searches if own.intersection(names)),
+            steps=sum(steps for own, steps in self._taken if own.intersection(names)),
             stopped_by=why,
         )
 
@@ -209,57 +214,65 @@ class _Costs(Generic[F]):
         """Search for each cause alone, and then for those that are left together."""
         breaking = [each for each in self._cases if each.breaches]
         is_needed = breaking and (len(self._cases) > 1 or self._open(single_causes))
-        if is_needed and (servers := self._like(breaking[0], ClusterShape(3, 3))):
-            self._routine = routine_rules(servers, self._deadline.check)
+        three = ClusterShape(3, 3)
+        if is_needed and (servers := self._subject.servers_like(breaking[0].fault.finding, three)):
+            with closing(servers):
+                self._routine = routine_rules(servers, self._deadline.check)
         count = sum(not serve_liveness(each.names) for each in self._open(single_causes))
         self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, count)
         self._shortening = self._subject.shortening_steps(len(self._cases))
         while left := [it for it in self._open(single_causes) if not self._is_searched(it)]:
+            self._scouts.expect([*map(self._planned, [*left[1:], *self._joint()])])
             on_search(", ".join(left[0].names))
-            self._search(left[0])
+            self._search(self._planned(left[0]))
             self._done.update(left[0].names)
-        unsafe = [each for each in self._open(all_causes) if not serve_liveness(each.names)]
-        if len(unsafe) > 1:
-            names = tuple(name for each in unsafe for name in each.names)
-            on_search(", ".join(names))
-            self._search(_Group(names, [case for each in unsafe for case in each.cases]))
+        self._scouts.expect([])
+        for group in self._joint():
+            on_search(", ".join(group.names))
+            self._search(self._planned(group))
 
     def _open(self, group: Callable[[Sequence[Blame]], list[SharedCause]]) -> list[_Group[F]]:
         return [each for each in self._causes(group) if each.is_open]
 
-    def _like(self, case: _Case[F], shape: ClusterShape) -> Servers[Any] | None:
-        finding = case.fault.finding
-        key = self._subject.configuration_of(finding), shape
-        if key not in self._servers:
-            servers = self._subject.servers_like(finding, shape)
-            self._servers[key] = servers and self._stack.enter_context(closing(servers))
-        return self._servers[key]
+    def _joint(self) -> list[_Group[F]]:
+        """The open causes on which a property depends, as one, if there are several."""
+        unsafe = [each for each in self._open(all_causes) if not serve_liveness(each.names)]
+        names = tuple(name for each in unsafe for name in each.names)
+        return [_Group(names, [it for each in unsafe for it in each.cases])] if unsafe[1:] else []
 
-    def _search(self, group: _Group[F]) -> None:
+    def _planned(self, group: _Group[F]) -> PlannedSearch[F]:
         own, cause = frozenset(group.names), group.cases
         culprits = {name for case in self._cases for name in self._blame(case).culprits}
         # The rules of other causes are allowed only as far as its plainest run needs them.
         others = ({it.rule.id for it in case.breaches} - own - self._routine for case in cause)
-        fewest = min(others, key=len)
-        allowed = self._routine | fewest
+        allowed = self._routine | min(others, key=len)
         first = min(cause, key=lambda case: len(case.guide.cues))
-        servers = self._like(first, first.guide.shape)
-        features = frozenset[str]() if servers is None else servers.checks.checker.features
-        search: ConsequenceSearch[Any] = ConsequenceSearch(
-            partial(self._like, first),
-            [case.guide for case in cause],
-            known_guides(own, features, self._withheld),
-            own=own,
-            forbidden=RULES_BY_ID.keys() & culprits - own - allowed,
-            seed=f"{self._subject.seed} {' '.join(sorted(own))}",
-            before_each=self._deadline.check,
-        )
-        self._searches.append((own, search))
-        search.takes_any_damage = all(each.name not in DAMAGE for each in self._cases)
         best = min(rank(case.name) for case in cause)
-        search.unwanted = {name for name in CONSEQUENCES if rank(name) >= best}
-        steps = self._most_steps // (OF_LIVENESS if serve_liveness(own) else 1)
-        self._take_runs(search, own, steps)
+        return PlannedSearch(
+            own=own,
+            forbidden=frozenset(RULES_BY_ID.keys() & culprits - own - allowed),
+            unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= best),
+            takes_any_damage=all(each.name not in DAMAGE for each in self._cases),
+            steps=self._most_steps // (OF_LIVENESS if serve_liveness(own) else 1),
+            withheld=self._withheld,
+            guides=tuple(case.guide for case in cause),
+            shape=first.guide.shape,
+            finding=first.fault.finding,
+        )
+
+    def _search(self, planned: PlannedSearch[F]) -> None:
+        if (steps := self._scouts.steps_if_fruitless(planned)) is not None:
+            self._taken.append((planned.own, steps))
+            return
+        with planned.started(self._subject, self._before_move) as search:
+            try:
+                self._take_runs(search, planned.own, planned.steps)
+            finally:
+                self._taken.append((planned.own, search.steps))
+
+    def _before_move(self) -> None:
+        self._deadline.check()
+        self._scouts.keep_busy()
 
     def _take_runs(self, search: ConsequenceSearch[Any], own: frozenset[str], steps: int) -> None:
         """Add the worst violation that ``search`` finds. Shortening costs more than searching, so

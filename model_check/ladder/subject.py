@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, Generic, NamedTuple, Self, TypeVar
@@ -193,10 +193,6 @@ class Subject(ABC, Generic[F]):
     @abstractmethod
     def observed(self, finding: F) -> ObservedRun:
         """The run of ``finding`` as the rules see it."""
-
-    def configuration_of(self, finding: F) -> Hashable:
-        """All of ``finding`` that `servers_like` depends on."""
-        return None
 
     def servers_like(self, finding: F, shape: ClusterShape) -> Servers[Any] | None:
         """The servers of ``finding`` in another number, with all checks; None if they do not

@@ -9,6 +9,7 @@ from operator import attrgetter
 from rich.table import Table
 
 from model_check.kernel.explore import Verdict
+from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.detection import KNOWN_BUGS, detection
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.foreign import ForeignSubject
@@ -74,7 +75,9 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
     violated = (name for each in result.findings for name in each.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
     for cost in result.costs if len(result.costs) > 1 else ():
-        yield f"cause {cost.cause}", ": ".join(filter(None, (", ".join(cost.rules), str(cost))))
+        label = next(each.labels[0] for each in result.costed if each.cost == cost)
+        name = ", ".join(cost.rules) or label.removeprefix(f"{TOTALITY}: ")
+        yield f"cause {cost.cause}", f"{name}: {cost}"
     runs = sum(each.reach.runs for each in result.results if each.reach)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""

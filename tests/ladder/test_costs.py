@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
+from concurrent.futures import Executor, Future
 from contextlib import closing
 from dataclasses import replace
 from itertools import pairwise
@@ -15,7 +16,7 @@ from model_check.cli.main import run
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.ladder import costs
-from model_check.ladder.climb import climb
+from model_check.ladder.climb import Workers, climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS
@@ -182,6 +183,31 @@ def test_a_harmless_fault_is_not_blamed_for_the_bug_beside_it(only, steps, monke
     assert [each["cause"] for each in report["findings"]][-2:] == [1, 2]
     assert "cause 1      VOTE-UP-TO-DATE: loses a committed entry\n" in shown
     assert "cause 2      TERM-ADOPT: no consequence found within " in shown
+
+
+class AtOnce(Executor):
+    def __init__(self):
+        self.results = []
+
+    def submit(self, function, *arguments):
+        self.results.append(function(*arguments))
+        future = Future()
+        future.set_result(self.results[-1])
+        return future
+
+
+def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monkeypatch):
+    steps(400)
+    Path("two_faults.py").write_text(TWO_FAULTS)
+    monkeypatch.syspath_prepend(Path.cwd())
+    rung = replace(rung_named("core", "random-1"), steps=400)
+    found, pool = climb(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
+    last = sorted(found.faults, key=lambda each: "TERM-ADOPT" in each.names)
+    found = replace(found, results=(replace(found.results[0], faults=tuple(last)),))
+    alone = with_costs(found, Deadline()).costs
+    assert with_costs(found, Deadline(), workers=Workers(pool, 2)).costs == alone
+    assert [each.kind for each in alone] == ["safety", "none"]
+    assert alone[1].steps in pool.results
 
 
 # --- reports -------------------------------------------------------------------------------------
