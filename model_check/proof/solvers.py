@@ -13,6 +13,12 @@ from typing import Any, Literal, TypeAlias
 SolverName: TypeAlias = Literal["cvc5", "z3"]
 SOLVER_NAMES: tuple[SolverName, ...] = ("z3", "cvc5")
 
+UNITS_PER_MILLISECOND: dict[SolverName, int] = {"z3": 2_000, "cvc5": 250}
+"""The resource units that each solver counts in about a millisecond of processor time."""
+PATIENCE = 30
+"""A call is stopped by the clock only after this many times its nominal duration: solvers have
+loops in which they count nothing."""
+
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
@@ -20,6 +26,8 @@ class Attempt:
 
     seed: int
     milliseconds: int
+    """The limit on its work, as a nominal duration. It is enforced in the solver's resource units,
+    so a busy machine gives the same answer."""
     mbqi: bool = True
     """For z3: whether to instantiate quantifiers by models, too, and not only by patterns
     (model-based quantifier instantiation)."""
@@ -52,7 +60,8 @@ def loaded_z3(script: str, attempt: Attempt) -> Any:
     import z3  # type: ignore[import-untyped]  # it has no types
 
     solver = z3.Solver(ctx=z3.Context())  # a context of its own makes results reproducible
-    solver.set("timeout", attempt.milliseconds)
+    solver.set("rlimit", attempt.milliseconds * UNITS_PER_MILLISECOND["z3"])
+    solver.set("timeout", attempt.milliseconds * PATIENCE)
     solver.set("random_seed", attempt.seed)
     solver.set("smt.mbqi", attempt.mbqi)
     solver.from_string(script)
@@ -64,7 +73,8 @@ def cvc5_output(script: str, attempt: Attempt) -> list[str]:
     import cvc5  # type: ignore[import-untyped]  # it has no types
 
     solver = cvc5.Solver()
-    solver.setOption("tlimit-per", str(attempt.milliseconds))
+    solver.setOption("rlimit-per", str(attempt.milliseconds * UNITS_PER_MILLISECOND["cvc5"]))
+    solver.setOption("tlimit-per", str(attempt.milliseconds * PATIENCE))
     solver.setOption("seed", str(attempt.seed))
     solver.setOption("enum-inst", "true")  # instantiate with terms of the sort, small ones first
     parser = cvc5.InputParser(solver)

@@ -70,9 +70,11 @@ def test_the_options_of_an_attempt_reach_the_solvers(monkeypatch):
     monkeypatch.setitem(sys.modules, "cvc5", cvc5)
     solvers.loaded_z3("", attempt)
     solvers.cvc5_output("", attempt)
-    of_z3 = call("timeout", 30), call("random_seed", 7), call("smt.mbqi", attempt.mbqi)
+    of_z3 = call("rlimit", 60_000), call("random_seed", 7), call("smt.mbqi", attempt.mbqi)
     z3.Solver().set.assert_has_calls(of_z3, any_order=True)
-    of_cvc5 = call("tlimit-per", "30"), call("seed", "7"), call("enum-inst", "true")
+    z3.Solver().set.assert_any_call("timeout", 900)
+    cvc5.Solver().setOption.assert_any_call("tlimit-per", "900")
+    of_cvc5 = call("rlimit-per", "7500"), call("seed", "7"), call("enum-inst", "true")
     cvc5.Solver().setOption.assert_has_calls(of_cvc5, any_order=True)
 
 
