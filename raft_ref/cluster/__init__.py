@@ -16,7 +16,7 @@ leader is lost meanwhile, the client is told that the outcome is unknown; in a s
 safely.
 
 Limitations: the log is never compacted, and a server reads all of it when it starts; the members of
-a cluster never change; clients are not authenticated.
+a cluster never change.
 
 No module of the core imports this package, or uses clocks, sockets or disks. "The
 dissertation" is D. Ongaro, "Consensus: Bridging Theory and Practice", 2014.

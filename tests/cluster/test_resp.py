@@ -51,6 +51,9 @@ def parsed(content: bytes) -> object:
         ((b"SELECT", b"0"), "OK"),
         ((b"HELLO",), [b"server", b"raft-ref", b"proto", 2]),
         ((b"HELLO", b"3"), {b"server": b"raft-ref", b"proto": 3}),
+        ((b"HELLO", b"3", b"setname", b"x"), {b"server": b"raft-ref", b"proto": 3}),
+        ((b"CONFIG", b"GET", b"appendonly"), [b"appendonly", b"yes"]),
+        ((b"CONFIG", b"GET", b"other"), []),
     ],
 )
 def test_commands_about_the_connection_are_answered_locally(
@@ -73,7 +76,10 @@ def test_commands_about_the_connection_are_answered_locally(
         ((b"SELECT", b"1"), "ERR DB index is out of range"),
         ((b"CLIENT", b"LIST"), "ERR unknown subcommand of 'client'"),
         ((b"HELLO", b"4"), "NOPROTO unsupported protocol version"),
-        ((b"HELLO", b"3", b"AUTH", b"a", b"b"), "ERR HELLO options are not supported"),
+        ((b"HELLO", b"3", b"AUTH", b"a", b"b"), "ERR AUTH <password> called without any"),
+        ((b"AUTH", b"b"), "ERR AUTH <password> called without any"),
+        ((b"HELLO", b"3", b"SETNAME"), "ERR Syntax error in HELLO option 'SETNAME'"),
+        ((b"CONFIG", b"SET", b"a", b"b"), "ERR unknown subcommand of 'config'"),
         ((b"SET", b"k", b"x" * 70_000), "ERR a command is at most 65536 bytes long"),
         ((b"a\r\n+OK",), "ERR unknown command"),
     ],
@@ -104,7 +110,12 @@ def test_commands_may_arrive_in_pieces_or_together() -> None:
 
 
 INVALID = {
-    b"GET k\r\n": "expected '*', got 'G'",
+    b'GET "k\r\n': "unbalanced quotes in request",
+    b"GET 'k'k\r\n": "unbalanced quotes in request",
+    b"GET " + b"k" * 70_000: "too big inline request",
+    b"POST / HTTP/1.1\r\n\r\nSET k v\r\n": "this port is for the Redis protocol, not for HTTP",
+    b"GET /k HTTP/1.0\r\n": "this port is for the Redis protocol, not for HTTP",
+    b"host: localhost\r\n": "this port is for the Redis protocol, not for HTTP",
     b":1\r\n": "expected '*', got ':'",
     b"\x00": "expected '*', got '\\x00'",
     b">300000000\r\n": "expected '*', got '>'",
@@ -172,6 +183,55 @@ def test_the_length_of_a_command_is_limited() -> None:
         assert instruction == SendAndClose(
             b"-ERR Protocol error: a command of more than 2000 bytes\r\n"
         )
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        (b"PING\r\n", [b"PING"]),
+        (b"\r\n\n \t\r\n  set  k\tv \n", [b"set", b"k", b"v"]),
+        (b'SET "a b" "\\x00\\n\\"\\xg"\r\n', [b"SET", b"a b", b'\0\n"xg']),
+        (b"SET 'it\\'s\\n' ''\r\n", [b"SET", b"it's\\n", b""]),
+        (b"\r\n" + pack(b"ECHO", b"x"), [b"ECHO", b"x"]),
+    ],
+)
+def test_inline_commands_are_split_as_in_redis(line: bytes, words: list[bytes]) -> None:
+    for pieces in ([line], [bytes([byte]) for byte in line]):
+        parser, found = CommandParser(ClientLimits()), []
+        for piece in pieces:
+            parser.feed(piece)
+            found += iter(parser.next_command, None)
+        assert (found, parser.held) == ([tuple(words)], 0)
+
+
+def codes(*commands: bytes) -> list[bytes]:
+    """The first words of the replies of a server that requires a password."""
+    connection = RespConnection(password=b"right")
+    found = connection.feed(b"".join(pack(*each.split()) for each in commands))
+    return [getattr(each, "content", b"served").split()[0] for each in found]
+
+
+@pytest.mark.parametrize(
+    "command", [b"GET k", b"SET k v", b"INFO", b"PING", b"HELLO 3", b"MULTI", b"CONFIG GET *"]
+)
+def test_nothing_is_served_without_the_password(command: bytes) -> None:
+    wrong = (b"AUTH wrong", b"AUTH other right", b"HELLO 3 AUTH default righ")
+    assert codes(command, *wrong, command) == [b"-NOAUTH", *[b"-WRONGPASS"] * 3, b"-NOAUTH"]
+
+
+@pytest.mark.parametrize(
+    "command", [b"AUTH right", b"auth default right", b"HELLO 3 SETNAME x AUTH default right"]
+)
+def test_the_password_is_accepted_in_each_form(command: bytes) -> None:
+    assert codes(command, b"SET k v")[1] == b"served"
+
+
+@pytest.mark.parametrize("announced", [b"*11\r\n", b"*1\r\n$16385\r\n"])
+def test_commands_are_short_without_the_password(announced: bytes) -> None:
+    (refused,) = RespConnection(password=b"right").feed(announced)
+    assert isinstance(refused, SendAndClose)
+    assert b"unauthenticated" in refused.content
+    assert list(RespConnection().feed(announced)) == []
 
 
 def test_an_empty_array_is_ignored() -> None:

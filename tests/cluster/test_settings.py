@@ -133,3 +133,11 @@ def test_servers_with_certificates_may_use_any_address(tmp_path: Path) -> None:
     settings = read_settings(write(tmp_path, text + tls))
     assert settings.certificates is not None
     assert settings.certificates.key == tmp_path / "k"
+
+
+def test_clients_beyond_loopback_need_a_password_or_cause_a_warning(tmp_path: Path) -> None:
+    (_, text), *_ = OPEN
+    (warning,) = read_settings(write(tmp_path, "insecure = true\n" + text)).warnings
+    assert "without a password" in warning
+    settings = read_settings(write(tmp_path, 'password = "p"\n' + text))
+    assert (settings.password, settings.warnings) == (tmp_path / "p", ())

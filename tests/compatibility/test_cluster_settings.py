@@ -30,10 +30,10 @@ def read(tmp_path):
     return read
 
 
-def test_the_defaults_are_those_of_d06e224(read):
+def test_the_defaults_are_those_of_d06e224_but_for_a_timeout_that_repeated_writes(read):
     settings = read(SHORTEST)
     assert (settings.cluster, settings.trace, settings.metrics) == ("raft-ref", False, None)
-    assert astuple(settings.timing) == (0.5, 0.1, 5.0)
+    assert astuple(settings.timing) == (0.5, 0.1, 3.0)
 
 
 def test_every_key_of_d06e224_keeps_its_meaning(read, tmp_path):
@@ -46,7 +46,8 @@ def test_every_key_of_d06e224_keeps_its_meaning(read, tmp_path):
     assert (settings.trace, str(settings.metrics)) == (True, "192.0.2.1:9001")
     assert astuple(settings.timing) == (2, 0.3, 9.5)
     assert settings.certificates.authority == tmp_path / "authority.pem"
-    assert settings.warnings == ()
+    (warning,) = settings.warnings
+    assert "request_timeout = 9.5 is not below the 5 s" in warning
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "127.8.8.8", "localhost", "[::1]"])

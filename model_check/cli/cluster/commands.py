@@ -36,6 +36,18 @@ _nodes_option = click.option(
 )
 
 
+_password_option = click.option(
+    "--password",
+    type=click.Path(dir_okay=False),
+    help="A file with the password that clients must give (AUTH). Only its owner may have access "
+    "to it.",
+)
+
+
+def _given(**options: str | None) -> dict[str, str]:
+    return {name: value for name, value in options.items() if value is not None}
+
+
 def _clients_option(default: int) -> Callable[[Callable[..., int]], Callable[..., int]]:
     return click.option(
         "--clients",
@@ -100,8 +112,11 @@ def cluster_command(context: click.Context) -> None:
     help="A file with the secret that the servers of the cluster share. Only its owner may have "
     "access to it.",
 )
+@_password_option
 @pass_options(_Limits)
-def node_command(limits: _Limits, /, *, path: Path, secret: str | None) -> int:
+def node_command(
+    limits: _Limits, /, *, path: Path, secret: str | None, password: str | None
+) -> int:
     """Run one server, as a service, until SIGTERM or Ctrl-C.
 
     Writes its log to standard error, one JSON object per line. The limits for clients have the
@@ -115,8 +130,7 @@ def node_command(limits: _Limits, /, *, path: Path, secret: str | None) -> int:
         from raft_ref.cluster.io.server_process import ServiceError, serve
         from raft_ref.cluster.io.settings import read_settings
 
-        of_secret = {} if secret is None else {"secret": secret}
-        settings = read_settings(path, {**of_secret, **limits.given})
+        settings = read_settings(path, {**_given(secret=secret, password=password), **limits.given})
         try:
             serve(settings)
         except ServiceError as error:
@@ -136,9 +150,22 @@ def node_command(limits: _Limits, /, *, path: Path, secret: str | None) -> int:
     "continues.",
 )
 @click.option("--budget", "max_seconds", type=DurationOption(), help="Stop after this time.")
+@_password_option
+@click.option(
+    "--trace/--no-trace",
+    default=True,
+    help="Whether the servers of a new cluster write traces, which grow with every request.",
+)
 @pass_options(_Limits)
 def run_command(
-    limits: _Limits, /, *, servers: int, directory: Path, max_seconds: float | None
+    limits: _Limits,
+    /,
+    *,
+    servers: int,
+    directory: Path,
+    max_seconds: float | None,
+    password: str | None,
+    trace: bool,
 ) -> int:
     """Run a cluster on this machine, with one process per server, until Ctrl-C.
 
@@ -150,7 +177,8 @@ def run_command(
         from model_check.cli.cluster.run import watch
         from raft_ref.cluster.io.local_cluster import LocalCluster
 
-        watch(LocalCluster(directory, servers, options=limits.given), max_seconds)
+        options = {**_given(password=password), **limits.given}
+        watch(LocalCluster(directory, servers, trace=trace, options=options), max_seconds)
     return 0
 
 

@@ -38,8 +38,9 @@ def watch(cluster: LocalCluster, max_seconds: float | None) -> None:
             _show(cluster, end)
         except KeyboardInterrupt:
             click.echo("\nstopping")
-    traces = shlex.quote(str(cluster.directory))
-    click.echo(f"to step through what they did: raft-ref explore --trace {traces}")
+    if first.settings.trace:
+        traces = shlex.quote(str(cluster.directory))
+        click.echo(f"to step through what they did: raft-ref explore --trace {traces}")
     click.echo("all servers have stopped")
 
 

@@ -40,6 +40,7 @@ the others from making progress.
 `logs`            writes logs as lines of JSON
 `metrics`         counts and measures; `metrics_server`: answers Prometheus
 `local_cluster`   runs the servers of a cluster on this machine
-`client`          small clients; `load`: measures throughput
+`client`          small clients; `session`: one that retries safely; `load`: measures throughput
+`durable`         syncs files and directories; `sockets`: optional settings of TCP
 ================  =================================================================================
 """

@@ -21,20 +21,39 @@ ReplyValue: TypeAlias = bytes | int | str | None
 class ClientError(Exception):
     """A server replied with an error, or not at all. The message begins with the error code."""
 
+    @property
+    def code(self) -> str:
+        """The error code, such as ``TRYAGAIN``."""
+        return str(self).partition(" ")[0]
+
 
 class Client:
-    """A blocking connection to one server.
+    """A blocking connection to one server. It never retries; see `session` for a client that does.
 
     Raises:
-        ClientError: if the server cannot be reached.
+        ClientError: if the server cannot be reached, or refuses the password.
     """
 
-    def __init__(self, address: Address, timeout: Seconds = 10.0) -> None:
+    def __init__(
+        self, address: Address, timeout: Seconds = 10.0, *, password: str | bytes | None = None
+    ) -> None:
         self._reader = hiredis.Reader()
         try:
             self._socket = socket.create_connection(address, timeout)
         except OSError as error:
             raise ClientError(f"UNREACHABLE {address}: {error}") from None
+        try:
+            if password is not None:
+                self.call("AUTH", password)
+        except ClientError as error:
+            self.close()
+            if error.code == "UNKNOWN":  # no command was sent yet
+                raise ClientError(f"UNREACHABLE {address}: no reply to AUTH") from None
+            raise
+
+    def set_timeout(self, timeout: Seconds) -> None:
+        """Set how long `call` waits for the server."""
+        self._socket.settimeout(timeout)
 
     def call(self, *words: Word) -> ReplyValue:
         """Send a command, and return its reply. Raises `ClientError`."""

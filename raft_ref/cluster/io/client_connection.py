@@ -11,7 +11,6 @@ client that pipelines many commands does not block the event loop.
 from __future__ import annotations
 
 import asyncio
-import socket
 from asyncio import BaseTransport, BufferedProtocol, Transport
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
@@ -30,6 +29,7 @@ from raft_ref.cluster.io.resp import (
     SendReply,
     encode_info,
 )
+from raft_ref.cluster.io.sockets import keep_alive
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Command
@@ -65,6 +65,8 @@ class Port(Protocol):
     """The interface that a connection needs of the `client_port.ClientPort` that accepted it."""
 
     limits: ClientLimits
+    password: bytes | None
+    """The password that clients must give first; None if they need none."""
     buffer: memoryview
     """Shared by all connections: each copies its data before the next one reads."""
 
@@ -99,7 +101,7 @@ class ClientConnection(BufferedProtocol):
         self._port = port
         self._clock = asyncio.get_running_loop().time
         self._transport: Transport | None = None
-        self._resp = RespConnection(limits=port.limits)
+        self._resp = RespConnection(limits=port.limits, password=port.password)
         self._instructions: Iterator[Instruction] | None = None
         """Commands that were read and not handled yet. Reading is paused until all are."""
         self._replies: deque[_PendingReply] = deque()
@@ -133,7 +135,7 @@ class ClientConnection(BufferedProtocol):
     def connection_made(self, transport: BaseTransport) -> None:
         """A client has connected."""
         self._transport = cast(Transport, transport)
-        _keep_alive(transport.get_extra_info("socket"), self._port.limits.tcp_keepalive)
+        keep_alive(transport.get_extra_info("socket"), self._port.limits.tcp_keepalive)
         if not self._port.opened(self):
             self._reply(b"-ERR max number of clients reached\r\n")
             self._end()
@@ -331,17 +333,3 @@ class ClientConnection(BufferedProtocol):
 
     def _is_closing(self) -> bool:
         return self._transport is None or self._transport.is_closing()
-
-
-def _keep_alive(connected: socket.socket, interval: int) -> None:
-    """Have the kernel close the connection if the client's machine no longer answers."""
-    if not interval:
-        return
-    connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    for name, value in {
-        "TCP_KEEPIDLE": interval,
-        "TCP_KEEPINTVL": max(1, interval // 3),
-        "TCP_KEEPCNT": 3,
-    }.items():
-        if hasattr(socket, name):
-            connected.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)

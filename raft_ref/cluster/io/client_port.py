@@ -25,14 +25,24 @@ CHECK_INTERVAL: Seconds = 0.25
 MAX_REJECTED = 100
 """Connections above ``maxclients`` that are sent an error. Further ones are closed at once."""
 
+BACKLOG = 511
+"""Connections that wait to be accepted, as in Redis. Further ones are delayed by a second."""
+
 _log = EventLog("clients")
 
 
 class ClientPort:
     """Serves clients: `client_connection.Port` for their connections."""
 
-    def __init__(self, execute: Execute, facts: Callable[[], Facts], limits: ClientLimits) -> None:
+    def __init__(
+        self,
+        execute: Execute,
+        facts: Callable[[], Facts],
+        limits: ClientLimits,
+        password: bytes | None = None,
+    ) -> None:
         self.limits = limits
+        self.password = password
         self.buffer = memoryview(bytearray(64 * 2**10))
         self.execute = execute
         self.facts = facts
@@ -46,7 +56,9 @@ class ClientPort:
     async def start(self, address: Address) -> None:
         """Serve clients at an address. Raises `OSError` if it is not available."""
         loop = asyncio.get_running_loop()
-        self._server = await loop.create_server(lambda: ClientConnection(self), *address)
+        self._server = await loop.create_server(
+            lambda: ClientConnection(self), *address, backlog=BACKLOG
+        )
         self._checking = asyncio.create_task(self._keep_checking(), name="limits of clients")
         self._checking.add_done_callback(log_failure)
 

@@ -15,7 +15,8 @@ from types import MappingProxyType
 from typing import Self, TypeAlias, TypeVar
 
 from raft_ref.cluster.io.client import Client, ClientError
-from raft_ref.cluster.io.secret import make_secret
+from raft_ref.cluster.io.durable import write_durably
+from raft_ref.cluster.io.secret import make_secret, read_password
 from raft_ref.cluster.io.server_process import ServiceError
 from raft_ref.cluster.io.settings import (
     SECRET,
@@ -113,7 +114,9 @@ class Member:
 
     def connect(self, timeout: Seconds = 10.0) -> Client:
         """Connect a client to this server. Raises `ClientError`."""
-        return Client(self.settings.client, timeout)
+        file = self.settings.password
+        password = None if file is None else read_password(file)
+        return Client(self.settings.client, timeout, password=password)
 
     def info(self) -> dict[str, str] | None:
         """The fields of its reply to ``INFO``; None if it does not reply."""
@@ -173,6 +176,11 @@ class LocalCluster:
     def traces(self) -> list[Path]:
         """The trace files of all servers."""
         return [member.settings.trace_path for member in self.members.values()]
+
+    @property
+    def addresses(self) -> list[Address]:
+        """The addresses of all servers for clients."""
+        return [member.settings.client for member in self.members.values()]
 
     def start(self) -> None:
         """Start all servers."""
@@ -255,11 +263,11 @@ def _write_settings(paths: list[Path], links: Links, trace: bool) -> None:
             reached = {to: links.get((number, to), address) for to, address in servers.items()}
             listed = "\n".join(f'{to} = "{address}"' for to, address in reached.items())
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(
+            write_durably(
+                path,
                 f'id = {number}\ncluster = "{name}"\nsecret = "../{SECRET}"\n'
                 f'directory = "."\nclient = "{client}"\n'
                 f"trace = {str(trace).lower()}\n\n[servers]\n{listed}\n",
-                "utf-8",
             )
     except OSError as error:
         where = error.filename or directory

@@ -142,6 +142,20 @@ def log_unhandled(_loop: asyncio.AbstractEventLoop, context: Mapping[str, object
         _log.error(message, error if isinstance(error, BaseException) else None)
 
 
+def fatal_failure(context: Mapping[str, object]) -> str | None:
+    """For an unhandled error after which a server cannot work: one line that says why.
+
+    That is the end of one of its tasks, or an error in a callback. An error that asyncio has
+    confined to one connection only closes that.
+    """
+    error = context.get("exception")
+    if not isinstance(error, BaseException) or context.keys().isdisjoint({"task", "handle"}):
+        return None
+    task = context.get("task")
+    what = f"the task '{task.get_name()}'" if isinstance(task, asyncio.Task) else "a callback"
+    return " ".join(f"{what} has failed: {type(error).__name__}: {error}".split())
+
+
 def log_failure(task: asyncio.Task[None]) -> None:
     """A callback for a task that should run for ever: report the bug that has ended it.
 

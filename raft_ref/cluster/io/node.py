@@ -17,6 +17,7 @@ from raft_ref.cluster.io.client_connection import OnReply
 from raft_ref.cluster.io.client_port import ClientPort
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.metrics import ServerMetrics
+from raft_ref.cluster.io.secret import read_password
 from raft_ref.cluster.io.settings import Settings
 from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.io.tls import require_valid
@@ -60,6 +61,7 @@ class LiveNode:
         chance = SystemRandom()
         if settings.certificates is not None:
             require_valid(settings.certificates, settings.config.id)
+        password = None if settings.password is None else read_password(settings.password)
         self._settings = settings
         self._loop = asyncio.get_running_loop()
         _require_database(settings)
@@ -80,7 +82,7 @@ class LiveNode:
             lambda: self.server.state.current_term,
             chance,
         )
-        self._clients = ClientPort(self._execute, self._info, settings.limits)
+        self._clients = ClientPort(self._execute, self._info, settings.limits, password)
         self._trace = self._open_trace()
         storage = MeasuredStorage(self._storage, self._metrics)
         self._driver = Driver(storage, self._trace or NoTrace(), self)

@@ -16,7 +16,7 @@ from typing import TypeAlias, cast
 
 from raft_ref.cluster.io import wire
 from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Accepting, Refused, refusal
-from raft_ref.cluster.io.logs import EventLog
+from raft_ref.cluster.io.logs import EventLog, log_failure
 from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.settings import Settings
 from raft_ref.cluster.io.tls import is_certified, is_refusal, problem_of
@@ -73,7 +73,8 @@ class PeerListener:
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         if self.tls is not None:  # the first bytes are for TLS, not for the reader
             cast(asyncio.Transport, writer.transport).pause_reading()
-        task = asyncio.create_task(self._serve(reader, writer))
+        task = asyncio.create_task(self._serve(reader, writer), name="receiving from a server")
+        task.add_done_callback(log_failure)
         self._connections.add(task)
         task.add_done_callback(self._connections.discard)
         self._strangers[task] = writer

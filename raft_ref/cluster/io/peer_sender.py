@@ -9,9 +9,7 @@ turn after each.
 from __future__ import annotations
 
 import asyncio
-import socket
 import ssl
-import sys
 from contextlib import suppress
 from dataclasses import dataclass, field
 from random import Random
@@ -21,6 +19,7 @@ from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, SAME_RELEASE, Connectin
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.settings import Settings
+from raft_ref.cluster.io.sockets import limit_unsent
 from raft_ref.cluster.io.tls import is_refusal, name_of, problem_of
 from raft_ref.cluster.server.frames import Frame, Malformed
 from raft_ref.cluster.server.outbox import Outbox
@@ -112,7 +111,7 @@ class PeerSender:
         try:
             async with asyncio.timeout(HANDSHAKE_TIMEOUT):
                 await self._shake_hands(reader, writer)
-            _limit_unsent(writer)
+            limit_unsent(writer.get_extra_info("socket"), MAX_UNSENT)
             _log.info("connected", peer=self.peer, address=str(self.settings.servers[self.peer]))
             await self._send_until_closed(reader, writer)
             reason = "the peer closed it"
@@ -188,11 +187,3 @@ async def _write(writer: asyncio.StreamWriter, content: bytes) -> None:
         writer.write(memoryview(content)[start : start + PIECE])
         await writer.drain()
         await asyncio.sleep(0)  # `drain` does not yield while the kernel accepts everything
-
-
-def _limit_unsent(writer: asyncio.StreamWriter) -> None:
-    if sys.platform == "linux":
-        connected: socket.socket = writer.get_extra_info("socket")
-        # Python lacks the name if it was built with old headers, as conda-forge's is.
-        option = getattr(socket, "TCP_NOTSENT_LOWAT", 25)
-        connected.setsockopt(socket.IPPROTO_TCP, option, MAX_UNSENT)

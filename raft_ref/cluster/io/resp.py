@@ -10,6 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
+from hashlib import sha256
+from hmac import compare_digest
 from typing import TypeAlias
 
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
@@ -58,11 +60,14 @@ class RespConnection:
     version: int = 2
     """The version of the protocol."""
     limits: ClientLimits = _LIMITS
+    password: bytes | None = None
+    """The password that the client must give first; None if it needs none."""
     _parser: CommandParser = field(init=False)
     _is_in_transaction: bool = False
 
     def __post_init__(self) -> None:
         self._parser = CommandParser(self.limits)
+        self._parser.is_trusted = self.password is None
 
     @property
     def held(self) -> Bytes:
@@ -106,6 +111,8 @@ class RespConnection:
 
     def _instruction(self, words: Words) -> Instruction:
         name = words[0].upper()
+        if not self._parser.is_trusted and name not in _BEFORE_AUTHENTICATION:
+            return SendReply(_error("NOAUTH", "Authentication required."))
         if self._is_in_transaction and name not in _IN_TRANSACTION:
             return SendReply(b"+QUEUED\r\n")
         handle = _CONNECTION_COMMANDS.get(name)
@@ -122,9 +129,25 @@ class RespConnection:
     def _quit(self, _words: Words) -> Instruction:
         return SendAndClose(b"+OK\r\n")
 
+    def _auth(self, words: Words) -> Instruction:
+        if len(words) not in (2, 3):
+            return _wrong_number(words)
+        user = words[1] if len(words) == 3 else b"default"
+        return SendReply(self._authenticate(user, words[-1]) or b"+OK\r\n")
+
+    def _authenticate(self, user: bytes, password: bytes) -> bytes | None:
+        """The error for these credentials; None if they are right."""
+        if self.password is None:
+            return _error("ERR", "AUTH <password> called without any password configured")
+        # Of digests, so that the time does not tell the length either.
+        is_right = compare_digest(sha256(password).digest(), sha256(self.password).digest())
+        if not is_right or user != b"default":
+            return _error("WRONGPASS", "invalid username-password pair or user is disabled.")
+        self._parser.is_trusted = True
+        return None
+
     # Transactions are not supported. If only MULTI were refused, clients that send it together with
-    # the
-    # commands that follow would have these applied one by one. So all commands up to EXEC are
+    # the commands that follow would have these applied one by one. So all commands up to EXEC are
     # discarded.
 
     def _multi(self, _words: Words) -> Instruction:
@@ -162,6 +185,13 @@ class RespConnection:
             return SendReply(self.encode(Value(None)))
         return SendReply(_error("ERR", "unknown subcommand of 'client'"))
 
+    def _config(self, words: Words) -> Instruction:
+        """``CONFIG GET`` has the settings that redis-benchmark asks for."""
+        if len(words) < 3 or words[1].upper() != b"GET":
+            return SendReply(_error("ERR", "unknown subcommand of 'config'"))
+        names = [name for name in _CONFIG if name in words[2:] or b"*" in words[2:]]
+        return SendReply(self._map({name: _bulk(_CONFIG[name]) for name in names}))
+
     def _select(self, words: Words) -> Instruction:
         if words[1:] == (b"0",):
             return SendReply(b"+OK\r\n")
@@ -170,16 +200,28 @@ class RespConnection:
     def _hello(self, words: Words) -> Instruction:
         if len(words) > 1 and words[1] not in (b"2", b"3"):
             return SendReply(_error("NOPROTO", "unsupported protocol version"))
-        if len(words) > 2:
-            return SendReply(_error("ERR", "HELLO options are not supported, only a version"))
+        options, credentials = words[2:], None
+        while options:
+            name = options[0].upper()
+            if name == b"AUTH" and len(options) >= 3:
+                credentials, options = options[1:3], options[3:]
+            elif name == b"SETNAME" and len(options) >= 2:
+                options = options[2:]
+            else:
+                shown = options[0][:40].decode(errors="replace")
+                return SendReply(_error("ERR", f"Syntax error in HELLO option {shown!r}"))
+        if credentials is not None and (refused := self._authenticate(*credentials)):
+            return SendReply(refused)
+        if not self._parser.is_trusted:
+            return SendReply(_error("NOAUTH", "HELLO needs AUTH, before it or as its option"))
         self.version = int(words[1]) if len(words) > 1 else self.version
-        return SendReply(self._greeting())
-
-    def _greeting(self) -> bytes:
         about = {b"server": _bulk(b"raft-ref"), b"proto": b":%d\r\n" % self.version}
-        pairs = b"".join(_bulk(name) + value for name, value in about.items())
-        opening = b"%%%d\r\n" % len(about) if self.version == 3 else b"*%d\r\n" % (2 * len(about))
-        return opening + pairs
+        return SendReply(self._map(about))
+
+    def _map(self, encoded: Mapping[bytes, bytes]) -> bytes:
+        count = len(encoded)
+        opening = b"%%%d\r\n" % count if self.version == 3 else b"*%d\r\n" % (2 * count)
+        return opening + b"".join(_bulk(name) + value for name, value in encoded.items())
 
 
 _CONNECTION_COMMANDS: Mapping[bytes, Callable[[RespConnection, Words], Instruction]] = {
@@ -194,7 +236,14 @@ _CONNECTION_COMMANDS: Mapping[bytes, Callable[[RespConnection, Words], Instructi
     b"CLIENT": RespConnection._client,
     b"SELECT": RespConnection._select,
     b"HELLO": RespConnection._hello,
+    b"AUTH": RespConnection._auth,
+    b"CONFIG": RespConnection._config,
 }
+
+_CONFIG = {b"save": b"", b"appendonly": b"yes", b"appendfsync": b"always", b"databases": b"1"}
+"""The settings of Redis that are nearest to what a server does."""
+
+_BEFORE_AUTHENTICATION = frozenset({b"AUTH", b"HELLO", b"QUIT"})
 
 _IN_TRANSACTION = frozenset({b"MULTI", b"EXEC", b"DISCARD", b"QUIT"})
 """The commands that are handled, not queued, between MULTI and EXEC."""

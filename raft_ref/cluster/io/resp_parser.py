@@ -1,16 +1,18 @@
 """An incremental parser for commands in the Redis protocol, with limits.
 
-A command is an array of bulk strings; nothing else is accepted, so nothing is nested. Each length
-is checked when its header arrives. No memory is allocated for announced data: the parser holds only
-bytes that have arrived, and one command may not exceed the limits.
+A command is an array of bulk strings, so nothing is nested. Each length is checked when its header
+arrives. No memory is allocated for announced data: the parser holds only bytes that have arrived,
+and one command may not exceed the limits.
 
-Redis also accepts inline commands, which are lines without lengths. They are refused here: a web
-page could make a browser send them to a server on loopback.
+As in Redis, a command may also be *inline*: a line of words. A web page could make a browser send
+such lines to a server on loopback, in the body of a request. So a line of HTTP is an error.
 
 Error messages are those of Redis where Redis has one.
 """
 
 from __future__ import annotations
+
+import re
 
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
 
@@ -19,6 +21,21 @@ MAX_WORDS = 1024 * 1024
 
 WORD_OVERHEAD: Bytes = 64
 """The memory that a word takes beyond its content: an object, and a place in a list."""
+
+MAX_INLINE: Bytes = 64 * 2**10
+"""The longest inline command, as in Redis."""
+
+MAX_UNAUTHENTICATED = 10, 16 * 2**10
+"""The most words, and the longest one, of a client that has yet to give the password."""
+
+_INLINE_START = re.compile(rb"""[A-Za-z\s"']""")
+_BLANK = re.compile(rb"\s*\n")
+_INLINE_WORD = re.compile(
+    rb"""\s*+([^\s"']*+)(?:"((?:[^"\\]|\\.)*+)"|'((?:\\'|[^'])*+)')?(?=\s|\Z)""", re.DOTALL
+)
+_ESCAPE = re.compile(rb"\\(x[0-9a-fA-F]{2}|.)", re.DOTALL)
+_ESCAPED = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"b": b"\b", b"a": b"\a"}
+_HTTP = re.compile(rb"(?i:post|host:)(\s|\Z)|\S+ \S+ HTTP/\d\.\d\Z")
 
 _MAX_HEADER = 32
 """The longest header, in bytes: a type and a number."""
@@ -34,6 +51,8 @@ class CommandParser:
     def __init__(self, limits: ClientLimits) -> None:
         self._max_bulk: Bytes = limits.proto_max_bulk_len
         self._max_query: Bytes = limits.client_query_buffer_limit
+        self.is_trusted = True
+        """False while the client has yet to give the password."""
         self._unread = bytearray()
         self._at = 0
         """The offset of the first byte that was not parsed yet."""
@@ -64,10 +83,17 @@ class CommandParser:
         Raises:
             ProtocolError: if the input is not a command, or exceeds a limit.
         """
-        while self._missing == 0:  # an empty array is not a command
+        while self._missing == 0:  # neither an empty array nor an empty line is a command
+            if _INLINE_START.match(self._unread, self._at):
+                words = self._inline()
+                if words != ():
+                    return words
+                continue
             length = self._header(b"*", "mbulk count string", "invalid multibulk length", MAX_WORDS)
             if length is None:
                 return None
+            if not self.is_trusted and length > MAX_UNAUTHENTICATED[0]:
+                raise ProtocolError("unauthenticated multibulk length")
             self._missing = max(length, 0)
             self._parsed = 0
         while self._missing:
@@ -80,6 +106,22 @@ class CommandParser:
         self._parsed = 0
         return command
 
+    def _inline(self) -> tuple[bytes, ...] | None:
+        """The words of the next line that has any; None if it is incomplete."""
+        blank = _BLANK.match(self._unread, self._at)
+        if blank is not None:
+            self._at = blank.end()
+            return ()
+        end = self._unread.find(b"\n", self._at, self._at + MAX_INLINE)
+        if end < 0:
+            if len(self._unread) - self._at >= MAX_INLINE:
+                raise ProtocolError("too big inline request")
+            return None
+        line, self._at = bytes(self._unread[self._at : end]).strip(), end + 1
+        if _HTTP.match(line):
+            raise ProtocolError("this port is for the Redis protocol, not for HTTP")
+        return _inline_words(line)
+
     def _next_word(self) -> bytes | None:
         if self._length is None:
             invalid = "invalid bulk length"
@@ -88,6 +130,8 @@ class CommandParser:
                 return None
             if self._length < 0:
                 raise ProtocolError(invalid)
+            if not self.is_trusted and self._length > MAX_UNAUTHENTICATED[1]:
+                raise ProtocolError("unauthenticated bulk length")
             if self._parsed + self._length > self._max_query:
                 raise ProtocolError(f"a command of more than {self._max_query} bytes")
         start, end = self._at, self._at + self._length
@@ -120,6 +164,26 @@ class CommandParser:
         self._parsed += end + 2 - start
         self._at = end + 2
         return number
+
+
+def _inline_words(line: bytes) -> tuple[bytes, ...]:
+    """The words of a line without surrounding whitespace, with quotes and escapes as in Redis."""
+    if b'"' not in line and b"'" not in line:
+        return tuple(line.split())
+    words, at = [], 0
+    while at < len(line):
+        found = _INLINE_WORD.match(line, at)
+        if found is None:
+            raise ProtocolError("unbalanced quotes in request")
+        plain, double, single = found.groups(b"")
+        words.append(plain + _ESCAPE.sub(_unescaped, double) + single.replace(b"\\'", b"'"))
+        at = found.end()
+    return tuple(words)
+
+
+def _unescaped(found: re.Match[bytes]) -> bytes:
+    escape = found[1]
+    return bytes([int(escape[1:], 16)]) if len(escape) == 3 else _ESCAPED.get(escape, escape)
 
 
 def _number(digits: bytearray) -> int | None:

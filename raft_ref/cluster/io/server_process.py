@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import signal
 import sys
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from raft_ref.cluster.io.logs import EventLog, json_logs, log_unhandled
+from raft_ref.cluster.io.logs import EventLog, fatal_failure, json_logs, log_unhandled
 from raft_ref.cluster.io.node import LiveNode
 from raft_ref.cluster.io.settings import Settings, SettingsError
 from raft_ref.cluster.server.storage import StorageError
@@ -57,13 +58,23 @@ def _make_directory(directory: Path) -> None:
 async def _serve(settings: Settings) -> None:
     stop = asyncio.Event()
     loop = asyncio.get_running_loop()
-    loop.set_exception_handler(log_unhandled)
+    failures: list[str] = []
+
+    def on_error(loop: asyncio.AbstractEventLoop, context: Mapping[str, object]) -> None:
+        log_unhandled(loop, context)
+        if (failure := fatal_failure(context)) is not None:
+            failures.append(failure)
+            stop.set()
+
+    loop.set_exception_handler(on_error)
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stop.set)
     await asyncio.to_thread(lambda: None)  # imports modules now, while there are file descriptors
     maxclients = _affordable_clients(settings.limits.maxclients)
     limits = replace(settings.limits, maxclients=maxclients)
     await LiveNode(replace(settings, limits=limits)).run(stop)
+    if failures:
+        raise ServiceError(f"stopped by an internal error: {failures[0]}")
 
 
 def _affordable_clients(maxclients: int) -> int:

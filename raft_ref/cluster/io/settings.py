@@ -7,6 +7,7 @@
     client = "127.0.0.1:7001"           # the address for clients
     cluster = "5f3c8a0e"                # the same for all servers, and unique to the cluster
     secret = "secret"                   # a file, by which servers authenticate each other
+    password = "password"               # a file with the password of clients; optional
     trace = true                        # write trace.ndjson, for raft-ref trace
     metrics = "127.0.0.1:9001"          # for Prometheus; optional
 
@@ -18,7 +19,7 @@
     [timing]                            # in seconds, see timers.Timing
     election_timeout = 0.5
     heartbeat_interval = 0.1
-    request_timeout = 5.0
+    request_timeout = 3.0
 
     [clients]                           # see limits; named as in Redis
     maxclients = 10000
@@ -32,8 +33,8 @@
 Servers need a secret, certificates, or both; with neither, one starts only on loopback, and warns.
 A secret authenticates servers when a connection is opened (see `handshake`), but neither encrypts
 the connection nor protects it from modification. Certificates do all three. Therefore an address
-that is not loopback is refused, unless it is for servers with certificates, or ``insecure = true``
-declares the network trusted. Clients are not authenticated.
+that is not loopback is refused, unless it is for servers with certificates or for clients with a
+password, or ``insecure = true`` declares the network trusted.
 
 The name of the cluster and the numbers of its servers are stored with a server's state, so a server
 does not start with the directory of another cluster. ``raft-ref cluster run`` chooses a random
@@ -43,7 +44,7 @@ name.
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields
 from ipaddress import ip_address
 from pathlib import Path
@@ -67,9 +68,14 @@ from raft_ref.types import NodeId
 MAX_CLUSTER = 200
 """The longest name of a cluster, in characters."""
 
+CLIENTS_TIMEOUT = 5.0
+"""The seconds after which redis-py, by default, sends a command again."""
+
 SECRET = "secret"  # noqa: S105 - a name
+PASSWORD = "password"  # noqa: S105 - a name
 OPTIONS: Mapping[str, str] = {
     SECRET: "A file with the secret that all servers share.",
+    PASSWORD: "A file with the password that clients must give (AUTH).",
     **LIMIT_HELP,
 }
 """Settings that the command line can override, with their help texts."""
@@ -123,6 +129,8 @@ class Settings:
     limits: ClientLimits = field(default_factory=ClientLimits)
     warnings: tuple[str, ...] = ()
     """The settings that should be changed, each with how."""
+    password: Path | None = None
+    """A file with the password that clients must give."""
 
     @property
     def identity(self) -> Identity:
@@ -155,6 +163,7 @@ class _File(Struct, frozen=True, forbid_unknown_fields=True):
     servers: dict[str, str]
     cluster: Annotated[str, Meta(min_length=1, max_length=MAX_CLUSTER)]
     secret: str | None = None
+    password: str | None = None
     insecure: bool = False
     trace: bool = False
     metrics: str | None = None
@@ -182,13 +191,11 @@ def read_settings(path: Path, options: Options = MappingProxyType({})) -> Settin
 
 
 def _with_options(found: _File, options: Options) -> _File:
-    limits = {name: value for name, value in options.items() if name != SECRET}
-    secret = options.get(SECRET)
-    return msgspec.structs.replace(
-        found,
-        clients={**found.clients, **limits},
-        secret=found.secret if secret is None else str(Path(secret).absolute()),
-    )
+    files = {
+        name: str(Path(options[name]).absolute()) for name in (SECRET, PASSWORD) if name in options
+    }
+    limits = {name: value for name, value in options.items() if name not in files}
+    return msgspec.structs.replace(found, clients={**found.clients, **limits}, **files)
 
 
 def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
@@ -206,25 +213,42 @@ def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
             raise ValueError(_no_secret(f"other machines can reach {where}", base))
         warnings = [*warnings, _no_secret("any process on this machine can act as one", base)]
     if not found.insecure:
-        _require_loopback("client", client)
+        if found.password is None:
+            _require_loopback("client", client, 'set password = "FILE"')
         if found.tls is None:
-            _require_loopback(f"servers.{found.id}", servers[found.id])
+            _require_loopback(f"servers.{found.id}", servers[found.id], "use certificates ([tls])")
         if metrics is not None:
-            _require_loopback("metrics", metrics)
+            _require_loopback("metrics", metrics, "use a loopback address")
+    timing = _timing(found.timing)
+    warnings = [*warnings, *_risks_for_clients(found, client, timing)]
     return Settings(
         config=config,
         cluster=found.cluster,
         directory=base / found.directory,
         client=client,
         servers=servers,
-        timing=_timing(found.timing),
+        timing=timing,
         trace=found.trace,
         metrics=metrics,
         certificates=None if found.tls is None else _certificates(found.tls, base),
         secret=None if found.secret is None else base / found.secret,
         limits=client_limits(found.clients),
         warnings=tuple(warnings),
+        password=None if found.password is None else base / found.password,
     )
+
+
+def _risks_for_clients(found: _File, client: Address, timing: Timing) -> Iterator[str]:
+    if found.password is None and not client.is_loopback:
+        yield (
+            f"client = {str(client)!r} can be reached from other machines without a password: add "
+            'the line password = "FILE", with a file that holds one and that only you can read'
+        )
+    if timing.request_timeout >= CLIENTS_TIMEOUT:
+        yield (
+            f"request_timeout = {timing.request_timeout:g} is not below the {CLIENTS_TIMEOUT:g} s "
+            "after which redis-py sends a write again, which may then be applied twice: lower it"
+        )
 
 
 def _no_secret(consequence: str, base: Path) -> str:
@@ -265,10 +289,9 @@ def _address(text: str) -> Address:
     return Address(host, int(port))
 
 
-def _require_loopback(name: str, address: Address) -> None:
+def _require_loopback(name: str, address: Address, remedy: str) -> None:
     if not address.is_loopback:
         raise ValueError(
             f"{name} = {str(address)!r} can be reached from other machines, and anybody who "
-            "reaches it can read and change everything; use certificates (between servers), or "
-            "set insecure = true"
+            f"reaches it can use it; {remedy}, or set insecure = true"
         )

@@ -25,13 +25,13 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
 import sqlite3
 from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from zlib import crc32
 
+from raft_ref.cluster.io.durable import sync, sync_names
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.wal_check import find_damage
 from raft_ref.cluster.server.storage import Change, Identity, StorageError
@@ -84,6 +84,7 @@ class SqliteStorage:
                 raise self._damaged("it is empty")
             else:
                 self._refuse_unknown_format()
+                sync(path)
             if problem := find_damage(_beside(path, "-wal")):
                 raise self._damaged(problem)
             self._database = sqlite3.connect(
@@ -96,6 +97,9 @@ class SqliteStorage:
                 if version < _FORMAT:  # only now: a database that is refused stays as it is
                     self._migrate(version, identity)
                 self._require_cluster(identity)
+                if _beside(path, "-wal").exists():  # a killed server may not have synced it
+                    sync(_beside(path, "-wal"))
+                sync_names(path.parent)
             except BaseException:
                 self._database.close()
                 raise
@@ -141,7 +145,7 @@ class SqliteStorage:
         )
         database.close()
         new.replace(self._path)
-        _sync_directory(self._path.parent)
+        sync(self._path.parent)
 
     def _refuse_unknown_format(self) -> None:
         """Read the format without writing: closing a connection that may write is a checkpoint.
@@ -318,11 +322,3 @@ def _state_checksum(current_term: int, voted_for: int | None, last_index: int, l
 
 def _beside(path: Path, suffix: str) -> Path:
     return path.with_name(path.name + suffix)
-
-
-def _sync_directory(directory: Path) -> None:
-    handle = os.open(directory, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)

@@ -21,8 +21,9 @@ class Timing:
     election_timeout: Seconds = 0.5
     """The shortest. Each is drawn between this and twice this, to avoid split votes (§5.2)."""
     heartbeat_interval: Seconds = 0.1
-    request_timeout: Seconds = 5.0
-    """How long a client waits before it is told that the outcome is unknown."""
+    request_timeout: Seconds = 3.0
+    """How long a client waits before it is told that the outcome is unknown. It must be well below
+    the client's own timeout, after which some clients send the command again."""
 
     def __post_init__(self) -> None:
         if not 0 < self.heartbeat_interval < self.election_timeout:

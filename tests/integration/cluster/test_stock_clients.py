@@ -1,0 +1,93 @@
+"""Stock clients at their defaults, with a password. `tests.slow.clients` has those for Node.js."""
+
+import json
+import shutil
+import subprocess
+import sys
+
+import pytest
+import redis
+
+from raft_ref.cluster.io.client import Client, ClientError
+from raft_ref.cluster.io.durable import write_durably
+from raft_ref.cluster.io.local_cluster import LocalCluster
+from raft_ref.cluster.io.session import SessionClient
+
+PASSWORD = "open sesame"  # noqa: S105
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("cluster")
+    write_durably(directory / "password", PASSWORD + "\n", 0o600)
+    options = {"password": str(directory / "password")}
+    with LocalCluster(directory, 2, trace=False, options=options) as cluster:
+        cluster.wait_for_leader()
+        yield cluster
+
+
+def tool(cluster, name, *arguments, given=b""):
+    if shutil.which(name) is None:
+        pytest.skip(f"{name} is not installed")
+    command = [name, "-p", str(cluster.addresses[0].port), "-a", PASSWORD, *arguments]
+    done = subprocess.run(command, input=given, capture_output=True, check=True, timeout=60)  # noqa: S603
+    return (done.stdout + done.stderr).decode()
+
+
+@pytest.mark.parametrize("options", [{}, {"protocol": 2}, {"protocol": 3, "username": "default"}])
+def test_redis_py_gives_its_password_and_name(cluster, options):
+    address = cluster.addresses[0]
+    with redis.Redis(*address, password=PASSWORD, client_name="mine", **options) as client:
+        assert (client.set("k", "v"), client.get("k")) == (True, b"v")
+
+
+def test_a_wrong_password_is_refused(cluster):
+    with pytest.raises(ClientError, match="WRONGPASS"):
+        SessionClient(cluster.addresses, password="wrong").get("k")  # noqa: S106
+    with Client(cluster.addresses[0]) as client, pytest.raises(ClientError, match="NOAUTH"):
+        client.call("GET", "k")
+
+
+def test_redis_cli_pipes_inline_commands(cluster):
+    lines = b"".join(b"INCR piped\r\n\r\n" for _ in range(300))
+    assert "errors: 0, replies: 300" in tool(cluster, "redis-cli", "--pipe", given=lines)
+    with SessionClient(cluster.addresses, password=PASSWORD) as client:
+        assert client.incr("piped") == 301
+
+
+def test_redis_benchmark_runs_the_commands_of_the_store(cluster):
+    out = tool(cluster, "redis-benchmark", "-n", "200", "-q", "-t", "ping,set,get,incr")
+    assert out.count("requests per second") == 5
+    assert "WARNING" not in out
+
+
+def test_redis_py_is_answered_before_it_repeats_a_write(cluster):
+    leader = cluster.wait_for_leader()
+    (other,) = (each for each in cluster.members.values() if each is not leader)
+    other.kill()
+    with (
+        redis.Redis(*leader.settings.client, password=PASSWORD) as client,
+        pytest.raises(redis.RedisError, match=r"outcome unknown|not done"),
+    ):
+        client.incr("once")
+    other.start()
+    with SessionClient(cluster.addresses, password=PASSWORD) as client:
+        assert client.get("once") in (None, b"1")
+
+
+FAULTY = """
+
+from raft_ref.cluster.__main__ import main
+from raft_ref.cluster.io import client_port
+client_port.CHECK_INTERVAL = "soon"
+main()
+"""
+
+
+def test_a_task_that_dies_stops_the_server_with_one_line(tmp_path):
+    path = LocalCluster(tmp_path, 1).members[1].path
+    command = [sys.executable, "-c", FAULTY, str(path)]
+    done = subprocess.run(command, capture_output=True, check=False, timeout=60)  # noqa: S603
+    assert done.returncode == 2
+    problem = json.loads(done.stderr.splitlines()[-1])["problem"]
+    assert "the task 'limits of clients' has failed: TypeError: " in problem
