@@ -67,7 +67,7 @@ class TappedReply(_Tapped, tag=1):
     """A lower bound of the term of the server: many reply with the term from before the request."""
     success: bool
     is_plain: bool
-    """Whether no further flag qualifies its success."""
+    """Whether no further flag or number qualifies its success."""
     match_index: int | None
     next_index: int | None
     commit: int | None

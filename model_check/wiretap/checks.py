@@ -30,7 +30,8 @@ REASONS: Mapping[str, str] = {
     "LogMatching": "An index and a term identify one entry, and all entries before it (§5.3). "
     "Followers compare only these two numbers, so they cannot notice the difference.",
     "LEADER-APPEND-ONLY": "A leader never changes an entry of its log, and its requests show that "
-    "log (§5.3). This one has changed an entry, or misstates its term.",
+    "log (§5.3). This one has changed an entry, misstates its term, or lets a request share "
+    "memory with a log that changes.",
     "APPEND-TRUTHFUL": "A request shows the log that its sender had as leader, in which terms "
     "never fall and none is above the leader's (§5.3). A request that is built, or shares memory "
     "with the log, after its sender was deposed can show another.",
@@ -46,8 +47,9 @@ REASONS: Mapping[str, str] = {
     "FOLLOWER-SPLICE-CONFLICT": "A follower deletes entries only if they conflict with the "
     "leader's, since a commit may rest on those that it has acknowledged (§5.3). "
     f"{_OR_MISSTATES}: a late AppendEntries may have truncated it.",
-    "SNAPSHOT-KEEPS": "A snapshot keeps the index and term of its last entry, and the entries "
-    f"after it stay (§7). {_OR_MISSTATES}, through a snapshot or a late AppendEntries.",
+    "SNAPSHOT-KEEPS": "A snapshot keeps the index and term of its last entry, and later entries "
+    f"stay if, and only if, the log has that entry (§7). {_OR_MISSTATES}: by a snapshot that was "
+    "installed wrongly or not persisted, or by a late AppendEntries.",
     "RESTART-LOG": "A server stores entries before it acknowledges them, and keeps them across a "
     f"restart (§5.3, Figure 2). {_OR_MISSTATES}, in the restart or before it.",
     "VOTE-UP-TO-DATE": "A server votes only for a log that is at least as up-to-date as its own "

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 import msgspec
 from msgspec import Struct, field
@@ -58,8 +58,17 @@ def read_corrections(path: Path) -> FieldCorrections:
         InputError: if they are not valid.
         OSError: if it cannot be read.
     """
+    document = read_toml(path)
+    methods, kinds = document.get("methods"), get_args(MethodKind)
+    for method, kind in methods.items() if isinstance(methods, dict) else ():
+        if isinstance(kind, dict):
+            remedy = f'put a name with a dot in quotes, as in "{method}.{min(kind, default="")}"'
+            raise InputError(f"the method {method!r} is a table", remedy, file=str(path))
+        if kind not in kinds:
+            cause = f"the method {method!r} has the unknown kind {kind!r}"
+            raise InputError(cause, f"use one of {', '.join(kinds)}", file=str(path))
     try:
-        found = msgspec.convert(read_toml(path), FieldCorrections)
+        found = msgspec.convert(document, FieldCorrections)
     except msgspec.ValidationError as error:
         raise InputError(str(error), _SEE, file=str(path)) from None
     for kind, roles in found.fields.items():

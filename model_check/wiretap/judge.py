@@ -33,7 +33,8 @@ from model_check.wiretap.report import (
 )
 from raft_ref.files.text import listed
 
-SELF_CONTAINED = frozenset({"ElectionSafety", "VOTE-ONCE", "RESTART-VOTE", "StateMachineSafety"})
+_OF_VOTES = frozenset({"VOTE-ONCE", "RESTART-VOTE"})
+SELF_CONTAINED = _OF_VOTES | {"ElectionSafety", "StateMachineSafety"}
 """The rules whose breach no other message, and no origin of an index, could excuse."""
 
 
@@ -57,9 +58,8 @@ def judge_recording(wire: WireRecording) -> WireVerdict:
     checks = _AllChecks(wire, origins)
     reasons = list(_reasons(wire))
     breaches = sorted(checks.breaches.values(), key=lambda each: each.line)
-    findings = [
-        _finding(wire, each) for each in breaches if not reasons or each.rule in SELF_CONTAINED
-    ]
+    proved = SELF_CONTAINED - _OF_VOTES if wire.shapes.may_have_pre_votes else SELF_CONTAINED
+    findings = [_finding(wire, each) for each in breaches if not reasons or each.rule in proved]
     return WireVerdict(
         verdict="violates" if findings else "inconclusive" if reasons else "conforms",
         findings=findings,
@@ -159,9 +159,16 @@ class _AllChecks:
 
 
 def _reasons(wire: WireRecording) -> Iterator[str]:
+    first = wire.survey.first
+    others = [method for method, kind in wire.shapes.reading if kind == "other"]
+    if first is None and others:
+        yield (
+            f"no request is known as a RequestVote or an AppendEntries; if any of {listed(others)} "
+            "is one, name its kind under [methods] in --fields"
+        )
     yield from wire.doubts.values()
-    if (first := wire.survey.first) is None:
-        if not wire.doubts:
+    if first is None:
+        if not (wire.doubts or others):
             yield "it has no RequestVote and no AppendEntries"
     elif not wire.survey.is_new_cluster and not wire.doubts:
         yield (

@@ -40,6 +40,8 @@ OF_RAFT = re.compile(r"term|epoch|commit|entries|(log|prev|last)(index|idx)")
 OF_MEMBERSHIP = re.compile(r"(new|old)?(members(hip)?|config(uration)?|voters|peers|servers)")
 HARMLESS_FLAG = re.compile(r".*(transfer|force|disrupt).*")
 """A flag of a vote request that does not make it a pre-vote."""
+MAY_MARK_PRE_VOTE = re.compile(r".*(type|kind|phase|stage|mode|pre(vote|elect).*)")
+"""A number or a text in a vote request that may tell a pre-vote from a vote."""
 AFFIRMING_FLAG = re.compile(
     r"(?!.*(mis|in(?=cons)|un|no|need)).*(match|consist|append|accept|ok).*"
 )
@@ -49,6 +51,12 @@ MAY_BE_PROGRESS = re.compile(
     r"(?!.*(term|epoch|conflict|msg|reply|pre)).*(last|log|len|size|ack|index|idx|upto).*"
 )
 """A further number in an acknowledgement that may say how much of the log its server holds."""
+NO_PROGRESS = re.compile(
+    r".*(term|epoch|conflict|msg|reply|prev|appl).*|x(len|index)|(?!.*(last|log|ack)).*id|me|from|to"
+)
+"""A further number in an acknowledgement that surely does not say how far it goes."""
+MAY_COUNT = re.compile(r".*(len|size|count|next).*")
+"""Such a number may be one more than the last index."""
 
 _INDEX = r"(index|idx|ind|id|pos|position|no|num|seq)"
 _TERM = r"(term|epoch)"
@@ -76,6 +84,11 @@ _ENTRIES = FieldRole(
     (r"(log)?entr(ies|ys|y)", r".*(entr(ies|ys|y)|logs?|suffix|records).*"),
     is_required=False,
 )
+_COMMAND = (
+    r"command|cmd",
+    r"(log|entry)?(command|cmd|op|operation|data|entry|content|value|val|payload|msg)",
+    r"message|request|req",
+)
 _VOTE = {
     "term": _term("candidate|cand|c|vote|election"),
     "last_log_index": FieldRole(
@@ -101,7 +114,11 @@ _REPLY = {
 _PROGRESS = {
     "match_index": FieldRole(
         int,
-        (f"match(ed)?{_INDEX}?", f"(?!.*(mis|un|term)).*(match|acked|agree).*|ack{_INDEX}"),
+        (
+            f"match(ed)?{_INDEX}?",
+            f"(?!.*(mis|un|term)).*(match|acked|agree).*|ack{_INDEX}",
+            f"(last)?(durable|persisted|stable|flushed|synced)(log)?{_INDEX}?",
+        ),
         False,
     ),
     "next_index": FieldRole(int, (f"next{_INDEX}", f".*(next|expect).*{_INDEX}"), False),
@@ -176,20 +193,13 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
     "entry": {
         "term": FieldRole(int, (_TERM, f"(?!.*(snap|includ|pre|commit)).*{_TERM}.*")),
         "index": FieldRole(int, (r"(log|entry)?(index|idx)",), False),
-        "command": FieldRole(
-            object,
-            (
-                r"command|cmd",
-                r"(log|entry)?(command|cmd|op|operation|data|entry|content|value|val|payload|msg)",
-                r"message|request|req",
-            ),
-            False,
-            may_be_unread=True,
-        ),
+        "command": FieldRole(object, _COMMAND, False, may_be_unread=True),
     },
     "apply": {
         "index": FieldRole(int, (r"(command|cmd)(index|idx)", r"(log)?(index|idx)")),
-        "command": FieldRole(object, (r"command|cmd", r"op|operation|data|value|payload")),
+        "command": FieldRole(
+            object, (_COMMAND[0], r"op|operation|data|value|payload", *_COMMAND[1:])
+        ),
         "is_command": FieldRole(bool, (r"(command|cmd)?valid",), False),
         "is_snapshot": FieldRole(bool, (r"snapshotvalid", r"(use|is)snap(shot)?"), False),
     },

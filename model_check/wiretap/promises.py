@@ -19,6 +19,8 @@ from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
 
+_MOST_CITATIONS = 5
+
 
 class PromisedEntry(NamedTuple):
     """An entry that a server must have, and the lines that show it."""
@@ -28,12 +30,13 @@ class PromisedEntry(NamedTuple):
 
 
 class CastVote(NamedTuple):
-    """A vote, with the voter's last start and last snapshot before it."""
+    """A vote, with the voter's last start, snapshot and accepted AppendEntries before it."""
 
     request: TappedRequest
     line: int
     started: int
     snapshot: TappedCall | None
+    accepted: TappedReply | None
 
 
 @dataclass(slots=True)
@@ -64,6 +67,8 @@ class ServerPledges:
     started: int = 0
     snapshot: TappedCall | None = None
     """The last one that has reached it."""
+    accepted: TappedReply | None = None
+    """Its last success."""
 
 
 class PromiseChecks:
@@ -84,7 +89,7 @@ class PromiseChecks:
         """A server votes for the sender of ``request``, which may be itself."""
         key = request.sender, request.index, request.index_term
         own = self.servers[server]
-        vote = CastVote(request, line, own.started, own.snapshot)
+        vote = CastVote(request, line, own.started, own.snapshot, own.accepted)
         own.terms[request.term].votes.setdefault(key, vote)
 
     def deliver(self, call: TappedCall, *, is_stale: bool) -> None:
@@ -112,6 +117,8 @@ class PromiseChecks:
         """A living server answers an AppendEntries. Returns whether it acknowledges an entry."""
         request, origins = reply.call.request, self._origins
         end, term = request.end, request.end_term
+        if reply.success:
+            self.servers[request.receiver].accepted = reply
         if reply.term > request.term or end <= origins.empty or origins.names_no_entry(request):
             return False
         if not reply.success:
@@ -230,4 +237,9 @@ class PromiseChecks:
             proof.append((vote.snapshot.request.line, "a snapshot, which reaches it"))
         if self._loss is None or line < self._loss[1]:
             proof.append((line, f"it stands with {ends}"))
+            late = vote.accepted.call.request if vote.accepted else None
+            is_cut_there = late and (late.end, late.end_term) == (request.index, request.index_term)
+            is_since = vote.accepted and vote.accepted.line > since
+            if late and is_cut_there and is_since and sum(map(bool, proof)) < _MOST_CITATIONS:
+                proof.append((late.line, f"a request up to {late.end}, which it accepts last"))
             self._loss = rule, line, f"{must} it stands with {ends}", proof

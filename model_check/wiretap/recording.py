@@ -250,8 +250,10 @@ class WireRecording:
 
     def _request(self, line: int, record: SendRecord, sender: ServerLabel) -> TappedRequest | None:
         shape = self.shapes.shape(record.method, "", record.v)
-        term, index, before, entries, commit, commit_term, included, is_pre = shape.read(record.v)
         kind = shape.kind
+        if kind == "vote" and not shape.problem:
+            self.shapes.require_one_mode(record.method, shape, record.v)
+        term, index, before, entries, commit, commit_term, included, is_pre = shape.read(record.v)
         if term is None or is_pre:
             self.counts["other" if kind == "other" else "pre-vote"] += 1
             return None
@@ -344,13 +346,16 @@ class WireRecording:
             stated = max(each for each in (match, following, commit) if each is not None)
         if shape.numbers and success:
             stated = max(stated, *map(value.__getitem__, shape.numbers))
+        is_plain = not shape.flags or all(value[name] == usual for name, usual in shape.flags)
+        if shape.limits and request.runs and success and is_plain:
+            is_plain = not shape.may_be_partial(value, request.index, request.end)
         block[record.call] = TappedReply(
             call,
             line,
             self.servers[request.receiver] == call.life and not record.uncertain,
             term,
             request.kind == "snapshot" and term <= request.term if success is None else success,
-            not shape.flags or all(value[name] == usual for name, usual in shape.flags),
+            is_plain,
             match,
             following,
             commit,

@@ -15,7 +15,10 @@ from model_check.wiretap.names import (
     AFFIRMING_FLAG,
     HARMLESS_FLAG,
     MAY_BE_PROGRESS,
+    MAY_COUNT,
+    MAY_MARK_PRE_VOTE,
     METHODS,
+    NO_PROGRESS,
     OF_MEMBERSHIP,
     OF_RAFT,
     READ_ORDER,
@@ -49,6 +52,10 @@ class ValueShape:
     """The other flags, each with the value that it has in a plain message."""
     numbers: list[str] = field(default_factory=list)
     """The other fields of a reply that may say how much of the log its server holds."""
+    limits: list[tuple[str, bool]] = field(default_factory=list)
+    """The other fields that may limit an acknowledgement, each with whether it may be a count."""
+    modes: list[str] = field(default_factory=list)
+    """The other fields of a vote request that may tell a pre-vote from a vote."""
     must_be_empty: list[str] = field(default_factory=list)
     """Fields that may be entries, a configuration, or the mark of a pre-vote."""
     unread_lists: list[str] = field(default_factory=list)
@@ -71,6 +78,16 @@ class ValueShape:
                 raise NotUnderstood(f"its field {name} is not understood")
         return [get and get(value) for get in map(self.getters.get, READ_ORDER[self.kind])]
 
+    def may_be_partial(self, reply: Mapping[str, Any], before: int, end: int) -> bool:
+        """Whether a reply may say that only some entries after ``before`` were taken.
+
+        A 0 is taken as a field that was not set.
+        """
+        return any(
+            max(before, 1) <= reply[name] < end + (may_count and end > before + 1)
+            for name, may_count in self.limits
+        )
+
 
 _UNCORRECTED: dict[tuple[object, ...], ValueShape] = {}
 """The shapes of earlier wires. To find them anew takes longer than to judge a short wire."""
@@ -86,11 +103,26 @@ class ShapeTable:
         self.reading: dict[tuple[str, str], dict[str, str]] = {}
         """By method and kind of value, the field of each role."""
         self.unread_lists: dict[str, None] = {}
+        self.may_have_pre_votes = False
+        """Whether some of the requests that were read as votes may be pre-votes."""
+        self._modes: dict[str, dict[str, object]] = {}
 
     def shape(self, method: str, kind: str, value: Mapping[str, Any]) -> ValueShape:
         """The shape of a value. The kind of a request is given as empty, and found here."""
         key = (method, kind, *value, *map(type, value.values()))
         return self._known.get(key) or self._add(key, method, kind, value)
+
+    def require_one_mode(self, method: str, shape: ValueShape, value: Mapping[str, Any]) -> None:
+        """Compare a vote request with the first of its method.
+
+        Raises:
+            NotUnderstood: if one of the two may be a pre-vote.
+        """
+        mode = {name: value[name] for name in shape.modes if value[name]}
+        if (first := self._modes.setdefault(method, mode)) != mode:
+            self.may_have_pre_votes = True
+            name = min(name for name, _ in mode.items() ^ first.items())
+            raise NotUnderstood(f"its field {name} has several values, and may mark a pre-vote")
 
     def _add(
         self, key: tuple[object, ...], method: str, kind: str, value: Mapping[str, Any]
@@ -145,8 +177,7 @@ class ShapeTable:
                     found.getters[role] = _getter(path, wanted)
                     found.names[role] = ".".join(path)
                     del free[path]
-                if wanted.is_required and role not in found.getters:
-                    raise NotUnderstood(f"none of its fields ({listed(value)}) is known as {role}")
+            _require_roles(found, value, free)
         except NotUnderstood as problem:
             found.problem = str(problem)
         if ROLES[kind]:
@@ -181,22 +212,51 @@ def kind_by_name(method: str) -> MethodKind | None:
     return next((kind for kind, pattern in METHODS if re.search(pattern, name)), None)
 
 
+def _require_roles(
+    shape: ValueShape, value: Mapping[str, Any], free: Mapping[FieldPath, Any]
+) -> None:
+    roles = ROLES[shape.kind]
+    missing = [role for role in roles if roles[role].is_required and role not in shape.getters]
+    for role in missing:
+        for path, each in free.items():
+            is_named = any(re.fullmatch(p, plain(path[-1])) for p in roles[role].patterns)
+            if is_named and re.fullmatch(r"-?\d+(\.0)?", str(each)) and type(each) is not int:
+                raise NotUnderstood(
+                    f"its field {'.'.join(path)} is {json.dumps(each)}: record its numbers "
+                    "without quotes and without a point"
+                )
+    if missing:
+        raise NotUnderstood(
+            f"none of its fields ({listed(value)}) is known as {' or '.join(missing)}"
+        )
+
+
 def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
     is_request = shape.kind in ("vote", "append", "heartbeat", "snapshot")
     for name, value in others.items():
-        if type(value) is bool and shape.kind == "append reply":
-            shape.flags.append((name, bool(AFFIRMING_FLAG.fullmatch(plain(name)))))
-        elif type(value) is int and shape.kind == "append reply":
-            shape.numbers += [name] * bool(MAY_BE_PROGRESS.fullmatch(plain(name)))
+        if type(value) in (bool, int) and shape.kind == "append reply":
+            _note_qualifier(shape, name, value)
         elif type(value) is bool and shape.kind == "vote":
             if not HARMLESS_FLAG.fullmatch(plain(name)):
                 shape.must_be_empty.append(name)
+                shape.modes.append(name)
+        elif type(value) in (int, str) and shape.kind == "vote":
+            shape.modes += [name] * bool(MAY_MARK_PRE_VOTE.fullmatch(plain(name)))
         elif OF_MEMBERSHIP.fullmatch(plain(name)):
             if shape.kind == "entry":
                 shape.must_be_empty.append(name)
         elif type(value) is list and is_request and not re.search("snap|data", plain(name)):
             is_harmless = "entries" in shape.names or shape.kind == "vote"
             (shape.unread_lists if is_harmless else shape.must_be_empty).append(name)
+
+
+def _note_qualifier(shape: ValueShape, name: str, value: int) -> None:
+    if type(value) is bool:
+        shape.flags.append((name, bool(AFFIRMING_FLAG.fullmatch(plain(name)))))
+        return
+    shape.numbers += [name] * bool(MAY_BE_PROGRESS.fullmatch(plain(name)))
+    if not (NO_PROGRESS.fullmatch(plain(name)) or "match_index" in shape.names):
+        shape.limits.append((name, bool(MAY_COUNT.fullmatch(plain(name)))))
 
 
 def _leaves(value: Mapping[str, Any]) -> Iterator[tuple[FieldPath, Any]]:

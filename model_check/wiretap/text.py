@@ -12,6 +12,10 @@ from model_check.wiretap.report import QuotedRecord, WireFinding, WireReport, Wi
 from raft_ref.files.text import abridged, listed, shortened
 
 LATER_FINDINGS = "Later findings may follow from the first."
+REMEDY = (
+    "--fields corrects the reading (see spec/formats/wire_format.md); until then, most rules are "
+    "not checked"
+)
 _ORIGINS = {
     "prev": ("append", "prev_log_index"),
     "last": ("vote", "last_log_index"),
@@ -65,7 +69,7 @@ def summary_rows(wire: WireVerdict) -> Iterator[tuple[str, str]]:
         yield "not reached", f"{', '.join(lacking)}: the verdict says nothing about these"
     yield from (("unknown", each) for each in wire.reasons[not wire.findings :])
     if wire.reasons:
-        yield "remedy", "--fields corrects the reading; until then, most rules are not checked"
+        yield "remedy", REMEDY
     for hint in wire.hints:
         yield "hint", f"{hint.text}. See line {listed(hint.lines)}"
     yield from (("note", each) for each in wire.notes)
@@ -106,14 +110,19 @@ def quoted_fields(record: QuotedRecord) -> str:
     return abridged(" ".join(pairs), 1000)
 
 
+def quoted_lines(record: QuotedRecord) -> Iterator[str]:
+    """A line of the wire with its remark, and below that its fields."""
+    yield as_line(f"line {record.line:<7} {quoted_what(record)}: {abridged(record.remark)}")
+    if record.fields:
+        yield as_line(f"{'':13}{quoted_fields(record)}")
+
+
 def finding_lines(finding: WireFinding, places: Mapping[str, str]) -> Iterator[str]:
     """A finding with its messages. ``places`` has a further remark for some lines."""
     yield ""
     yield as_line(f"{finding.rule}, line {finding.line}: {abridged(finding.summary)}")
     yield from textwrap.wrap(finding.explanation, 100, initial_indent="  ", subsequent_indent="  ")
     for each in finding.messages:
-        yield as_line(f"  line {each.line:<7} {quoted_what(each)}: {abridged(each.remark)}")
-        if each.fields:
-            yield as_line(f"{'':15}{quoted_fields(each)}")
+        yield from (f"  {line}" for line in quoted_lines(each))
         if place := places.get(str(each.line)):
             yield as_line(f"{'':15}{place}")

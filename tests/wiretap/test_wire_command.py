@@ -121,6 +121,7 @@ def renamed(records, **names):
         ({"LastLogIndex": "LastIdx", "LastLogTerm": "LogIdx"}, "each of LastIdx and LogIdx"),
         ({"Command": "Members"}, "its field Members is not understood"),
         ({"RequestVote": "Ask"}, "of no known kind"),
+        ({"PrevLogIndex": "A", "LeaderCommit": "B"}, "is known as prev_log_index or commit"),
     ],
 )
 def test_it_does_not_guess(wire, names, reason):
@@ -129,6 +130,43 @@ def test_it_does_not_guess(wire, names, reason):
     code, report, text = wire(renamed(script.records, **names))
     assert (code, report["findings"]) == (4, [])
     assert reason in text
+
+
+@pytest.mark.parametrize("number", ["1", 1.0])
+def test_a_number_of_another_type_is_named(wire, number):
+    script = led()
+    script.records[6]["v"]["Term"] = number
+    code, _, text = wire(script.records)
+    assert code == 4
+    assert f"its field Term is {json.dumps(number)}: record its numbers without" in text
+
+
+def test_methods_without_any_known_name_are_listed(wire):
+    script = Script()
+    script.send(0, 1, "Canvass", Era=1)
+    code, _, text = wire(script.records)
+    assert code == 4
+    assert "if any of Canvass is one, name its kind under [methods]" in text
+
+
+@pytest.mark.parametrize(
+    ("name", "trial", "real"), [("Kind", "trial", "real"), ("MsgType", 0, 1), ("Real", False, True)]
+)
+def test_pre_votes_with_an_unknown_mark_are_no_second_votes(wire, name, trial, real):
+    def votes(*marks):
+        script = Script()
+        for source, mark in zip((0, 2, 2), marks, strict=True):
+            fields = {"Term": 1, "LastLogIndex": 0, "LastLogTerm": 0, name: mark}
+            script.reply(script.deliver(script.send(source, 1, "Vote", **fields)), Granted=True)
+        return script.records
+
+    code, _, text = wire(votes(trial, trial, real))
+    assert code == 4
+    assert f"its field {name} has several values, and may mark a pre-vote" in text
+    assert wire(votes(trial, trial, trial))[0] == 1
+    fields = f"[fields.vote]\npre_vote = '{name}={json.dumps(trial)}'"
+    assert wire(votes(trial, trial, real), fields=fields)[0] == 0
+    assert wire(votes(real, trial, real), fields=fields)[0] == 1
 
 
 def test_a_misspelt_name_is_read(wire):
@@ -168,6 +206,19 @@ def test_wrong_corrections_are_refused(wire, fields):
     code, report, text = wire(EXAMPLE.encode(), fields=fields)
     assert (code, report) == (2, None)
     assert "fields.toml" in text
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ('Ask = "Vote"', "'Ask' has the unknown kind 'Vote'; use one of vote, pre-vote"),
+        ('Raft.Ask = "vote"', 'in quotes, as in "Raft.Ask"'),
+    ],
+)
+def test_a_wrong_method_in_the_corrections_is_named(wire, line, message):
+    code, _, text = wire(EXAMPLE.encode(), fields=f"[methods]\n{line}")
+    assert code == 2
+    assert message in text
 
 
 def test_an_origin_that_may_be_either_is_lenient_until_it_is_given(wire):

@@ -115,6 +115,13 @@ def acknowledges_less_than_the_request(s):
     s.stand(1, 2, 2, (2, 1))
 
 
+def takes_a_part_and_says_so_under_any_name(s):
+    for said in ({"LastIndex": 3}, {"stored": 2}, {"ack": 4}, {"LogLen": 5}):
+        s.append(0, 1, 1, (2, 1), [1, 1, 1], **said)
+    s.append(0, 1, 1, (5, 1), [1], DurableIndex=4)
+    s.stand(1, 2, 2, (4, 1))
+
+
 def loses_a_term_that_it_only_refused_in(s):
     s.restart(1, async_disk=True)
     s.vote(2, 1, 5, granted=False)
@@ -180,6 +187,7 @@ def acts_before_its_start_is_recorded(s):
         drops_entries_for_a_newer_leader_and_then_votes,
         old_entries_that_all_hold,
         acknowledges_less_than_the_request,
+        takes_a_part_and_says_so_under_any_name,
         loses_a_term_that_it_only_refused_in,
         heartbeats_of_their_own,
         confirms_a_commit_by_its_term,
@@ -195,6 +203,32 @@ def test_odd_but_legal_behaviour_conforms(behaviour):
     behaviour(script := led())
     found = script.verdict()
     assert (found.verdict, found.findings, found.notes) == ("conforms", [], [])
+
+
+@pytest.mark.parametrize(
+    "said",
+    [
+        {"LastIndex": 5},
+        {"LastIndex": 0},
+        {"LogLen": 6},
+        {"XLen": 3, "ConflictIndex": 3, "FollowerId": 3, "msg_id": 3, "in_reply_to": 3},
+    ],
+)
+def test_other_numbers_in_an_acknowledgement_excuse_no_loss(said):
+    script = led()
+    script.append(0, 1, 1, (2, 1), [1, 1, 1], **said)
+    script.stand(1, 2, 2, (4, 1))
+    assert [each.rule for each in script.verdict().findings] == ["FOLLOWER-SPLICE-CONFLICT"]
+
+
+@pytest.mark.parametrize(("ends", "is_shown"), [((1, 1), True), ((0, 0), False)])
+def test_a_loss_shows_the_late_request_at_whose_end_the_log_now_ends(ends, is_shown):
+    script = led()
+    line = len(script.records) + 1
+    script.append(0, 1, 1, (0, 0), [1])
+    script.stand(1, 2, 2, ends)
+    (finding,) = script.verdict().findings
+    assert (line in [each.line for each in finding.messages]) == is_shown
 
 
 def test_a_leader_must_keep_the_entries_whose_commit_needed_its_copy():

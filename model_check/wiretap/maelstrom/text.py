@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from model_check.present.text.rows import as_line, as_rows
 from model_check.wiretap.maelstrom.report import MaelstromReport
-from model_check.wiretap.text import LATER_FINDINGS, finding_lines, reading_rows
+from model_check.wiretap.text import LATER_FINDINGS, REMEDY, finding_lines, reading_rows
 from raft_ref.files.text import listed
 
 
@@ -41,7 +41,7 @@ def run_rows(report: MaelstromReport) -> Iterator[tuple[str, str]]:
     yield from _reached_rows(report)
     yield from (("unknown", reason) for reason in shown.wire.reasons if reason not in report.reason)
     if any(reason.startswith(("line", "the reply")) for reason in shown.wire.reasons):
-        yield "remedy", "--fields corrects the reading; until then, most rules are not checked"
+        yield "remedy", REMEDY
     for hint in shown.wire.hints:
         yield "hint", f"{hint.text}. See line {listed(hint.lines)}"
     yield from (("hint", text) for text in shown.hints)
