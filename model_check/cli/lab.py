@@ -16,7 +16,6 @@ from model_check.kernel.deadline import enforced
 from model_check.wiretap.corrections import read_corrections
 from model_check.wiretap.lab.plan import STEERED_RUNS, TEST_RUNS, LabOptions, judge_lab
 from model_check.wiretap.lab.text import lab_lines
-from model_check.wiretap.report import wire_report
 from raft_ref.entry.systems import require
 
 
@@ -71,7 +70,7 @@ from raft_ref.entry.systems import require
     "--html",
     "html_path",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="If a rule is broken, write an HTML page to this file: each finding with its messages.",
+    help="Write an HTML page to this file: each finding with its messages and their places.",
 )
 def lab_command(
     *,
@@ -124,11 +123,11 @@ def lab_command(
     with live_status("reading the checkout") as update, enforced(deadline):
         report = judge_lab(directory, options, deadline, update)
     has_stdout = write_json(report, json_path)
-    if html_path is not None and report.wire and report.wire.findings:
-        from model_check.pages.wires import write_wires  # it takes long to import
+    if html_path is not None:
+        from model_check.pages.lab import write_lab  # it takes long to import
 
         with usable(html_path):
-            write_wires(wire_report([report.wire]), html_path)
+            write_lab(report, html_path)
     is_error = report.verdict == "malformed"
     if has_stdout or is_error:
         click.echo("\n".join(lab_lines(report)), err=is_error)

@@ -5,21 +5,28 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator
-from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from model_check.wiretap.checks import Citation
+from model_check.wiretap.files import read_and_judge
+from model_check.wiretap.judge import quoted
 from model_check.wiretap.lab.checkout import LabError, shown
 from model_check.wiretap.lab.edits import RENAMED
 from model_check.wiretap.lab.process import TEST_LIMIT, EndedRun
 from model_check.wiretap.lab.report import LabFailure
+from model_check.wiretap.recording import WireRecording
+from model_check.wiretap.text import quoted_lines
 
 _GOROUTINE = re.compile(r"^goroutine \d+ [^[\n]*\[([^],]+).*\n((?:.+\n?)+)", re.MULTILINE)
 _FRAME = re.compile(r"^(?!created by)(\S.*)\(.*\)\n\t(.+):(\d+)", re.MULTILINE)
 _PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 _OF_TEST = re.compile(r"^\s+(\S+\.go:\d+: .*)", re.MULTILINE)
 _OF_HOOK = re.compile(r"^raft-ref hook: (.*)|unknown service (RaftrefTap)", re.MULTILINE)
-_MOST_DETAILS = 8
+_MOST_DETAILS, _MOST_CALLS = 8, 3
+_SERVICE_REMARKS = "the last that its service got", "the harness refuses this"
+_RECENT = 2000
+"""The last lines of a wire, in which the call that has panicked is looked for."""
 
 
 class GoroutineStack(NamedTuple):
@@ -49,10 +56,14 @@ def failure_of(run: EndedRun, solution: Collection[str]) -> LabFailure | None:
     return _of_output(run, solution)
 
 
-def running_place(run: EndedRun, solution: Collection[str]) -> str | None:
-    """Where the solution was busy when the watchdog ended the run."""
+def standstill_cause(run: EndedRun, solution: Collection[str]) -> str:
+    """Why virtual time stood still when the watchdog ended the run."""
     busy = (each for each in _stacks(run.output(), solution) if each.state.startswith("runn"))
-    return next((each.places[0] for each in busy if each.places), None)
+    if place := next((each.places[0] for each in busy if each.places), None):
+        return f"{place} runs without sleeping"
+    if loops := run.notes.get("busy"):  # the goroutines that it starts make each tick slow
+        return f"the loop at {loops[-1]} turns without sleeping"
+    return "a goroutine waits for the system"
 
 
 def _of_service(run: EndedRun) -> LabFailure | None:
@@ -60,13 +71,36 @@ def _of_service(run: EndedRun) -> LabFailure | None:
     if kind not in run.notes:
         return None
     summary, _, numbers = run.notes[kind][0].partition("\t")
-    wanted = set(map(int, re.findall(r"\d+", numbers)))
-    with run.wire.open(encoding="utf-8", errors="replace") as file:
-        lines = enumerate(islice(file, max(wanted)), start=1)
-        details = [f"line {n:<7} {line.strip()}" for n, line in lines if n in wanted]
+    details = []
+    if wire := read_and_judge(run.wire)[0]:
+        lines = zip(map(int, re.findall(r"\d+", numbers)), _SERVICE_REMARKS, strict=False)
+        of_service = [each for each in lines if wire.record(each[0]).get("e") in ("up", "apply")]
+        details = _quoted(wire, of_service)
     return LabFailure(
         kind="order" if kind == "order" else "snapshot", summary=summary, details=details
     )
+
+
+def _quoted(wire: WireRecording, citations: list[Citation]) -> list[str]:
+    return [line for each in citations for line in quoted_lines(quoted(wire, each))]
+
+
+def _open_requests(path: Path, handler: str) -> list[str]:
+    """The requests that a handler had got, and not answered, at the end of a wire."""
+    wire, _ = read_and_judge(path)
+    if wire is None:
+        return []
+    calls: dict[int, int] = {}
+    for line in range(max(1, wire.last_line - _RECENT), wire.last_line + 1):
+        record = wire.record(line)
+        if record.get("e") == "handled":
+            calls.pop(record["call"], None)
+        elif record.get("e") == "deliver" and (request := wire.request_of(record)):
+            is_alive = wire.servers[request.receiver] == record["life"]
+            if is_alive and request.method.endswith(f".{handler}"):
+                calls[record["call"]] = request.line
+    remark = "this may be its request" if len(calls) > 1 else "this is its request"
+    return _quoted(wire, [(line, remark) for line in list(calls.values())[-_MOST_CALLS:]])
 
 
 def _of_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
@@ -81,6 +115,8 @@ def _of_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
         return LabFailure(kind="deadlock", summary=summary, details=_waiting(stacks))
     if panic and stacks:
         details = [f"at {each}" for each in stacks[0].places[:_MOST_DETAILS]]
+        for outermost in stacks[0].places[-1:]:
+            details += _open_requests(run.wire, outermost.rpartition(" in ")[2])
         return LabFailure(kind="panic", summary=f"panic: {panic[1]}", details=details)
     last = output.strip().splitlines()[-_MOST_DETAILS:]
     if run.order.test:

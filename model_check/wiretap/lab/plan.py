@@ -27,7 +27,7 @@ from model_check.wiretap.elections import FOR_THE_WINNER
 from model_check.wiretap.files import judge_file
 from model_check.wiretap.lab.checkout import LabCheckout, LabError
 from model_check.wiretap.lab.edits import BuildKind
-from model_check.wiretap.lab.failures import failure_of, running_place
+from model_check.wiretap.lab.failures import failure_of, standstill_cause
 from model_check.wiretap.lab.process import CLOCK_STANDS, EndedRun, RunOrder, run_once
 from model_check.wiretap.lab.program import LabProgram, build
 from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun, LabWord
@@ -296,10 +296,7 @@ class LabPlan:
         wire = judge_file(ended.wire, self._corrections)
         run = JudgedRun(ended, wire, failure_of(ended, self._program.solution))
         if ended.stopped_by == CLOCK_STANDS and not run.faults:
-            place = running_place(ended, self._program.solution)
-            cause = (
-                f"{place} runs without sleeping" if place else "a goroutine waits for the system"
-            )
+            cause = standstill_cause(ended, self._program.solution)
             raise _ClockStands(f"{cause}, which stops a virtual clock")
         return run
 

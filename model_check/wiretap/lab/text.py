@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from model_check.present.text.rows import as_line, as_rows
 from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun
-from model_check.wiretap.text import LATER_FINDINGS, finding_lines, reading_rows
+from model_check.wiretap.text import LATER_FINDINGS, REMEDY, finding_lines, reading_rows
 from raft_ref.files.text import abridged, listed
 
 _NEEDED = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
@@ -17,8 +17,8 @@ _ADVICE: Mapping[str, str] = {
     "deadlock": "A goroutine may hold a lock while it sends on a channel, waits for a reply, or "
     "takes the same lock again; or a path may return without unlocking.",
     "order": "The service must get each index once and in order, and after a snapshot the index "
-    "that follows it (APPLY-ORDER, §5.3, §7). Two goroutines may send on the channel, or a "
-    "snapshot may be older than what was applied.",
+    "that follows it (APPLY-ORDER, §5.3, §7). Two goroutines may send on the channel, a send "
+    "may be given up, or a snapshot may be older than what was applied.",
     "snapshot": "A snapshot must reach the service, and the persister, with the index that it was "
     "taken at (§7).",
     "test": "",
@@ -33,18 +33,21 @@ def lab_lines(report: LabReport) -> Iterator[str]:
     """The verdict, what the runs have reached, how fields were read, and what was found."""
     yield as_line(f"{report.verdict}: {report.reason}")
     yield from (as_line(f"  {each}") for each in report.details)
-    yield from as_rows(_rows(report))
+    yield from as_rows([*lab_rows(report), *(reading_rows(report.wire) if report.wire else ())])
     findings = report.wire.findings if report.wire else ()
     for finding in findings:
         yield from finding_lines(finding, report.run.places if report.run else {})
     if report.run and (failure := report.run.failure):
-        is_clean = report.wire is not None and report.wire.verdict == "conforms"
-        yield from _failure_lines(failure, is_unexplained=is_clean)
+        yield from ("", abridged(failure.summary))
+        advice = advice_on(failure, report)
+        yield from textwrap.wrap(advice, 100, initial_indent="  ", subsequent_indent="  ")
+        yield from (f"  {abridged(each)}" for each in failure.details)
     if findings[1:] or (findings and report.run and report.run.failure):
         yield from ("", LATER_FINDINGS)
 
 
-def _rows(report: LabReport) -> Iterator[tuple[str, str]]:
+def lab_rows(report: LabReport) -> Iterator[tuple[str, str]]:
+    """All but the findings, the failure and the reading."""
     if report.time is None:
         return
     yield "built", f"{report.package} with {report.go}, in {report.time} time"
@@ -60,8 +63,7 @@ def _rows(report: LabReport) -> Iterator[tuple[str, str]]:
         yield from (("hint", f"{each.text}. See line {listed(each.lines)}") for each in wire.hints)
         if wire.reasons and wire.reading:
             yield from (("unknown", each) for each in wire.reasons)
-            yield "remedy", "--fields corrects the reading; until then, most rules are not checked"
-        yield from reading_rows(wire)
+            yield "remedy", REMEDY
 
 
 def _run_rows(run: LabRun, report: LabReport) -> Iterator[tuple[str, str]]:
@@ -79,8 +81,7 @@ def _run_rows(run: LabRun, report: LabReport) -> Iterator[tuple[str, str]]:
         yield "again", f"{options} repeats this run" if run.repeats else options
 
 
-def _failure_lines(failure: LabFailure, *, is_unexplained: bool) -> Iterator[str]:
-    yield from ("", abridged(failure.summary))
-    advice = _UNEXPLAINED if failure.kind == "test" and is_unexplained else _ADVICE[failure.kind]
-    yield from textwrap.wrap(advice, 100, initial_indent="  ", subsequent_indent="  ")
-    yield from (f"  {abridged(each)}" for each in failure.details)
+def advice_on(failure: LabFailure, report: LabReport) -> str:
+    """The usual causes of a failure; empty if it speaks for itself."""
+    is_clean = report.wire is not None and report.wire.verdict == "conforms"
+    return _UNEXPLAINED if failure.kind == "test" and is_clean else _ADVICE[failure.kind]

@@ -16,10 +16,12 @@ def test_a_planted_bug_is_named_with_its_place_and_no_file_changes(monkeypatch, 
     before, path = contents(CHECKOUT), tmp_path / "report.json"
     monkeypatch.setenv("BUG", "commits-old-term")
     monkeypatch.chdir(CHECKOUT)
-    assert run(["lab", "--jobs", "1", "--keep", str(tmp_path), "--json", str(path)]) == 1
+    files = "--keep", tmp_path, "--json", path, "--html", tmp_path / "page.html"
+    assert run(["lab", "--jobs", "1", *map(str, files)]) == 1
     text = capsys.readouterr().out
     assert text.startswith("violates: COMMIT-CURRENT-TERM at line ")
-    assert f"sent at raft.go:{line_of('.Call(method,')}" in text
+    for shown in (text, (tmp_path / "page.html").read_text()):
+        assert f"sent at raft.go:{line_of('.Call(method,')}" in shown
     assert contents(CHECKOUT) == before
     report = json.loads(path.read_text())
     jsonschema.validate(report, formats.schema("lab_report"))
