@@ -92,7 +92,8 @@ def _acknowledgements(step: ObservedStep) -> Iterator[AppendEntriesReply]:
 
 
 def _acks_answer_request(step: ObservedStep) -> Iterator[bool]:
-    request, term = step.received(AppendEntries), step.after.state.current_term
+    request = step.received(AppendEntries) or step.received(InstallSnapshot)
+    term = step.after.state.current_term
     for each in _acknowledgements(step):
         yield request is not None and (request.source, request.term) == (each.destination, term)
 

@@ -66,7 +66,8 @@ class AllowedMessages:
     def replies(self, after: MonitorState, arrival: Receive) -> Iterator[Message]:
         """The replies that only the arrival of a request allows."""
         request, peer = arrival.message, arrival.message.source
-        if self._scope.direct_replies and isinstance(request, RequestVote | AppendEntries):
+        is_request = isinstance(request, RequestVote | AppendEntries | InstallSnapshot)
+        if self._scope.direct_replies and is_request:
             replies = self._grants if isinstance(request, RequestVote) else self._acknowledgements
             for source in self._sources(after, peer):
                 for each in replies(after, source, peer):

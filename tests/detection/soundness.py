@@ -38,6 +38,8 @@ IS_A_BUG_WITH = {
     "match-index-starts-at-last": {"noop", "transfer"},
     # It counts half of all servers, whichever of them are voters.
     "commit-by-half-of-four": MEMBERSHIP,
+    # It stays a candidate when it installs a snapshot, and may win by the members in that.
+    "candidate-does-not-step-down": {"snapshots"},
     # A snapshot may discard the configuration that it has not applied yet.
     "campaign-waits-for-apply": {"snapshots"},
 }
@@ -52,7 +54,8 @@ IS_ACCUSED_WITH = {
 class WithAllFeatures(CoreSubject):
     def _features(self) -> frozenset[str]:
         others = VARIANT_FEATURES - self._variant if self._variant is not None else set()
-        wrong = (IS_A_BUG_WITH | IS_ACCUSED_WITH).get(self.mutant or "", set())
+        name = self.mutant or ""
+        wrong = {*IS_A_BUG_WITH.get(name, ()), *IS_ACCUSED_WITH.get(name, ())}
         return supported((super()._features() | ALL_FEATURES - {ASYNC_DISK}) - others - wrong)
 
 

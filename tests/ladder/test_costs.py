@@ -196,10 +196,10 @@ class AtOnce(Executor):
         return future
 
 
-def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monkeypatch):
+def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monkeypatch, tmp_path):
     steps(400)
-    Path("two_faults.py").write_text(TWO_FAULTS)
-    monkeypatch.syspath_prepend(Path.cwd())
+    (tmp_path / "two_faults.py").write_text(TWO_FAULTS)
+    monkeypatch.syspath_prepend(tmp_path)
     rung = replace(rung_named("core", "random-1"), steps=400)
     found, pool = climb(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
     last = sorted(found.faults, key=lambda each: "TERM-ADOPT" in each.names)

@@ -46,6 +46,7 @@ from tests.support.observed_steps import (
     append,
     request_vote,
     server,
+    snapshot,
     step,
     success,
     vote,
@@ -438,6 +439,13 @@ TOLERATED = {
     ),
 }
 """By departure: a step that it tolerates, and one that breaks the same rule otherwise."""
+
+
+@pytest.mark.parametrize(("term", "is_tolerated"), [(2, True), (1, False)])
+def test_a_snapshot_is_acknowledged_in_an_old_term_like_entries(term, is_tolerated) -> None:
+    taken = step(server(2), snapshot(1, 1, term), server(2), success(0, term=1, source=1))
+    verdict = RuleChecker(profile=PROFILES["harmless"]).check(RULES_BY_ID["ACK-TERM"], [taken])
+    assert isinstance(verdict, Mismatch) != is_tolerated
 
 
 def test_every_departure_is_tried() -> None:

@@ -65,6 +65,10 @@ BREACHES: list[tuple[str, History]] = [
     ),
 ]
 LEGAL: dict[str, History] = {
+    "a leader keeps a request across a restart": (
+        *(EMPTY, ask(source=2), Restart()),
+        *(TICK, [heartbeat(1)], answer(1), [GIVES_0]),
+    ),
     "it answers in the next term": (*ASKED, give(0), append(term=2), server(2), TICK, [AT_0]),
     "the reply arrives in the next term": (*ASKED, append(term=2), server(2), give(0), [AT_0]),
     "it answers as the next leader": (

@@ -289,8 +289,8 @@ class ReadEvidence:
                 for each in self.pending
             )
             return changed(self, pending=tuple(pending))
-        if isinstance(event, Restart):
-            return changed(self, pending=(), asked=())
+        if isinstance(event, Restart):  # a follower's reads go on, so its requests may be kept
+            return changed(self, pending=())
         return self.with_begun(event)
 
     def _with_asked(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:

@@ -127,7 +127,7 @@ def test_an_adapter_may_declare_it(clone: Path) -> None:
 
 
 def test_vectors_have_it_and_are_read_again(clone: Path) -> None:
-    raft_ref(clone, "vectors --lazy-append --servers 1 --out suite")
+    raft_ref(clone, "vectors --lazy-append --servers 1 --max-term 1 --no-restarts --out suite")
     raft_ref(clone, "vectors check suite")
     files = [json.loads(each.read_text("utf-8")) for each in (clone / "suite").glob("*.json")]
     assert any("lazy_append" in each.get("features", ()) for each in files)
