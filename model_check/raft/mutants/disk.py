@@ -274,7 +274,8 @@ def _acknowledge_own_write(config: Config, state: NodeState, durable: Persistent
 
 def _has_durable_majority(config: Config, state: NodeState, leader: Leader, index: Index) -> bool:
     holders = {peer for peer, match_index in leader.match_index.items() if match_index >= index}
-    return members(config, state).is_quorum(frozenset(holders))
+    # A sole voter has a synchronous disk, which reports no completed writes.
+    return any(map(members(config, state).is_quorum, map(frozenset, (holders, {config.id}))))
 
 
 @mutant(
