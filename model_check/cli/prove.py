@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import chain
 from pathlib import Path
 from typing import Literal
 
@@ -14,16 +15,21 @@ from model_check.cli.options.common import jobs_option, json_option, only_known
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.proof.execution import EXECUTION
+from model_check.proof.execution import EXECUTION, SERVERS
+from model_check.proof.extended_replay import ExtendedReplay, TakenAction
+from model_check.proof.extended_run import sample_run
 from model_check.proof.finite_models import find_counterexample, is_possible
 from model_check.proof.prove import ProofResult, prove
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
-from model_check.proof.text import describe_end, describe_step, proof_lines
+from model_check.proof.text import describe_end, describe_step, extended_run_lines, proof_lines
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
 from raft_ref.entry.installation import how_to_add
 from spec.proof.actions import ACTIONS
+from spec.proof.extended.guards import ADDED_GUARDS
+from spec.proof.extended.invariants import EXTENDED_INVARIANTS
+from spec.proof.extended.obligations import PREFIX, ExtendedTheory
 from spec.proof.guards import DERIVED, GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.obligations import PROPERTY_LAYERS, Theory
@@ -31,7 +37,9 @@ from spec.rules import RULES_BY_ID
 
 LONGEST_SEARCH = 60.0
 """Seconds after which the search for a counterexample to induction ends."""
-_INVARIANT_NAMES = sorted(each.name for each in INVARIANTS)
+_INVARIANT_NAMES = sorted(
+    {each.name for each in INVARIANTS} | {it.name for it in EXTENDED_INVARIANTS}
+)
 
 
 def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tuple[str, ...]:
@@ -43,7 +51,7 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
                 f"{name} is never assumed, since {WITHOUT_GUARD[name]}. To see whether it is "
                 f"needed, run raft-ref rules necessary --id {name}"
             )
-        if name not in GUARDS:
+        if name not in GUARDS and name not in ADDED_GUARDS:
             raise click.BadParameter(f"{name} is never assumed, since it serves only liveness")
     return names
 
@@ -90,6 +98,12 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
     help="Leave out this invariant; may be given several times. If a proof fails, small worlds are "
     "searched for a counterexample to induction.",
 )
+@click.option(
+    "--extended/--no-extended",
+    default=None,
+    help="Whether to prove the rules also for asynchronous disks and membership changes. By "
+    "default yes, unless all that is left out belongs to the proof without these.",
+)
 @json_option
 @click.pass_context
 def prove_command(
@@ -102,13 +116,14 @@ def prove_command(
     seed: int,
     rules: tuple[str, ...],
     invariants: tuple[str, ...],
+    extended: bool | None,
     json_path: Path | None,
 ) -> int:
     """Prove that servers which obey the rules keep Raft's properties, without bounds.
 
     For any number of servers and terms, and any log length: invariants hold initially, every step
-    that obeys the rules preserves them, and they imply the properties. The proof assumes a fixed
-    membership. Needs raft-ref[proof].
+    that obeys the rules preserves them, and they imply the properties. Disks may be synchronous or
+    asynchronous, and members may change, if changes take effect on append. Needs raft-ref[proof].
 
     Exit codes: 0 proved: every obligation is; 2 usage; 4 unknown: some obligation was not proved,
     which does not mean that it is wrong.
@@ -119,18 +134,19 @@ def prove_command(
     _require_solvers(solvers)
     require_writable(json_path)
     chosen, theory = properties or usual_properties(rules), _theory(rules, invariants)
+    further = _extended_theory(rules, invariants, is_wanted=extended)
     deadline = deadline_of(max_seconds)
     with live_status("generating the obligations") as update:
         proof = prove(
-            theory.obligations(chosen),
+            chain(theory.obligations(chosen), further.obligations(chosen) if further else ()),
             solvers,
             jobs=jobs,
             deadline=deadline,
             seed=seed,
             on_progress=lambda done, of: update(f"{done} of {of} obligations settled"),
         )
-    if write_json(prove_report(proof, chosen, theory, solvers, seed), json_path):
-        for line in proof_lines(proof, chosen, solvers, theory):
+    if write_json(prove_report(proof, chosen, theory, solvers, seed, further), json_path):
+        for line in proof_lines(proof, chosen, solvers, theory, further):
             click.echo(line)
         if rules or invariants:
             _show_counterexample(proof, theory, deadline)
@@ -144,7 +160,8 @@ def satisfiable_command(*, max_seconds: float | None, json_path: Path | None) ->
     """Show that the hypotheses of the proof do not contradict each other.
 
     Is each action possible in a small world in which all invariants hold? Does everything hold
-    along a run with a commit in a second term, a snapshot and a read?
+    along a run with a commit in a second term, a snapshot and a read? And along a run of the core
+    with asynchronous disks and membership changes, which takes every action of the extended proof?
 
     Exit codes: 0 it does; 2 usage; 4 unknown: something was not found to be possible.
     """
@@ -179,9 +196,31 @@ def _theory(rules: tuple[str, ...], invariants: tuple[str, ...]) -> Theory:
     return Theory(kept, frozenset(rules))
 
 
+def _extended_theory(
+    rules: tuple[str, ...], invariants: tuple[str, ...], *, is_wanted: bool | None
+) -> ExtendedTheory | None:
+    """The proof with asynchronous disks and membership changes, if it is to be carried out.
+
+    Raises:
+        click.UsageError: if it is turned off, and something that only it has is left out.
+    """
+    basic = {*GUARDS, *(each.name for each in INVARIANTS)}
+    own = [name for name in (*rules, *invariants) if name not in basic]
+    if own and is_wanted is False:
+        raise click.UsageError(f"only the extended proof has {own[0]}: leave out --no-extended")
+    if not (own or is_wanted or (is_wanted is None and not rules and not invariants)):
+        return None
+    kept = tuple(each for each in EXTENDED_INVARIANTS if each.name not in invariants)
+    return ExtendedTheory(kept, frozenset(rules))
+
+
 def _show_counterexample(proof: ProofResult, theory: Theory, deadline: Deadline) -> None:
     """Show a counterexample to one of the obligations that solvers failed to prove."""
     lost = {each.name for each in proof.unknown if each.attempts > 0}
+    if lost and all(name.startswith(PREFIX) for name in lost):
+        for rule in sorted(theory.without):
+            click.echo(f"\nfor a run that breaks a property: raft-ref rules necessary --id {rule}")
+        return
     left = LONGEST_SEARCH if deadline.left is None else min(LONGEST_SEARCH, deadline.left)
     if not lost or left == 0 or deadline.ended is not None:
         return
@@ -214,6 +253,7 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
     say: Callable[[str], None] = (lambda _: None) if str(json_path) == "-" else click.echo
     actions: dict[str, bool] = {}
     run: list[StepResult] = []
+    extended: list[TakenAction] = []
     try:
         with enforced(deadline):
             say("each action, in a small world in which all invariants hold (z3):")
@@ -222,6 +262,13 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
                 actions[action.name] = is_possible(action)
                 found = "possible" if actions[action.name] else "not found to be possible"
                 say(f"  {action.name:<12} {found}")
+            say(
+                "\nthe extended proof, along a run of the core with asynchronous disks and changes:"
+            )
+            followed = ExtendedReplay(sample_run(), SERVERS, taken=extended)
+            for _ in followed.run():
+                deadline.check()
+            say("\n".join(extended_run_lines(extended)))
             say("\na run with commits, a snapshot and a read, with every hypothesis evaluated")
             say("at each action, and every invariant after it:")
             for step in replay(EXECUTION):
@@ -231,6 +278,6 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
             say(describe_end(run[-1]))
     except KeyboardInterrupt as interrupt:
         say(f"stopped by {deadline.interrupted(interrupt)}")
-    report = satisfiable_report(actions, run, deadline.ended)
+    report = satisfiable_report(actions, run, deadline.ended, extended)
     write_json(report, json_path)
     return report.verdict == "satisfiable"

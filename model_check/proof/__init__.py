@@ -3,7 +3,8 @@
 - `prove` asks solvers to prove each obligation.
 - `finite_models` finds finite models: counterexamples to induction, and actions that are possible.
 - `execution` holds a run, and `replay` replays it, to show that the hypotheses do not contradict
-  each other.
+  each other. `extended_run` and `extended_replay` do that for `spec.proof.extended`, with a run of
+  the core.
 - `solvers` is the only module that imports solvers.
 - `report` and `text` give the results as JSON, and for a terminal.
 """

@@ -47,6 +47,11 @@ UNSAT_CORES: dict[str, list[str]] = json.loads(
 """By obligation: the hypotheses that a proof was found to need. They are only a hint: a proof from
 some hypotheses is also one from all, and where these do not suffice, all are tried."""
 
+EXTENDED_UNSAT_CORES: dict[str, list[str]] = json.loads(
+    (files("spec.proof.extended") / "unsat_cores.json").read_text("utf-8")
+)
+"""Likewise, for `spec.proof.extended`."""
+
 
 @dataclass(frozen=True, slots=True)
 class ProofQuestion:
@@ -65,7 +70,9 @@ class ProofQuestion:
     def of(cls, obligation: Obligation) -> ProofQuestion:
         """The question whether an obligation holds."""
         hypotheses = obligation.hypotheses
-        core = UNSAT_CORES.get(obligation.name, hypotheses)
+        core = UNSAT_CORES.get(
+            obligation.name, EXTENDED_UNSAT_CORES.get(obligation.name, hypotheses)
+        )
         return cls(
             obligation.name,
             obligation.kind,

@@ -9,9 +9,18 @@ from msgspec import Meta
 
 from model_check.present.json.report import Count, Duration, Report, ReportPart
 from model_check.proof.execution import SERVERS
+from model_check.proof.extended_replay import TakenAction
 from model_check.proof.prove import ObligationResult, ProofResult, ProofVerdict
 from model_check.proof.replay import StepResult
 from model_check.proof.solvers import SolverName
+from spec.proof.extended.actions import EXTENDED_ACTIONS
+from spec.proof.extended.obligations import ExtendedTheory
+from spec.proof.extended.scope import (
+    BASIC_CLUSTERS,
+    EXTENDED_ASSUMPTIONS,
+    EXTENDED_CLUSTERS,
+    ProvedCluster,
+)
 from spec.proof.guards import WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.obligations import Theory
@@ -22,7 +31,11 @@ class ProveReport(Report, frozen=True, kw_only=True):
 
     command: Literal["prove"] = "prove"
     membership: Literal["fixed"] = "fixed"
-    """The proof assumes that the members never change."""
+    """The membership of the basic proof. For all that is proved, see `clusters`."""
+    clusters: Sequence[ProvedCluster] = BASIC_CLUSTERS
+    """The kinds of clusters of which the verdict speaks, if their servers obey the rules."""
+    assumptions: Mapping[str, str] = {}
+    """By name: what is assumed of asynchronous disks and of changing members, beyond the rules."""
     without: Sequence[str]
     """Rules that servers need not obey."""
     not_assumed: Mapping[str, str]
@@ -60,6 +73,11 @@ class SatisfiableReport(Report, frozen=True, kw_only=True):
     """A run to a commit in a second term, with every hypothesis evaluated at each action."""
     committed: Mapping[str, Count]
     """By server: the number of entries that are committed in the end."""
+    extended_actions: Mapping[str, bool] = {}
+    """By action of the extended proof: whether a run of the core takes it."""
+    extended_run: Sequence[StepPart] = ()
+    """That run, with asynchronous disks and changes. Invariants are evaluated after each step of
+    the core, and reported with its last action."""
 
 
 def prove_report(
@@ -68,13 +86,16 @@ def prove_report(
     theory: Theory,
     solvers: Sequence[SolverName],
     seed: int,
+    extended: ExtendedTheory | None = None,
 ) -> ProveReport:
     """The report of a proof."""
-    kept = {each.name for each in theory.invariants}
+    left_out = {each.name for each in INVARIANTS if each not in theory.invariants}
     return ProveReport(
+        clusters=BASIC_CLUSTERS + (EXTENDED_CLUSTERS if extended else ()),
+        assumptions=dict(EXTENDED_ASSUMPTIONS) if extended else {},
         without=sorted(theory.without),
         not_assumed=dict(WITHOUT_GUARD),
-        without_invariants=sorted({each.name for each in INVARIANTS} - kept),
+        without_invariants=sorted(left_out.union(extended.left_out if extended else ())),
         verdict=proof.verdict,
         properties=properties,
         solvers=solvers,
@@ -85,14 +106,25 @@ def prove_report(
 
 
 def satisfiable_report(
-    actions: Mapping[str, bool], run: Sequence[StepResult], stopped_by: str | None
+    actions: Mapping[str, bool],
+    run: Sequence[StepResult],
+    stopped_by: str | None,
+    extended: Sequence[TakenAction],
 ) -> SatisfiableReport:
-    """The report of actions that were found possible or not, and of a run."""
-    hold = all(actions.values()) and not any(each.refused or each.broken for each in run)
+    """The report of actions that were found possible or not, and of the runs."""
+    taken = {it.name: any(each.action == it.name for each in extended) for it in EXTENDED_ACTIONS}
+    parts, further = (
+        [StepPart(step=str(each), refused=each.refused, broken=each.broken) for each in steps]
+        for steps in (run, extended)
+    )
+    is_refused = any(each.refused or each.broken for each in (*parts, *further))
+    hold = all(actions.values()) and all(taken.values()) and not is_refused
     return SatisfiableReport(
         verdict="satisfiable" if hold and stopped_by is None else "unknown",
         stopped_by=stopped_by,
         actions=actions,
-        run=[StepPart(step=str(each), refused=each.refused, broken=each.broken) for each in run],
+        run=parts,
+        extended_actions=taken,
+        extended_run=further,
         committed={str(each): run[-1].committed(each) for each in sorted(SERVERS) if run},
     )

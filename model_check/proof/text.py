@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from textwrap import wrap
 
 from model_check.present.text.summary import without_guard
 from model_check.proof.execution import SERVERS
+from model_check.proof.extended_replay import TakenAction
 from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult
 from model_check.proof.solvers import SolverName
+from spec.proof.extended.actions import EXTENDED_ACTIONS
+from spec.proof.extended.guards import ADDED_GUARDS
+from spec.proof.extended.obligations import ExtendedTheory
+from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_ASSUMPTIONS, EXTENDED_CLUSTERS
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.obligations import Theory
 from spec.rules import SAFETY_RULES
@@ -19,10 +25,12 @@ def proof_lines(
     properties: tuple[str, ...],
     solvers: tuple[SolverName, ...],
     theory: Theory,
+    extended: ExtendedTheory | None = None,
 ) -> Iterator[str]:
     """The verdict, its assumptions, and the work of each solver."""
     if proof.verdict == "proved":
-        yield "proved: for any number of servers, terms and log length, with a fixed membership"
+        bounds = "proved: for any number of servers, terms and log length"
+        yield bounds if extended else f"{bounds}, on synchronous disks, with a fixed membership"
     else:
         count = len({each.name for each in proof.unknown})
         yield f"unknown: {count} of {proof.obligations} obligations not proved (nor refuted)"
@@ -31,7 +39,11 @@ def proof_lines(
             yield f"  no time for  {unasked} of them"
     yield f"  properties   {', '.join(properties)}"
     unused = theory.without.union(() if "LinearizableReads" in properties else READ_GUARDS)
-    yield f"  rules        {len(GUARDS.keys() - unused)} of {len(SAFETY_RULES)} are assumed"
+    assumed = {*GUARDS, *(ADDED_GUARDS if extended else ())} - unused
+    yield f"  rules        {len(assumed)} of {len(SAFETY_RULES)} are assumed"
+    if extended:
+        yield from _listed("clusters", map(str, BASIC_CLUSTERS + EXTENDED_CLUSTERS))
+        yield from _listed("assumed, too", EXTENDED_ASSUMPTIONS.values())
     kinds: dict[str, int] = {}
     for each in proof.findings:
         if each.solver == solvers[0]:
@@ -53,6 +65,25 @@ def proof_lines(
     if len(proof.unknown) > 10:
         yield f"               and {len(proof.unknown) - 10} more"
     yield from without_guard(WITHOUT_GUARD)
+
+
+def _listed(heading: str, items: Iterable[str]) -> Iterator[str]:
+    for number, item in enumerate(items):
+        yield from wrap(
+            item,
+            width=100,
+            initial_indent=f"  {'' if number else heading:<12} - ",
+            subsequent_indent=" " * 17,
+        )
+
+
+def extended_run_lines(run: Sequence[TakenAction]) -> Iterator[str]:
+    """How many actions of the extended proof a run takes, and each formula that does not hold."""
+    kinds = len({each.action for each in run})
+    yield f"  it takes {kinds} of the {len(EXTENDED_ACTIONS)} actions, {len(run)} times in all"
+    for each in run:
+        if each.refused or each.broken:
+            yield f"  {each}, but these do not hold: {', '.join(each.refused + each.broken)}"
 
 
 def describe_step(number: int, step: StepResult) -> str:

@@ -6,7 +6,8 @@ states. Messages may be lost, duplicated, delayed and reordered; servers may res
 compact their logs, and install snapshots, each of which stands for a prefix of the committed log.
 If they also obey the rules of ``read_index``, the reads of their leaders are linearizable. Leases
 and follower reads are not proved.
-The membership is fixed: nothing is proved of a run in which a log holds a configuration entry.
+Here, disks are synchronous and the membership is fixed. `spec.proof.extended` proves the same of
+servers with asynchronous disks, with membership changes, or with both.
 
 **How.** The proof is by induction over steps, with *inductive invariants*:
 

@@ -102,20 +102,20 @@ def substeps() -> tuple[Substep, ...]:
     in_role = replace(voted, role=If(ends_as_leader, voted.role, after.role))
     logged = replace(in_role, log=after.log)
     elected = replace(logged, role=after.role)
-    is_leader, of_log = Equal(in_role.role, LEADER), _between(in_role, logged)
+    is_leader, of_log = Equal(in_role.role, LEADER), between(in_role, logged)
     keeps_base, shortens = ANY_STEP.keeps_base, ANY_STEP.shortens_log
     changes_log = And(Not(keeps_log), keeps_base)
     wins = And(ends_as_leader, Distinct(logged.role, LEADER))
     return (
-        Substep("enter-term", Not(keeps_term), _between(before, in_term), keeps_term),
-        Substep("vote", TRUE, _between(in_term, voted), FALSE),
-        Substep("change-role", Not(ends_as_leader), _between(voted, in_role), ends_as_leader),
+        Substep("enter-term", Not(keeps_term), between(before, in_term), keeps_term),
+        Substep("vote", TRUE, between(in_term, voted), FALSE),
+        Substep("change-role", Not(ends_as_leader), between(voted, in_role), ends_as_leader),
         Substep("append", And(changes_log, Not(is_leader)), of_log, keeps_log),
         Substep("propose", And(changes_log, is_leader), of_log, keeps_log),
         Substep("compact", shortens, of_log, keeps_log),
         Substep("replace-log", And(Not(keeps_base), Not(shortens)), of_log, keeps_log),
-        Substep("win-election", wins, _between(logged, elected), Not(wins)),
-        Substep("commit", TRUE, _between(elected, after), FALSE),
+        Substep("win-election", wins, between(logged, elected), Not(wins)),
+        Substep("commit", TRUE, between(elected, after), FALSE),
         _output("send", "is_send"),
         _output("apply", "is_apply"),
         _output("restore", "is_restore"),
@@ -131,11 +131,11 @@ _NO_OUTPUT = replace(
 def _output(action: str, flag: str) -> Substep:
     """The substep that produces the output, if it is of the kind that a flag names."""
     is_taken = getattr(ANY_STEP.output, flag)
-    step = _between(ANY_STEP.after, ANY_STEP.after, replace(_NO_OUTPUT, **{flag: TRUE}))
+    step = between(ANY_STEP.after, ANY_STEP.after, replace(_NO_OUTPUT, **{flag: TRUE}))
     return Substep(action, is_taken, step, Not(is_taken))
 
 
-def _between(
+def between(
     before: SymbolicServer, after: SymbolicServer, output: SymbolicOutput = _NO_OUTPUT
 ) -> SymbolicStep:
     """The step from one state to another, with the event and the evidence of the whole step."""

@@ -88,10 +88,10 @@ class FiniteGuard:
 
     def obeys(self, step: ObservedStep) -> bool:
         """Whether a step satisfies the guard."""
-        symbols = {**self.messages, **_step_symbols(step, self.undefined)}
+        symbols = {**self.messages, **step_symbols(step, self.undefined)}
         outputs: Sequence[Output | None] = step.outputs or (None,)
         return all(
-            self.holds({**symbols, **_output_symbols(step, output, self.undefined)})
+            self.holds({**symbols, **output_symbols(step, output, self.undefined)})
             for output in outputs
         )
 
@@ -137,7 +137,7 @@ def message_symbols(undefined: Undefined, servers: frozenset[NodeId]) -> dict[st
     }
 
 
-def _step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]:
+def step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]:
     """The symbols of `ANY_STEP`, except those of its output."""
     before, after, evidence = step.before.state, step.after.state, step.after.evidence
     last_index = before.log.last_index
@@ -193,9 +193,10 @@ def _role(state: NodeState) -> int:
             return 2
 
 
-def _output_symbols(
+def output_symbols(
     step: ObservedStep, output: Output | None, undefined: Undefined
 ) -> dict[str, object]:
+    """The symbols of the output of `ANY_STEP`."""
     read = dict(step.answered_reads).get(output) if isinstance(output, ReadReady) else None
     number, is_odd = undefined.number, undefined.number % 2 == 1
     inherited = read.inherited_index if read else None

@@ -33,6 +33,7 @@ from spec.proof.vocabulary import (
     last_included_index,
     last_included_term,
     message_term,
+    names_other_members,
 )
 
 
@@ -192,10 +193,15 @@ class SymbolicStep:
         return And(self.keeps_term, Equal(self.before.role, LEADER), Equal(self.after.role, LEADER))
 
     @property
+    def is_alone(self) -> Expr:
+        """Whether the server is a quorum by itself."""
+        return is_majority_alone(self.server)
+
+    @property
     def leads_with_peers(self) -> Expr:
         """Whether a server that is no majority alone leads before and after, in any terms."""
         leads = And(Equal(self.before.role, LEADER), Equal(self.after.role, LEADER))
-        return And(leads, Not(is_majority_alone(self.server)))
+        return And(leads, Not(self.is_alone))
 
     @property
     def is_elected(self) -> Expr:
@@ -286,6 +292,10 @@ class SymbolicStep:
             Equal(after.log.base, last_included_index(request)),
             Equal(after.log.base_term, last_included_term(request)),
         )
+
+    def misnames_members(self, request: Expr) -> Expr:
+        """Whether an InstallSnapshot names other members than those as of its last entry."""
+        return names_other_members(request)
 
     # --- commit ----------------------------------------------------------------------------------
 

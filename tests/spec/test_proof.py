@@ -15,6 +15,7 @@ from model_check.cli.main import run
 from model_check.cli.prove import usual_properties
 from model_check.kernel.deadline import Deadline
 from model_check.proof.prove import (
+    EXTENDED_UNSAT_CORES,
     UNSAT_CORES,
     ProofQuestion,
     ProofResult,
@@ -24,6 +25,8 @@ from model_check.proof.prove import (
 from model_check.proof.solvers import Attempt, is_proved
 from model_check.proof.text import proof_lines
 from spec import formats
+from spec.proof.extended.invariants import EXTENDED_INVARIANTS
+from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.invariants import INVARIANTS
 from spec.proof.logic.formulas import FALSE, Equal, Expr, ForAll, Implies, constant, subgoals
@@ -50,10 +53,12 @@ def all_obligations() -> dict[str, Obligation]:
 @pytest.fixture
 def few_obligations(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the last obligation of each kind that a command needs."""
-    every = Theory.obligations
-    monkeypatch.setattr(
-        Theory, "obligations", lambda *given: {each.kind: each for each in every(*given)}.values()
-    )
+    for theory in (Theory, ExtendedTheory):
+        monkeypatch.setattr(
+            theory,
+            "obligations",
+            lambda *given, every=theory.obligations: {it.kind: it for it in every(*given)}.values(),
+        )
 
 
 # --- what is proved ------------------------------------------------------------------------------
@@ -66,8 +71,9 @@ def test_there_are_obligations_for_every_property() -> None:
 
 def test_the_readme_has_the_numbers_of_obligations_and_invariants() -> None:
     readme = " ".join((ROOT / "README.md").read_text("utf-8").split())
-    assert f"all {len(UNSAT_CORES)} obligations" in readme
-    assert f"{len(INVARIANTS)} invariants" in readme
+    assert f"all {len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES):,} obligations" in readme
+    names = {each.name for each in (*INVARIANTS, *EXTENDED_INVARIANTS)}
+    assert f"{len(names)} invariants" in readme
 
 
 def test_every_obligation_has_an_unsat_core() -> None:
@@ -114,6 +120,7 @@ def test_the_command_reports_a_proof(capsys: pytest.CaptureFixture[str]) -> None
     assert all(each["verdict"] == "proved" for each in report["obligations"])
     assert {each["kind"] for each in report["obligations"]} == {
         "decomposition",
+        "initiation",
         "consecution",
         "lemma",
         "property",
@@ -173,8 +180,6 @@ def test_what_is_proved_of_which_rules_is_told(capsys: pytest.CaptureFixture[str
     out = capsys.readouterr().out
     assumed = len(GUARDS) - len(READ_GUARDS) - 1
     assert f"rules        {assumed} of {len(SAFETY_RULES)} are assumed" in out
-    assert "the proof assumes synchronous writes" in out
-    assert "the proof assumes a fixed membership" in out
     for each, reason in WITHOUT_GUARD.items():
         assert f"not assumed by raft-ref prove: {each}, since {reason}" in out
 
@@ -182,13 +187,13 @@ def test_what_is_proved_of_which_rules_is_told(capsys: pytest.CaptureFixture[str
 def test_the_verdict_names_the_fixed_membership() -> None:
     proved = ProofQuestion("a", "lemma", "", "a", "", "").result("z3", "proved", attempts=1)
     lines = proof_lines(ProofResult((proved,), 1, 0.1), (), ("z3",), Theory())
-    assert next(lines).endswith("log length, with a fixed membership")
+    assert next(lines).endswith("log length, on synchronous disks, with a fixed membership")
 
 
 @pytest.mark.parametrize(
     ("rule", "reason"),
     [
-        ("MEMBERS-OWN-TERM", "the proof assumes a fixed membership"),
+        ("CAMPAIGN-APPLIED", "the proof has configurations that take effect on append"),
         ("LEASE-KEPT", "the proof has no clocks"),
         ("REMOVED-LEADER", "it serves only liveness"),
     ],

@@ -39,6 +39,7 @@ from spec.observation.aspects import aspects_of
 from spec.observation.evidence import NO_EVIDENCE, Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
+from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.guards import GUARDS, WITHOUT_GUARD, Guard
 from spec.proof.interpretation import FiniteGuard, Undefined
 from spec.proof.logic.formulas import And, Equal, Implies, Or, subexpressions
@@ -228,7 +229,7 @@ def disagreement(
 
 def test_each_rule_has_a_guard_or_a_reason_to_have_none() -> None:
     assert list(GUARDS) == [rule.id for rule in GUARDED]
-    assert {rule.id for rule in SAFETY_RULES} - set(GUARDS) == WITHOUT_GUARD.keys()
+    assert {rule.id for rule in SAFETY_RULES} - {*GUARDS, *ADDED_GUARDS} == WITHOUT_GUARD.keys()
 
 
 def test_the_state_of_the_proof_lacks_what_rules_without_a_guard_are_about() -> None:
@@ -236,12 +237,12 @@ def test_the_state_of_the_proof_lacks_what_rules_without_a_guard_are_about() -> 
     what a disk has yet to write, nor leases, nor configurations, nor requests for a read index."""
     of_groups = {rule.id for rule in SAFETY_RULES if rule.group in ("disk", "membership")}
     of_leases = {rule.id for rule in SAFETY_RULES if rule.id.startswith("LEASE-")}
-    assert (
-        set(WITHOUT_GUARD)
-        == {"APPLY-ORDER", "REDIRECT-LEADER", "SNAPSHOT-APPLIED", "READ-REPLY"}
-        | of_groups
-        | of_leases
-    )
+    assert {*WITHOUT_GUARD, *ADDED_GUARDS} == {
+        "APPLY-ORDER",
+        "REDIRECT-LEADER",
+        "SNAPSHOT-APPLIED",
+        "READ-REPLY",
+    } | of_groups | of_leases
     parts = {each.name for each in fields(ClusterState)}
     applied = {"applied", "applied_term", "ever_applied", "last_applied"}
     assert {name for name in parts if "appl" in name} == applied

@@ -5,13 +5,13 @@ from __future__ import annotations
 from functools import cache
 
 from raft_ref import AppendEntries, AppendEntriesReply, Entry, RequestVote, RequestVoteReply
-from spec.proof.guards import WITHOUT_GUARD, Guard
+from spec.proof.guards import GUARDS, Guard
 from spec.proof.interpretation import FiniteGuard, Undefined
 from spec.rules import SAFETY_RULES
 from tests.support.random_steps import MAX_INDEX
 
-GUARDED = [rule for rule in SAFETY_RULES if rule.id not in WITHOUT_GUARD]
-"""The rules that have a guard."""
+GUARDED = [rule for rule in SAFETY_RULES if rule.id in GUARDS]
+"""The rules that have a guard in the basic proof."""
 
 APPEND = AppendEntries(
     source=2, destination=1, term=1, prev_log_index=0, prev_log_term=0,

@@ -60,14 +60,14 @@ def random_steps(seed: int, count: int) -> Iterator[ObservedStep]:
 
 def random_step(chance: Random, *, has_features: bool) -> ObservedStep:
     """A step of server 1, among one to five. The features are snapshots and reads."""
-    drawn = _DrawnWithFeatures if has_features else _Drawn
+    drawn = DrawnWithFeatures if has_features else _Drawn
     return drawn(chance, range(1, chance.randint(1, 5) + 1)).step()
 
 
 def random_run(seed: int, servers: range, length: int) -> Iterator[ObservedStep]:
     """Consecutive steps of server 1 from its initial state, with snapshots and reads. It often
     leads. Of all rules it keeps only that terms never decrease, in time and along its log."""
-    drawn = _DrawnWithFeatures(Random(seed), servers)  # noqa: S311 - not for secrets
+    drawn = DrawnWithFeatures(Random(seed), servers)  # noqa: S311 - not for secrets
     initial = NodeState(PersistentState(0, None, Log()))
     monitored = MonitorState(
         1, Members.all_voting(servers), initial, Evidence(reads=ReadEvidence())
@@ -222,7 +222,7 @@ class _Drawn:
         return self.chance.randint(0, 3) if self.is_so(0.25) else number
 
 
-class _DrawnWithFeatures(_Drawn):
+class DrawnWithFeatures(_Drawn):
     """Likewise, with snapshots and reads."""
 
     def log(self) -> Log:

@@ -1,8 +1,11 @@
 """Finding the hypotheses that each proof needs; to be run after a change to the proof.
 
-``python -m tests.support.write_unsat_cores`` writes `spec/proof/unsat_cores.json`. Cores that
-still suffice are kept. For every other obligation, solvers are asked for an unsat core, then for a
-core of that core, until it gets no smaller.
+``python -m tests.support.write_unsat_cores`` writes `unsat_cores.json` in `spec/proof/` and in
+`spec/proof/extended/`. Cores that still suffice are kept. For every other obligation, solvers are
+asked for an unsat core, then for a core of that core, until it gets no smaller.
+
+Among all hypotheses, solvers may get lost. Then write the few that the proof needs into the file,
+and run this again.
 """
 
 from __future__ import annotations
@@ -13,7 +16,8 @@ from itertools import product
 from pathlib import Path
 
 import spec.proof
-from model_check.proof.prove import UNSAT_CORES
+import spec.proof.extended
+from model_check.proof.prove import EXTENDED_UNSAT_CORES, UNSAT_CORES
 from model_check.proof.solvers import (
     SOLVER_NAMES,
     Attempt,
@@ -22,6 +26,7 @@ from model_check.proof.solvers import (
     is_proved,
     loaded_z3,
 )
+from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.logic.smtlib import LABEL, script
 from spec.proof.obligations import Obligation, Theory
 
@@ -98,11 +103,15 @@ def as_json(cores: Mapping[str, list[str]]) -> str:
 
 def main() -> None:
     """Write the cores, and print those that are new."""
-    cores = find_cores(
-        Theory().obligations(), UNSAT_CORES, lambda name, core: print(name, *core, flush=True)
-    )
-    path = Path(str(spec.proof.__file__)).with_name("unsat_cores.json")
-    path.write_text(as_json(cores), "utf-8")
+    for package, theory, known in (
+        (spec.proof, Theory(), UNSAT_CORES),
+        (spec.proof.extended, ExtendedTheory(), EXTENDED_UNSAT_CORES),
+    ):
+        cores = find_cores(
+            theory.obligations(), known, lambda name, core: print(name, *core, flush=True)
+        )
+        path = Path(str(package.__file__)).with_name("unsat_cores.json")
+        path.write_text(as_json(cores), "utf-8")
 
 
 if __name__ == "__main__":

@@ -38,7 +38,7 @@ def members_adjacent(step: ObservedStep) -> Mismatch | None:
     or leaves a joint configuration for its new voters."""
     for index in step.new_configurations:
         old, new = step.after.members_at(index - 1), step.after.members_at(index)
-        if not _are_adjacent(old, new):
+        if not are_adjacent(old, new):
             expected = f"one step from ({members_text(old)})"
             return Mismatch(f"the configuration in entry {index}", expected, members_text(new))
     return None
@@ -308,7 +308,8 @@ def is_direct_change(old: Members, new: Members) -> bool:
     return old.voters != new.voters and not (old.outgoing or new.outgoing)
 
 
-def _are_adjacent(old: Members, new: Members) -> bool:
+def are_adjacent(old: Members, new: Members) -> bool:
+    """Whether the configuration ``new`` may directly follow ``old``."""
     if old.outgoing:
         return new.voters == old.voters and new.outgoing in (old.outgoing, frozenset())
     return new.outgoing == old.voters if new.outgoing else len(old.voters ^ new.voters) <= 1

@@ -6,6 +6,7 @@ read that it concerns.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 from spec.proof.actions.action import (
@@ -71,9 +72,11 @@ def _is_new(step: SymbolicStep) -> dict[str, Expr]:
     return {"new-read": Not(step.evidence.read.is_pending)}
 
 
-def check_read() -> ProofAction:
+def check_read(is_quorum: Callable[[Expr], Expr] = lambda _: TRUE) -> ProofAction:
     """The server leads while a read is unconfirmed. The read is confirmed if a majority has
-    answered a round that was first sent after it began."""
+    answered a round that was first sent after it began.
+
+    ``is_quorum`` says which values of the sort `Quorum` count; with fixed members, all do."""
     quorum = constant("confirmers", "Quorum")
 
     def has_answered(m: Expr) -> Expr:
@@ -81,7 +84,8 @@ def check_read() -> ProofAction:
         return Or(Equal(m, SERVER), is_later)
 
     def confirms(q: Expr) -> Expr:
-        return ForAll(("Node",), lambda m: Implies(is_member(m, q), has_answered(m)))
+        have_answered = ForAll(("Node",), lambda m: Implies(is_member(m, q), has_answered(m)))
+        return And(is_quorum(q), have_answered)
 
     post = _with(
         read_has_led=TRUE,

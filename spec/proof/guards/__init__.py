@@ -8,7 +8,8 @@ allow messages about an initial entry of term 0: in the proof, all logs begin em
 A guard equals its rule only while the members are fixed: all servers count the same majorities.
 Those of reads equal their rules only where no `ReadIndexReply` has arrived.
 
-Rules without a guard are not assumed by the proof: see `WITHOUT_GUARD`.
+The rules on asynchronous disks and on membership changes have their guards in
+`spec.proof.extended.guards`. The others without a guard are never assumed: see `WITHOUT_GUARD`.
 """
 
 from __future__ import annotations
@@ -31,7 +32,6 @@ from spec.proof.guards import (
 )
 from spec.proof.logic.formulas import TRUE, Expr
 from spec.proof.step import SymbolicStep
-from spec.rules import SAFETY_RULES
 
 Guard: TypeAlias = Callable[[SymbolicStep], Expr]
 
@@ -95,14 +95,12 @@ DERIVED = "COMMIT-STABLE"
 """The rule that follows from the others: never assumed, but proved as the property
 CommitStability."""
 
-_SYNCHRONOUS = (
-    "the proof assumes synchronous writes: every step is durable before its messages leave, as the "
-    "persistence contract of the core says"
-)
-
 _NO_CLOCKS = "the proof has no clocks: LinearizableReads is proved of reads by index, not by lease"
 
-_FIXED_MEMBERS = "the proof assumes a fixed membership: no log holds a configuration entry"
+_ON_APPEND = (
+    "the proof has configurations that take effect on append. Those that take effect on apply are "
+    "only explored, within bounds"
+)
 
 WITHOUT_GUARD = {
     "APPLY-ORDER": "the proof has no state machines. It records which entries were applied at "
@@ -112,11 +110,6 @@ WITHOUT_GUARD = {
     "REDIRECT-LEADER": "the proof has no clients. An answer to a client changes no server, and no "
     "server receives it, so no property of Figure 3 depends on what it says. ClientRedirection, "
     "which is about such answers alone, is not proved",
-    "VOTE-DURABLE": _SYNCHRONOUS,
-    "VOTE-REQUEST-DURABLE": _SYNCHRONOUS,
-    "ACK-DURABLE": _SYNCHRONOUS,
-    "VOTE-STORED-WITH-TERM": _SYNCHRONOUS,
-    "CANDIDATE-NEW-TERM": _SYNCHRONOUS,
     "SNAPSHOT-APPLIED": "the proof has no state machines: its servers may compact any entry that "
     "they know to be committed. Only StateMachineOrder, which is not proved, needs more",
     "READ-REPLY": "the proof has no follower reads: LinearizableReads is proved of runs in which "
@@ -124,9 +117,10 @@ WITHOUT_GUARD = {
     "LEASE-GRANT": _NO_CLOCKS,
     "LEASE-KEPT": _NO_CLOCKS,
     "LEASE-TRANSFER": _NO_CLOCKS,
-    **{each.id: _FIXED_MEMBERS for each in SAFETY_RULES if each.group == "membership"},
+    "MEMBERS-KNOWN-COMMITTED": _ON_APPEND,
+    "CAMPAIGN-APPLIED": _ON_APPEND,
 }
-"""The rules that the proof does not assume, each with the reason."""
+"""The rules that neither this proof nor the extended one assumes, each with the reason."""
 
 
 def guards_of(step: SymbolicStep) -> dict[str, Expr]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from spec.proof.logic.formulas import And, Equal, Exists, Expr, Implies, Or
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import CANDIDATE, is_majority_alone
+from spec.proof.vocabulary import CANDIDATE
 
 
 def elect_quorum(step: SymbolicStep) -> Expr:
@@ -13,4 +13,4 @@ def elect_quorum(step: SymbolicStep) -> Expr:
 
 def elect_candidate(step: SymbolicStep) -> Expr:
     was_candidate = And(Equal(step.before.role, CANDIDATE), step.keeps_term)
-    return Implies(step.is_elected, Or(was_candidate, is_majority_alone(step.server)))
+    return Implies(step.is_elected, Or(was_candidate, step.is_alone))

@@ -16,7 +16,6 @@ from spec.proof.vocabulary import (
     LEADER,
     last_included_index,
     last_included_term,
-    names_other_members,
 )
 
 
@@ -33,7 +32,7 @@ def snapshot_truthful(step: SymbolicStep) -> Expr:
         step.sends_current_term,
         Or(step.knows_committed(after, index), index <= after.log.base),
         after.log.has_term(index, last_included_term(request)),
-        Not(names_other_members(request)),
+        Not(step.misnames_members(request)),
     )
     return Implies(step.sends(INSTALL_SNAPSHOT), is_truthful)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, Implies, Or
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import LEADER, PRE_VOTE, TIMEOUT_NOW, is_majority_alone, message_term
+from spec.proof.vocabulary import LEADER, PRE_VOTE, TIMEOUT_NOW, message_term
 
 
 def term_monotonic(step: SymbolicStep) -> Expr:
@@ -17,11 +17,11 @@ def term_adopt(step: SymbolicStep) -> Expr:
         step.event.is_timeout,
         And(step.event.is_receipt, Equal(term, new)),
         step.received(TIMEOUT_NOW),
-        is_majority_alone(step.server),
+        step.is_alone,
         And(step.received(PRE_VOTE), Equal(term - 1, new)),
     )
     return Implies(step.before.current_term < new, is_allowed)
 
 
 def term_step_down(step: SymbolicStep) -> Expr:
-    return Or(step.keeps_term, Distinct(step.after.role, LEADER), is_majority_alone(step.server))
+    return Or(step.keeps_term, Distinct(step.after.role, LEADER), step.is_alone)

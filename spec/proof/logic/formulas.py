@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from itertools import count
 from typing import Literal, TypeAlias
 
-Sort: TypeAlias = Literal["Bool", "Int", "Node", "Quorum", "Entry", "Message"]
-"""Terms and indexes of Raft are integers."""
+Sort: TypeAlias = Literal["Bool", "Int", "Node", "Quorum", "Entry", "Message", "Members"]
+"""Terms and indexes of Raft are integers. Only `spec.proof.extended` has `Members`."""
 
 UNINTERPRETED: tuple[Sort, ...] = ("Node", "Quorum", "Entry", "Message")
 """The sorts about which nothing is known but what hypotheses state."""

@@ -47,11 +47,14 @@ def script(hypotheses: Mapping[str, Expr], goal: Expr, *, cores: bool = False) -
 
 
 def declarations(formulas: Iterable[Expr], printer: Printer) -> list[str]:
-    """Declarations of all functions and constants that ``formulas`` use."""
+    """Declarations of all functions and constants that ``formulas`` use, and of `Members` if they
+    use that sort."""
     found: dict[str, str] = {}
+    has_members = False
     for formula in formulas:
         skipped = {"true", "false", *OPERATORS, *QUANTIFIERS}
         for part in subexpressions(formula):  # a quantifier precedes its variables
+            has_members = has_members or part.sort == "Members"
             if part.bound:
                 skipped.update(variable.head for variable in part.bound)
             elif part.head not in skipped and not is_number(part):
@@ -59,7 +62,7 @@ def declarations(formulas: Iterable[Expr], printer: Printer) -> list[str]:
                 sorts = " ".join(argument.sort for argument in part.arguments)
                 name = printer.symbol(part)
                 found[name] = f"(declare-fun {name} ({sorts}) {part.sort})"
-    return list(found.values())
+    return [*(["(declare-sort Members 0)"] if has_members else []), *found.values()]
 
 
 def is_alpha_equivalent(one: Expr, other: Expr) -> bool:

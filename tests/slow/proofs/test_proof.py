@@ -6,6 +6,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.proof.prove import (
+    EXTENDED_UNSAT_CORES,
     UNSAT_CORES,
 )
 from tests.spec.test_proof import validated
@@ -14,7 +15,7 @@ from tests.spec.test_proof import validated
 def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["prove", "--solver", "both", "--json", "-"]) == 0
     report = validated(capsys.readouterr().out)
-    assert len(report["obligations"]) == 2 * len(UNSAT_CORES)
+    assert len(report["obligations"]) == 2 * (len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES))
 
 
 @pytest.mark.parametrize("seed", [100, 200])

@@ -38,7 +38,7 @@ def test_without_a_necessary_rule_an_obligation_is_lost(rule: str) -> None:
 
 @pytest.mark.parametrize("rule", REDUNDANT)
 def test_without_a_redundant_rule_all_is_proved(rule: str) -> None:
-    assert run(["prove", "--without", rule]) == 0
+    assert run(["prove", "--without", rule, "--extended"]) == 0
 
 
 @pytest.mark.parametrize("name", BY_INVARIANT)

@@ -1,0 +1,119 @@
+"""Guards on an asynchronous disk, and what the proof assumes of it beyond the rules."""
+
+from __future__ import annotations
+
+from spec.proof.extended.step import ExtendedStep, persistent_of
+from spec.proof.extended.vocabulary import HAS_ASYNCHRONOUS_DISKS, hold_bases, holds_base, is_active
+from spec.proof.logic.formulas import And, Distinct, Equal, Expr, If, Implies, Not, Or
+from spec.proof.vocabulary import (
+    REQUEST_VOTE,
+    destination,
+    is_acknowledgement,
+    is_vote,
+    kind,
+    match_index,
+    message_term,
+    source,
+)
+
+
+def vote_durable(step: ExtendedStep) -> Expr:
+    reply = step.leaving.message
+    is_kept = step.durable.keeps_vote(message_term(reply), destination(reply))
+    return Implies(And(_leaves(step), is_vote(reply)), is_kept)
+
+
+def vote_request_durable(step: ExtendedStep) -> Expr:
+    leaving, durable = step.leaving, step.durable
+    request, term = leaving.message, message_term(leaving.message)
+    abstains = And(Not(leaving.made_in.has_vote_for(step.server)), leaving.was_no_voter)
+    is_kept = Or(
+        And(abstains, term <= durable.current_term), durable.keeps_vote(term, source(request))
+    )
+    return Implies(And(_leaves(step), Equal(kind(request), REQUEST_VOTE)), is_kept)
+
+
+def ack_durable(step: ExtendedStep) -> Expr:
+    reply, made_in, first = step.leaving.message, step.leaving.made_in, step.leaving.first_unwritten
+    made, durable, log = made_in.log, step.durable.log, step.after.log
+    is_held = If(made.covers(first), log.has(first, made.at(first)), Not(log.covers(first)))
+    is_replaced = And(Not(made.covers(first)), message_term(reply) < made_in.current_term)
+    has_entries = If(
+        holds_base(durable, made),
+        Or(match_index(reply) < first, Not(is_held), is_replaced),
+        match_index(reply) < made.base,
+    )
+    has_term = message_term(reply) <= step.durable.current_term
+    return Implies(
+        _acknowledges(step), And(has_term, Implies(holds_base(made, durable), has_entries))
+    )
+
+
+def vote_stored_with_term(step: ExtendedStep) -> Expr:
+    write, previous, after = step.write, step.write.previous, persistent_of(step.after)
+
+    def is_vote_of(has_voted: Expr, candidate: Expr) -> Expr:
+        is_same = Implies(has_voted, Equal(write.voted_for, candidate))
+        return And(Equal(write.has_voted, has_voted), is_same)
+
+    is_unchanged = If(
+        Equal(write.term, previous.current_term),
+        is_vote_of(previous.has_voted, previous.voted_for),
+        Not(write.has_voted),
+    )
+    is_current = And(
+        Equal(write.term, after.current_term), is_vote_of(after.has_voted, after.voted_for)
+    )
+    is_allowed = And(previous.current_term <= write.term, Or(is_unchanged, is_current))
+    return Implies(write.is_submitted, is_allowed)
+
+
+def candidate_new_term(step: ExtendedStep) -> Expr:
+    stays = And(HAS_ASYNCHRONOUS_DISKS, step.keeps_term, Not(is_active(step.before.role)))
+    return Implies(stays, Not(is_active(step.after.role)))
+
+
+def _leaves(step: ExtendedStep) -> Expr:
+    return And(HAS_ASYNCHRONOUS_DISKS, step.leaving.is_leaving)
+
+
+def _acknowledges(step: ExtendedStep) -> Expr:
+    reply = step.leaving.message
+    return And(_leaves(step), is_acknowledgement(reply), Distinct(match_index(reply), 0))
+
+
+# --- assumptions ---------------------------------------------------------------------------------
+
+
+def synchronous_is_durable(step: ExtendedStep) -> Expr:
+    """A synchronous disk has stored a step before its outputs leave."""
+    return Or(HAS_ASYNCHRONOUS_DISKS, step.is_durable)
+
+
+def log_is_stored_with_term(step: ExtendedStep) -> Expr:
+    """A write stores no term that the server has not reached, and a log only with its term."""
+    write, term = step.write, step.after.current_term
+    is_allowed = And(write.term <= term, Implies(write.stores_log, Equal(write.term, term)))
+    return Implies(write.is_submitted, is_allowed)
+
+
+def sole_voter_waits(step: ExtendedStep) -> Expr:
+    """A server that is a quorum by itself becomes leader only once its own vote is durable."""
+    is_durable = And(
+        persistent_of(step.after).has_vote_for(step.server),
+        Equal(step.durable.current_term, step.after.current_term),
+        step.durable.has_vote_for(step.server),
+    )
+    return Implies(And(HAS_ASYNCHRONOUS_DISKS, step.becomes_leader, step.is_alone), is_durable)
+
+
+def unwritten_is_not_discarded(step: ExtendedStep) -> Expr:
+    """When an acknowledgement leaves, the server has discarded none of its entries that the disk
+    still lacks. ACK-DURABLE would take such an entry for one that a later leader has replaced."""
+    leaving = step.leaving
+    is_unwritten = And(
+        hold_bases(leaving.made_in.log, step.durable.log),
+        leaving.first_unwritten <= match_index(leaving.message),
+    )
+    is_kept = step.after.log.base < leaving.first_unwritten
+    return Implies(And(_acknowledges(step), is_unwritten), is_kept)

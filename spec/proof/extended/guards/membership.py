@@ -1,0 +1,80 @@
+"""Guards on membership changes that take effect on append (§6; dissertation §4)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from spec.proof.extended.step import ExtendedStep, persistent_of
+from spec.proof.extended.vocabulary import (
+    CHANGES_MEMBERS,
+    are_adjacent,
+    is_direct_change,
+    sent_members,
+)
+from spec.proof.guards import restart
+from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, Implies, Not, Or
+from spec.proof.vocabulary import CANDIDATE
+
+
+def members_adjacent(step: ExtendedStep) -> Expr:
+    return _of_new(step, lambda i: are_adjacent(step.voters_at(i - 1), step.voters_at(i)))
+
+
+def members_one(step: ExtendedStep) -> Expr:
+    settled = step.settled_index
+
+    def is_only_change(index: Expr) -> Expr:
+        old = step.voters_at(index - 1)
+        are_old = ForAll(
+            ("Int",), lambda i: Implies(And(settled <= i, i < index), Equal(step.voters_at(i), old))
+        )
+        is_change = Distinct(step.voters_at(index), old)
+        return Implies(is_change, And(step.after.log.base <= settled, are_old))
+
+    return _of_new(step, is_only_change)
+
+
+def members_own_term(step: ExtendedStep) -> Expr:
+    has_committed = step.before.log.has_term(step.settled_index, step.before.current_term)
+    return _of_new(
+        step,
+        lambda i: Implies(
+            is_direct_change(step.voters_at(i - 1), step.voters_at(i)), has_committed
+        ),
+    )
+
+
+def members_candidate(step: ExtendedStep) -> Expr:
+    before, after = step.before, step.after
+    stands = Or(Equal(after.role, CANDIDATE), step.becomes_leader)
+    has_own_vote = persistent_of(after).has_vote_for(step.server)
+    is_allowed = And(
+        Implies(step.keeps_term, Equal(before.role, CANDIDATE)),
+        Implies(And(step.becomes_leader, Not(step.keeps_term)), has_own_vote),
+        Equal(before.log.length, after.log.length),
+        Equal(before.log.last_term, after.log.last_term),
+    )
+    return Implies(And(CHANGES_MEMBERS, stands), is_allowed)
+
+
+def snapshot_members(step: ExtendedStep) -> Expr:
+    base = step.after.log.base
+    members = step.members_after(base)
+    is_allowed = Or(
+        step.event.is_restart,
+        base < step.before.log.base,
+        And(Not(step.replaces_log), Equal(members, step.members_before(base))),
+        And(step.installs, Equal(members, sent_members(step.event.message))),
+        And(step.replaces_log, Not(step.installs)),
+    )
+    return Implies(CHANGES_MEMBERS, is_allowed)
+
+
+def restart_log(step: ExtendedStep) -> Expr:
+    return And(restart.restart_log(step), Implies(step.event.is_restart, step.keeps_base_members))
+
+
+def _of_new(step: ExtendedStep, holds: Callable[[Expr], Expr]) -> Expr:
+    """That something holds of the index of each configuration entry that a leader appends."""
+    of_all = ForAll(("Int",), lambda i: Implies(step.appends_configuration(i), holds(i)))
+    return Implies(CHANGES_MEMBERS, of_all)

@@ -1,0 +1,104 @@
+"""Invariants on configurations: each change of the voters rests on an entry that was counted."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from spec.proof.extended.invariants.invariant import invariant
+from spec.proof.extended.invariants.shared import of_writes
+from spec.proof.extended.state import ExtendedClusterState
+from spec.proof.extended.vocabulary import (
+    are_adjacent,
+    entry_members,
+    holds,
+    is_configuration,
+    is_direct_change,
+    sent_members,
+)
+from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, If, Implies, expr_of
+from spec.proof.vocabulary import INSTALL_SNAPSHOT, kind, last_included_index, message_term
+
+
+def _of_created(state: ExtendedClusterState, holds: Callable[[Expr, Expr], Expr]) -> Expr:
+    """That something holds of the term and index of each entry that a leader has appended."""
+    return ForAll(("Int", "Int"), lambda t, i: Implies(state.is_created(t, i), holds(t, i)))
+
+
+@invariant("log matching")
+def created_members_follow_entries(state: ExtendedClusterState) -> Expr:
+    """The members as of an entry are those that it names, or else those before it."""
+
+    def follow(t: Expr, i: Expr) -> Expr:
+        entry, earlier = state.leader_entry(t, i), state.members_in(state.leader_log(t), i - 1)
+        members = If(is_configuration(entry), entry_members(entry), earlier)
+        return Equal(state.created_members(t, i), members)
+
+    return _of_created(state, follow)
+
+
+@invariant("log matching")
+def bases_have_their_members(state: ExtendedClusterState) -> Expr:
+    """The base of a log has the members as of the last entry that was discarded."""
+    return ForAll(
+        ("Node",),
+        lambda n: Equal(state.base_members(n), state.members_in(state.log(n), state.log_base(n))),
+    )
+
+
+written_bases_have_their_members = of_writes(bases_have_their_members)
+
+
+@invariant("log matching")
+def sent_snapshots_have_their_members(state: ExtendedClusterState) -> Expr:
+    """An InstallSnapshot names the members as of its last entry."""
+
+    def has_members(m: Expr) -> Expr:
+        members = state.members_in(state.leader_log(message_term(m)), last_included_index(m))
+        is_snapshot = And(state.sent(m), Equal(kind(m), INSTALL_SNAPSHOT))
+        return Implies(is_snapshot, Equal(sent_members(m), members))
+
+    return ForAll(("Message",), has_members)
+
+
+@invariant("commit")
+def settled_entries_are_counted(state: ExtendedClusterState) -> Expr:
+    """The entry that was settled when another was appended precedes it, and was counted."""
+
+    def is_counted(t: Expr, i: Expr) -> Expr:
+        settled = state.settled_index(t, i)
+        was_counted = state.is_counted(state.leader_term(t, settled), settled)
+        return And(expr_of(0) <= settled, settled < i, Implies(expr_of(0) < settled, was_counted))
+
+    return _of_created(state, is_counted)
+
+
+@invariant("commit")
+def settled_entries_were_counted_first(state: ExtendedClusterState) -> Expr:
+    """If a leader had appended an entry when it counted another, the entry that was settled for the
+    first precedes the second. So an induction on indexes follows the order of commits."""
+    return ForAll(
+        ("Int", "Int", "Int"),
+        lambda t, i, j: Implies(
+            And(state.is_counted(t, i), state.is_created(t, j), j <= state.counted_length(t, i)),
+            state.settled_index(t, j) < i,
+        ),
+    )
+
+
+def is_orderly_change(state: ExtendedClusterState, term: Expr, index: Expr) -> Expr:
+    """Whether an entry that a leader has appended obeys the rules, if it changes the voters."""
+    old, new = state.leader_voters(term, index - 1), state.leader_voters(term, index)
+    settled = state.settled_index(term, index)
+    is_only_change = ForAll(
+        ("Int",),
+        lambda i: Implies(And(settled <= i, i < index), Equal(state.leader_voters(term, i), old)),
+    )
+    has_own = Implies(is_direct_change(old, new), holds(state.leader_log(term), term, settled))
+    return Implies(Distinct(old, new), And(are_adjacent(old, new), is_only_change, has_own))
+
+
+@invariant("commit")
+def changes_are_orderly(state: ExtendedClusterState) -> Expr:
+    """A change of the voters is adjacent to the voters before it, and is the only one after the
+    entry that was settled. If it is direct, that entry is of its own term."""
+    return _of_created(state, lambda t, i: is_orderly_change(state, t, i))

@@ -1,0 +1,50 @@
+"""The statement of the extended proof in words: its clusters, and its assumptions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Literal
+
+
+@dataclass(frozen=True, slots=True)
+class ProvedCluster:
+    """A kind of cluster of which the properties are proved."""
+
+    disks: Literal["synchronous", "asynchronous"]
+    membership: Literal["fixed", "changes_on_append"]
+    """`changes_on_append`: single-server and joint changes that take effect when they are appended,
+    with learners."""
+
+    def __str__(self) -> str:
+        is_fixed = self.membership == "fixed"
+        members = "a fixed membership" if is_fixed else "single-server and joint changes on append"
+        return f"{self.disks} disks, {members}"
+
+
+BASIC_CLUSTERS = (ProvedCluster("synchronous", "fixed"),)
+"""Those of `spec.proof`."""
+
+EXTENDED_CLUSTERS = (
+    ProvedCluster("asynchronous", "fixed"),
+    ProvedCluster("synchronous", "changes_on_append"),
+    ProvedCluster("asynchronous", "changes_on_append"),
+)
+
+EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
+    "writes-are-in-order": "an asynchronous disk completes its writes in order, and each stores "
+    "the whole log that the server had, or leaves the log as it is",
+    "log-is-stored-with-term": "a write stores no term that the server has not reached, and a log "
+    "only together with the server's term",
+    "sole-voter-waits": "a server that is a quorum by itself becomes leader only once its own vote "
+    "is durable",
+    "commits-are-lost-with-term": "a server that loses its term in a crash also forgets the "
+    "commits that it has learnt of since it submitted its durable log",
+    "unwritten-is-not-discarded": "when an acknowledgement leaves, the server has discarded none "
+    "of its entries that the disk still lacks",
+    "members-are-named": "all servers begin with the same members, and an InstallSnapshot that "
+    "names no members stands for these",
+}
+"""By name: what the proof assumes although no rule demands it. All but the last are about
+asynchronous disks. Without the third, fourth or fifth, servers can obey every rule and still break
+a property of Figure 3 (`tests/spec/test_proof_extended_needed.py`)."""
