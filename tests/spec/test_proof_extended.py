@@ -15,7 +15,7 @@ from model_check.cli import prove as command
 from model_check.cli.main import run
 from model_check.proof.prove import EXTENDED_UNSAT_CORES
 from spec.proof.extended.actions import EXTENDED_ACTIONS
-from spec.proof.extended.actions.disk import whole_write_is_allowed
+from spec.proof.extended.actions.disk import enabling_lemmas
 from spec.proof.extended.consequences import DEFINITIONS, EXTENDED_CONSEQUENCES
 from spec.proof.extended.decomposition import step_hypotheses, substeps
 from spec.proof.extended.guards import ADDED_GUARDS, STEP_ASSUMPTIONS
@@ -101,7 +101,7 @@ def test_every_property_has_obligations() -> None:
 
 
 def test_a_hypothesis_is_known_of_the_pre_state_or_was_proved_before() -> None:
-    lemmas = {("", it.name): it for it in (*EXTENDED_CONSEQUENCES, *whole_write_is_allowed())}
+    lemmas = {("", it.name): it for it in (*EXTENDED_CONSEQUENCES, *enabling_lemmas())}
     lemmas |= {
         (it.name, each.name): each for it in EXTENDED_ACTIONS for each in it.lemmas + it.read_lemmas
     }

@@ -20,6 +20,7 @@ from spec.monitor.checker import atomic_steps
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
 from spec.proof.extended.actions import EXTENDED_ACTIONS
+from spec.proof.extended.actions.disk import enabling_lemmas
 from spec.proof.extended.consequences import DEFINITIONS, EXTENDED_CONSEQUENCES
 from spec.proof.extended.decomposition import step_hypotheses, substeps
 from spec.proof.extended.interpretation import interpretations
@@ -188,7 +189,7 @@ def test_the_axioms_and_definitions_hold_in_a_run() -> None:
 
 
 def test_every_lemma_is_about_something_that_happens() -> None:
-    lemmas = [("", each) for each in EXTENDED_CONSEQUENCES]
+    lemmas = [("", each) for each in (*EXTENDED_CONSEQUENCES, *enabling_lemmas())]
     lemmas += [(it.name, each) for it in EXTENDED_ACTIONS for each in it.lemmas + it.read_lemmas]
     idle = [
         it.name for action, it in lemmas if not is_exercised(it, action, sample(), stale_leader())

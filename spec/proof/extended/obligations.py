@@ -12,7 +12,7 @@ from itertools import zip_longest
 from spec.proof.extended import decomposition
 from spec.proof.extended.actions import EXTENDED_ACTIONS
 from spec.proof.extended.actions.action import ExtendedAction
-from spec.proof.extended.actions.disk import whole_write_is_allowed
+from spec.proof.extended.actions.disk import enabling_lemmas
 from spec.proof.extended.consequences import DEFINITIONS, EXTENDED_CONSEQUENCES
 from spec.proof.extended.guards import STEP_CONDITIONS
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
@@ -69,8 +69,8 @@ class ExtendedTheory:
         yield from self._decomposition(has_reads=has_reads)
         for each in invariants:
             yield from _split("initiation", each.name, "", AXIOMS, each.formula(INITIAL))
-        consequences = (*EXTENDED_CONSEQUENCES, *whole_write_is_allowed())
-        known = yield from _lemmas(consequences, "", {**AXIOMS, **DEFINITIONS, **known})
+        known = yield from _lemmas(EXTENDED_CONSEQUENCES, "", {**AXIOMS, **DEFINITIONS, **known})
+        yield from _lemmas(enabling_lemmas(), "", known)
         for name, state_property in STATE_PROPERTIES.items():
             if name in chosen:
                 yield from _split("property", name, "", known, state_property(PRE))

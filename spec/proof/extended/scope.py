@@ -32,8 +32,9 @@ EXTENDED_CLUSTERS = (
 )
 
 EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
-    "writes-are-in-order": "an asynchronous disk completes its writes in order, and each stores "
-    "the whole log that the server had, or leaves the log as it is",
+    "writes-are-in-order": "an asynchronous disk completes its writes in order; each stores the "
+    "whole log that the server has when it is submitted, or leaves the log as it is; none returns "
+    "to the state of an earlier one; and a message waits with the state in which it was made",
     "log-is-stored-with-term": "a write stores no term that the server has not reached, and a log "
     "only together with the server's term",
     "sole-voter-waits": "a server that is a quorum by itself becomes leader only once its own vote "

@@ -11,11 +11,12 @@ from model_check.cli.main import run
 from model_check.proof.extended_replay import ExtendedReplay
 from model_check.proof.prove import EXTENDED_UNSAT_CORES
 from spec.observation.observed_step import ObservedStep
-from spec.proof.extended.guards import EXTENDED_GUARDS
-from spec.proof.logic.formulas import FALSE
+from spec.proof.extended.guards import ADDED_GUARDS, EXTENDED_GUARDS
+from spec.proof.logic.formulas import FALSE, TRUE
 from tests.spec.test_proof_extended import ACTIONS, all_obligations, follows
 from tests.spec.test_proof_extended_guards import counterexample_to_counting, disagreement
 from tests.spec.test_proof_extended_runs import CLUSTERS, faults
+from tests.support.extended_bounds import ALL_STEPS
 from tests.support.extended_steps import SERVERS, core_run, extended_steps
 
 
@@ -27,6 +28,13 @@ def many_steps() -> tuple[ObservedStep, ...]:
 @pytest.mark.parametrize("rule", EXTENDED_GUARDS)
 def test_a_guard_is_equivalent_to_its_rule_on_many_random_steps(rule: str) -> None:
     assert disagreement(rule, EXTENDED_GUARDS[rule], many_steps()) is None
+
+
+@pytest.mark.parametrize("rule", ADDED_GUARDS)
+def test_a_guard_is_equivalent_to_its_rule_on_all_steps_within_bounds(rule: str) -> None:
+    assert disagreement(rule, ADDED_GUARDS[rule], ALL_STEPS[rule]()) is None
+    for wrong in (lambda _: TRUE, lambda _: FALSE):
+        assert disagreement(rule, wrong, ALL_STEPS[rule]()) is not None
 
 
 @pytest.mark.parametrize(("asynchronous", "changes"), CLUSTERS)

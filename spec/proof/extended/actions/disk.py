@@ -13,7 +13,13 @@ from spec.proof.extended.invariants.disk import is_acknowledged_safely
 from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.extended.state import PRE, WRITTEN, WRITTEN_WITH_LOG, extended_post
 from spec.proof.extended.step import ANY_EXTENDED_STEP
-from spec.proof.extended.vocabulary import HAS_ASYNCHRONOUS_DISKS, holds, holds_base
+from spec.proof.extended.vocabulary import (
+    HAS_ASYNCHRONOUS_DISKS,
+    agree_up_to,
+    hold_bases,
+    holds,
+    holds_base,
+)
 from spec.proof.logic.formulas import (
     TRUE,
     And,
@@ -32,6 +38,7 @@ from spec.proof.logic.formulas import (
 from spec.proof.state import StateSymbol
 from spec.proof.vocabulary import (
     FOLLOWER,
+    entry_term,
     is_acknowledgement,
     match_index,
     message_term,
@@ -84,13 +91,15 @@ def submit() -> ExtendedAction:
     )
 
 
-def whole_write_is_allowed() -> tuple[Lemma, ...]:
-    """The lemma that `submit` may always store the term and the vote that a server has."""
+def enabling_lemmas() -> tuple[Lemma, ...]:
+    """Lemmas that no invariant needs. They show that the actions allow what disks do: `submit` may
+    always store the term and the vote that a server has, and `common_entries_may_be_kept`."""
     own, step = PRE.server(SERVER), submit().step
     write = replace(
         step.write, term=own.current_term, has_voted=own.has_voted, voted_for=own.voted_for
     )
-    return plain({"whole-write-is-allowed": vote_stored_with_term(replace(step, write=write))})
+    is_allowed = vote_stored_with_term(replace(step, write=write))
+    return (*plain({"whole-write-is-allowed": is_allowed}), common_entries_may_be_kept)
 
 
 def complete() -> ExtendedAction:
@@ -244,4 +253,27 @@ def crash() -> ExtendedAction:
 
     return ExtendedAction(
         "crash", "crashes", _UNCHANGED, post, conditions=conditions, lemmas=(disk_has_prefix,)
+    )
+
+
+@lemma("Int")
+def common_entries_may_be_kept(index: Expr) -> LemmaProof:
+    """`crash` lets a server keep all up to the last index that its log has in common with its
+    durable log, as a monitor does."""
+    log, durable = PRE.server(SERVER).log, _DURABLE.log
+    base = Max(log.base, durable.base)
+    return LemmaProof(
+        given=agree_up_to(log, durable, index),
+        steps={
+            "have-bases": And(
+                *(And(expr_of(0) <= it.base, it.base <= it.length) for it in (log, durable)),
+                *(it.whole.has_term(it.base, it.base_term) for it in (log, durable)),
+            ),
+            "disk-has-discarded": _LOG.has_prefix(durable.whole, durable.base),
+            "share-later-base": Implies(
+                And(hold_bases(log, durable), expr_of(0) < base),
+                holds(durable.whole, entry_term(log.at(base)), base),
+            ),
+        },
+        shows=And(index <= log.length, durable.whole.has_prefix(_LOG, index)),
     )

@@ -15,6 +15,7 @@ from spec.proof.extended.consequences import (
     term_at,
     voters,
 )
+from spec.proof.extended.invariants.election import is_candidacy_durable
 from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.extended.state import PRE
 from spec.proof.extended.step import ExtendedStep
@@ -110,7 +111,14 @@ def vote() -> ExtendedAction:
             shows=holds(log, term, index),
         )
 
-    return replace(action, lemmas=(candidate_has_entries,))
+    after = action.step.after
+    is_known = Or(
+        PRE.voted(SERVER, _TERM, after.voted_for),
+        Equal(after.voted_for, SERVER),
+        is_candidacy_durable(PRE, after.voted_for, _TERM),
+    )
+    is_safe = plain({"candidate-is-durable": Implies(after.has_voted, is_known)})
+    return replace(action, lemmas=(*is_safe, candidate_has_entries))
 
 
 def change_role() -> ExtendedAction:

@@ -138,7 +138,29 @@ def send() -> ExtendedAction:
     names = ("current_term", "has_voted", "voted_for")
     of_log = ("log_entry", "log_length", "log_base", "log_base_term")
     post = replace(action.post, **{f"made_{name}": made(name) for name in (*names, *of_log)})
-    return replace(action, does="makes a message", post=post, lemmas=discarded_is_committed())
+    return replace(
+        action,
+        does="makes a message",
+        post=post,
+        lemmas=discarded_is_committed(),
+        read_lemmas=(_voters_have_moved_on,),
+    )
+
+
+@lemma("Node", "Int", "Int")
+def _voters_have_moved_on(node: Expr, read: Expr, term: Expr) -> LemmaProof:
+    """A server that elected a later leader than that of a term is no longer in that term."""
+    is_open = And(PRE.read_is_pending(node, read), Not(PRE.read_is_confirmed(node, read)))
+    return LemmaProof(
+        given=And(
+            is_open,
+            expr_of(0) < PRE.required_index(node, read),
+            term < PRE.required_term(node, read),
+            PRE.has_overruled(SERVER, term, NO_INDEX),
+        ),
+        steps={"is-overruled": PRE.overruled(term, NO_INDEX)},
+        shows=term < _TERM,
+    )
 
 
 def check_read() -> ExtendedAction:

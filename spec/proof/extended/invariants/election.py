@@ -54,7 +54,7 @@ def _of_requests(state: ExtendedClusterState, holds: Callable[[Expr, Expr, Expr]
     )
 
 
-def _is_candidacy_durable(state: ExtendedClusterState, node: Expr, term: Expr) -> Expr:
+def is_candidacy_durable(state: ExtendedClusterState, node: Expr, term: Expr) -> Expr:
     """Whether a server's disk has reached a term, and has its own vote if it may yet lead it."""
     durable = state.durable(node)
     has_vote = Implies(state.is_active_in(node, term), durable.has_vote_for(node))
@@ -89,7 +89,7 @@ def released_vote_requests_are_durable(state: ExtendedClusterState) -> Expr:
     """If a RequestVote has left, the sender's disk has reached its term, and has the sender's own
     vote while that is a candidate or the leader in it."""
     return _of_requests(
-        state, lambda m, n, t: Implies(state.released(m), _is_candidacy_durable(state, n, t))
+        state, lambda m, n, t: Implies(state.released(m), is_candidacy_durable(state, n, t))
     )
 
 
@@ -103,7 +103,7 @@ def votes_are_for_durable_candidates(state: ExtendedClusterState) -> Expr:
     return ForAll(
         ("Node", "Int", "Node"),
         lambda n, t, c: Implies(
-            And(state.voted(n, t, c), Distinct(n, c)), _is_candidacy_durable(state, c, t)
+            And(state.voted(n, t, c), Distinct(n, c)), is_candidacy_durable(state, c, t)
         ),
     )
 
