@@ -3,7 +3,6 @@ time."""
 
 from __future__ import annotations
 
-import asyncio
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -12,7 +11,7 @@ from pathlib import Path
 from statistics import quantiles
 
 from model_check.bench.catch_up import Backlog, CatchUp, catch_up
-from raft_ref.cluster.io.load import write_for
+from raft_ref.cluster.io.load import VALUE, RespLoadClient, run_load
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member
 from raft_ref.cluster.server.timers import Seconds
 
@@ -74,7 +73,8 @@ def measure_catch_up(on_progress: Callable[[str], None]) -> CatchUp:
 
 def _measure_leader(leader: Member, clients: int, seconds: Seconds) -> ClusterMeasurement:
     before = _totals(leader)
-    latencies = asyncio.run(write_for(leader.settings.client, clients, seconds))
+    writers = [RespLoadClient("SET", f"key-{number}", VALUE) for number in range(clients)]
+    latencies = run_load(leader.settings.client, writers, seconds)
     after = _totals(leader)
     if len(latencies) < 2:
         raise BenchError(f"nothing was written in {seconds:g} seconds")

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from rich.table import Table
 
+from model_check.bench.against_etcd import EtcdComparison
 from model_check.bench.catch_up import LARGE, CatchUp
 from model_check.bench.cluster import TIMES, ClusterMeasurement
 
@@ -31,6 +32,23 @@ def cluster_table(measurements: Sequence[ClusterMeasurement]) -> Table:
             *(f"{value * 1000:.1f}" for value in each.latency_seconds.values()),
             f"{each.operations / max(1, each.saves):.1f}",
             *(f"{share:.0%}" for share in (disk, handle, encode + decode, rest)),
+        )
+    return table
+
+
+def etcd_table(found: EtcdComparison) -> Table:
+    """The rates and the 99th percentiles of both systems, and ours divided by etcd's."""
+    columns = ("ours /s", "etcd /s", "ratio", "ours p99 ms", "etcd p99 ms", "ratio")
+    table = Table("load", "clients", *columns, title=f"beside etcd {found.version}, in turns")
+    for each in found.loads:
+        both = each.ours, each.etcd
+        table.add_row(
+            each.kind,
+            f"{each.clients:,}",
+            *(f"{one.operations_per_second:,}" for one in both),
+            f"{each.rate_ratio:.2f}",
+            *(f"{one.p99_seconds * 1000:.1f}" for one in both),
+            f"{each.p99_ratio:.2f}",
         )
     return table
 

@@ -36,7 +36,7 @@ from model_check.bench.text import (
 from model_check.bench.tlc import TlcMissing, require_tlc
 from model_check.bench.traces import measure_traces
 from model_check.bench.wires import measure_wires
-from model_check.cli.cluster.commands import complaining
+from model_check.cli.cluster.errors import complaining
 from model_check.cli.options.common import json_option
 from model_check.cli.options.values import POSITIVE
 from model_check.cli.output import (
@@ -129,8 +129,15 @@ def bench_command(
     default=5.0,
     help="The duration of each measurement.",
 )
+@click.option(
+    "--against-etcd",
+    is_flag=True,
+    help="Also measure writes and linearizable reads beside three servers of the etcd on the path.",
+)
 @json_option
-def cluster_command(*, clients: tuple[int, ...], seconds: float, json_path: Path | None) -> int:
+def cluster_command(
+    *, clients: tuple[int, ...], seconds: float, against_etcd: bool, json_path: Path | None
+) -> int:
     """Measure a live cluster (needs raft-ref[cluster]).
 
     Three servers on loopback make every write durable, and each client writes one thing after the
@@ -143,7 +150,7 @@ def cluster_command(*, clients: tuple[int, ...], seconds: float, json_path: Path
     with complaining():  # its dependencies are an extra
         from model_check.cli.bench_cluster import bench_cluster
 
-        bench_cluster(clients, seconds, json_path)
+        bench_cluster(clients, seconds, json_path, against_etcd=against_etcd)
     return 0
 
 

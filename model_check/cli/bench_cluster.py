@@ -7,14 +7,17 @@ from pathlib import Path
 
 import click
 
+from model_check.bench.against_etcd import compare
 from model_check.bench.cluster import BenchError, measure, measure_catch_up
 from model_check.bench.cluster_report import ClusterBenchReport
-from model_check.bench.cluster_text import REMARKS, cluster_table, describe_catch_up
+from model_check.bench.cluster_text import REMARKS, cluster_table, describe_catch_up, etcd_table
 from model_check.cli.output import live_status, write_json
 from model_check.present.text.tables import show_table
 
 
-def bench_cluster(clients: tuple[int, ...], seconds: float, json_path: Path | None) -> None:
+def bench_cluster(
+    clients: tuple[int, ...], seconds: float, json_path: Path | None, *, against_etcd: bool = False
+) -> None:
     """Measure clusters, and show the result.
 
     Raises:
@@ -22,11 +25,16 @@ def bench_cluster(clients: tuple[int, ...], seconds: float, json_path: Path | No
     """
     try:
         with live_status("measuring") as update:
+            beside = compare(clients, seconds, update) if against_etcd else None
             found = list(measure(clients, seconds, update))
             caught_up = measure_catch_up(update)
     except BenchError as error:
         raise click.ClickException(str(error)) from None
-    if write_json(ClusterBenchReport(measurements=found, catch_up=caught_up), json_path):
+    if write_json(
+        ClusterBenchReport(measurements=found, catch_up=caught_up, etcd=beside), json_path
+    ):
         show_table(cluster_table(found))
         click.echo(describe_catch_up(caught_up))
         click.echo(textwrap.fill(REMARKS, 98))
+        if beside is not None:
+            show_table(etcd_table(beside))

@@ -38,6 +38,8 @@ def operations_part(operations: Sequence[RecordedOperation]) -> OperationsPart:
 DUE_FAULTS = (
     *("kills", "restarts", "pauses", "partitions", "one_way_partitions", "storms", "resets"),
     *("lost", "repeated", "reordered", "delayed"),
+    *("power_cuts", "stops", "partial_partitions", "replacements", "transfers"),
+    *("snapshots", "installs"),
 )
 """Faults that a run of any length should have had."""
 
@@ -125,7 +127,12 @@ class SimulationReport(Report, frozen=True, kw_only=True):
 
 def never_simulated(series: Series, total: Total) -> list[str]:
     """The events that did not occur in any run, so that the runs say nothing about them."""
-    due = DUE_EVENTS if series.scale.servers > 1 else ("crashes", "pauses")
+    due: tuple[str, ...] = DUE_EVENTS if series.scale.servers > 1 else ("crashes", "pauses")
+    due += ("power_cuts", "stops")
+    due += ("snapshots",) if series.scale.snapshots else ()
+    due += ("changes", "transfers") if series.scale.operator else ()
+    if series.scale.snapshots and series.scale.operator:
+        due += ("installs", "changes_during_snapshots")
     return [name for name in due if total.counts[name] == 0]
 
 

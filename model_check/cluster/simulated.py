@@ -25,7 +25,7 @@ from model_check.oracle.traces.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.replies import Value
 from raft_ref.cluster.simulation import SimulationOutcome, SimulationScale, simulate
-from raft_ref.types import NodeId
+from raft_ref.types import Index, Log, NodeId
 
 CHUNK = 10
 """The number of runs that a worker process gets at once."""
@@ -42,7 +42,7 @@ def judgements(
     yield _converged(outcome)
     yield exactly_once(outcome.history)
     yield linearizable([*outcome.history, *_last_reads(outcome)])
-    if judges_traces:
+    if judges_traces and outcome.recordings:
         yield conforms(lambda: as_trace(outcome.traces))
 
 
@@ -63,15 +63,22 @@ def _placed(traces: Mapping[NodeId, bytes]) -> PlacedLines:
 
 def _converged(outcome: SimulationOutcome) -> ClusterJudgement:
     question = "without faults, all servers agree in the end"
+    base = max((state.log.snapshot_index for state in outcome.states.values()), default=0)
     compared: dict[str, list[object]] = {
-        "the logs": [state.log for state in outcome.states.values()],
+        "the logs": [_after(state.log, base) for state in outcome.states.values()],
         "the commit indexes": [state.commit_index for state in outcome.states.values()],
         "the stores": list(outcome.stores.values()),
+        "the digests": list(outcome.digests.values()),
     }
     for what, values in compared.items():
         if any(value != values[0] for value in values):
             return ClusterJudgement(question, "violated", f"{what} differ in the end")
     return ClusterJudgement(question, "holds", f"{len(outcome.states)} servers")
+
+
+def _after(log: Log, base: Index) -> object:
+    """A log as far as no other server has compacted it."""
+    return log.term_at(base), log.members_at(base), log.between(base, log.last_index)
 
 
 def _last_reads(outcome: SimulationOutcome) -> Iterator[RecordedOperation]:
@@ -98,7 +105,7 @@ class Series:
 
     def judges_traces(self, seed: int) -> bool:
         """Whether those of the run with this seed are."""
-        return (seed - self.seed) % self.traces_every == 0
+        return self.scale.traces and (seed - self.seed) % self.traces_every == 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from model_check.cluster.simulated import CheckedRun, Series, Total
 from model_check.present.text.summary import as_rows
 from raft_ref.cluster.simulation import SETTLE_TIME
 from raft_ref.cluster.torture.fault_counts import FaultCounts
+from raft_ref.cluster.torture.power import can_record
 from raft_ref.cluster.torture.run import TortureOutcome, TortureScale
 
 
@@ -32,9 +33,10 @@ def simulation_lines(series: Series, total: Total, seconds: float) -> Iterator[s
                 "session, "
                 f"{scale.seconds:g} s of simulated time, and {SETTLE_TIME:g} s in peace",
             ),
-            ("servers", _listed(counts, "crashes", "pauses", "partitions")),
+            ("servers", _listed(counts, "crashes", "power_cuts", "stops", "pauses", "partitions")),
             ("messages", _listed(counts, "frames", "lost", "repeated")),
-            ("disks", _listed(counts, "writes")),
+            ("disks", _listed(counts, "writes", "snapshots", "installs")),
+            ("operator", _listed(counts, "changes", "changes_during_snapshots", "transfers")),
             ("operations", _listed(counts, "ok", "failed", "unknown")),
             ("traces", f"of {counts.get('traces', 0)} runs judged"),
             ("time", f"{seconds:.1f} s, {60 * total.runs / seconds:,.0f} runs a minute"),
@@ -52,7 +54,7 @@ def _wrong_lines(judged: CheckedRun) -> Iterator[str]:
 
 
 def _listed(counts: dict[str, str], *names: str) -> str:
-    return ", ".join(f"{counts.get(name, '0')} {name}" for name in names)
+    return ", ".join(f"{counts.get(name, '0')} {name.replace('_', ' ')}" for name in names)
 
 
 def judgement_lines(judgement: ClusterJudgement) -> Iterator[str]:
@@ -66,7 +68,7 @@ def torture_lines(
     scale: TortureScale, outcome: TortureOutcome, judged: Sequence[ClusterJudgement]
 ) -> Iterator[str]:
     """The verdict on a run under faults, and what happened in it."""
-    ended = operations_part(outcome.operations)
+    ended, counts = operations_part(outcome.operations), outcome.fault_counts
     yield ""
     yield {
         "holds": "holds: all of this, whatever went wrong",
@@ -77,6 +79,7 @@ def torture_lines(
         [
             ("ran", f"{scale.servers} servers, {scale.seconds:g} s, seed {scale.seed}"),
             *fault_rows(outcome.fault_counts),
+            ("snapshots", f"{counts.snapshots:,} taken, {counts.installs:,} sent and installed"),
             ("leaders", f"in {len(outcome.terms):,} terms"),
             (
                 "operations",
@@ -87,6 +90,8 @@ def torture_lines(
     missing = never_happened(outcome, scale)
     if missing:
         yield f"warning: this says little; never happened: {', '.join(missing)} (--seconds)"
+    if "power cuts" in missing and not can_record():
+        yield "warning: power cuts need Linux, and strace with the right to trace"
 
 
 def fault_rows(tally: FaultCounts) -> list[tuple[str, str]]:
@@ -95,16 +100,18 @@ def fault_rows(tally: FaultCounts) -> list[tuple[str, str]]:
     return [
         (
             "servers",
-            "{kills} kills, {restarts} restarts, {pauses} pauses".format(**counts),
+            "{kills} kills, {power_cuts} power cuts, {stops} stops, {restarts} restarts, "
+            "{pauses} pauses".format(**counts),
         ),
         (
             "network",
-            "{partitions} partitions, {one_way_partitions} one-way ones, {storms} storms, "
-            "{resets} connections reset".format(**counts),
+            "{partitions} partitions, {one_way_partitions} one-way ones, {partial_partitions} "
+            "partial ones, {storms} storms, {resets} connections reset".format(**counts),
         ),
         (
             "messages",
             "{messages}, of them {lost} lost, {repeated} repeated, {reordered} overtaken, "
             "{delayed} delayed".format(**counts),
         ),
+        ("operator", "{replacements} servers replaced, {transfers} transfers".format(**counts)),
     ]

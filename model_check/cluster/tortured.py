@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from model_check.cluster.checks import (
@@ -16,8 +16,10 @@ from model_check.oracle.traces.files import read_trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.commands import Words, as_commands
 from raft_ref.cluster.server.replies import Count, Done
+from raft_ref.cluster.server.roster import announced
+from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.torture.run import TortureOutcome
-from raft_ref.types import Log
+from raft_ref.types import Entry, Log
 
 
 def judgements(outcome: TortureOutcome, traces: Sequence[Path]) -> Iterator[ClusterJudgement]:
@@ -25,10 +27,12 @@ def judgements(outcome: TortureOutcome, traces: Sequence[Path]) -> Iterator[Clus
     yield no_errors(outcome.errors)
     yield _settled(outcome)
     yield _converged(outcome)
-    yield _kept(outcome)
+    if traces:
+        yield _kept(outcome)
     yield exactly_once(outcome.operations)
     yield linearizable(outcome.operations)
-    yield conforms(lambda: read_trace(traces, "raft-ref"))
+    if traces:
+        yield conforms(lambda: read_trace(traces, "raft-ref"))
 
 
 def _settled(outcome: TortureOutcome) -> ClusterJudgement:
@@ -41,11 +45,20 @@ def _settled(outcome: TortureOutcome) -> ClusterJudgement:
 
 
 def _converged(outcome: TortureOutcome) -> ClusterJudgement:
-    """Whether the logs in the databases agree, too."""
+    """Whether the logs and snapshots on the disks agree, too, and are what was applied."""
     question = "all committed entries are the same on disk"
-    logs = {log.between(0, outcome.committed) for log in outcome.logs.values()}
-    if len(logs) > 1:
+    logs = [*outcome.logs.values(), *filter(None, [outcome.applied])]
+    base = max((log.snapshot_index for log in logs), default=0)
+    if len({log.between(base, outcome.committed) for log in logs}) > 1:
         return ClusterJudgement(question, "violated", "the committed entries differ")
+    machines = list(outcome.machines.values())
+    if outcome.applied is not None:
+        machines.append(replayed := StateMachine())
+        for entry in outcome.applied.between(0, outcome.committed):
+            replayed.apply(entry.payload or "")
+    states = [(each.store, each.digest) for each in machines]
+    if outcome.unsettled is None and any(each != states[0] for each in states):
+        return ClusterJudgement(question, "violated", "a snapshot is not the result of the log")
     return ClusterJudgement(
         question, "holds", f"{outcome.committed:,} entries on {len(outcome.logs)} disks"
     )
@@ -55,14 +68,15 @@ def _kept(outcome: TortureOutcome) -> ClusterJudgement:
     question = "no acknowledged write is lost"
     acknowledged = [each.words for each in outcome.operations if _is_acknowledged_write(each)]
     for number, log in outcome.logs.items():
-        stored = set(_commands(log))
+        compacted = (outcome.applied or Log()).between(0, log.snapshot_index)
+        stored = set(_commands((*compacted, *log.entries)))
         for words in acknowledged:
             if words not in stored:
                 shown = b" ".join(words).decode()
                 return ClusterJudgement(
                     question, "violated", f"{shown} is not in the log of S{number}"
                 )
-    reason = f"each of {len(acknowledged):,} is in all {len(outcome.logs)} logs"
+    reason = f"each of {len(acknowledged):,} is in all {len(outcome.logs)} logs or their snapshots"
     return ClusterJudgement(question, "holds", reason)
 
 
@@ -72,7 +86,7 @@ def _is_acknowledged_write(operation: RecordedOperation) -> bool:
     return operation.name in ("SET", "CAS") and done
 
 
-def _commands(log: Log) -> Iterator[Words]:
-    for entry in log.between(0, log.last_index):
-        if entry.payload is not None:
+def _commands(entries: Iterable[Entry]) -> Iterator[Words]:
+    for entry in entries:
+        if entry.payload is not None and announced(entry.payload) is None:
             yield from as_commands(entry.payload)

@@ -11,12 +11,11 @@
 
 A client may send its command to any server. The server appends it to its log if it is the leader,
 and otherwise forwards it to the leader. The client gets its reply when the command has been
-applied, which is after it was committed. Reads take the same way, so they are linearizable. If the
-leader is lost meanwhile, the client is told that the outcome is unknown; in a session, it can retry
-safely.
+applied, which is after it was committed. Any server answers a read, once the leader has confirmed
+that the server's store is up to date, so reads are linearizable. If the leader is lost during a
+write, the client is told that the outcome is unknown; in a session, it can retry safely.
 
-Limitations: the log is never compacted, and a server reads all of it when it starts; the members of
-a cluster never change.
+Limitations: the whole store is in memory, and the traffic of clients is not encrypted.
 
 No module of the core imports this package, or uses clocks, sockets or disks. "The
 dissertation" is D. Ongaro, "Consensus: Bridging Theory and Practice", 2014.

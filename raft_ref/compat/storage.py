@@ -5,10 +5,11 @@ format  release  change
 ======  =======  ==================================================================================
 1       d06e224
 2       2b9d725  ``identity`` also records the name of the cluster and its members
+3       0.3.0    ``entry`` has a ``kind``; ``record`` has the snapshot, and all that changes rarely
 ======  =======  ==================================================================================
 
-The tables ``state`` and ``entry``, their checksums, and the meaning of commands are the same in
-both formats. So a migration takes the same time for a log of any length.
+The table ``state``, the rows of commands, their checksums, and their meaning are the same in all
+formats. So a migration takes the same time for a log of any length.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Callable, Mapping
 from typing import TypeAlias
+from zlib import crc32
 
 Migration: TypeAlias = Callable[[sqlite3.Connection, str, str], None]
 """Converts a database to the next format, given the name and the members of its cluster as the
@@ -36,5 +38,12 @@ def _record_cluster(database: sqlite3.Connection, cluster: str, members: str) ->
     database.execute("INSERT INTO identity VALUES (?, 2, ?, ?)", (server, cluster, members))
 
 
-MIGRATIONS: Mapping[int, Migration] = {1: _record_cluster}
+def _add_record(database: sqlite3.Connection, _cluster: str, _members: str) -> None:
+    database.execute("ALTER TABLE entry ADD COLUMN kind INTEGER NOT NULL DEFAULT 0")
+    database.execute("CREATE TABLE record (content TEXT NOT NULL, checksum INTEGER NOT NULL)")
+    database.execute("INSERT INTO record VALUES ('{}', ?)", (crc32(b"{}"),))
+    database.execute("UPDATE identity SET format = 3")
+
+
+MIGRATIONS: Mapping[int, Migration] = {1: _record_cluster, 2: _add_record}
 """By the format that each begins with. The caller runs all that it needs in one transaction."""

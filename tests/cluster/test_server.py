@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from random import Random
 
 import pytest
@@ -286,8 +285,14 @@ def test_the_number_of_incarnations_is_limited(
     assert server.open_requests == 3
 
 
-def test_a_storage_that_keeps_no_snapshots_refuses_one() -> None:
-    before = PersistentState(1, None, Log((Entry(1, "a"), Entry(1, "b"))))
-    after = replace(before, log=Log((Entry(1, "b"),), snapshot_index=1, snapshot_term=1))
-    with pytest.raises(ValueError, match="no storage can keep a snapshot up to index 1"):
-        change_between(before, after)
+@given(logs, logs, some.integers(0, 6))
+def test_a_change_moves_the_base_of_the_log(one: list[int], other: list[int], base: int) -> None:
+    before, after = (
+        Log(tuple(Entry(t, f"{index}.{t}.{terms[:index]}") for index, t in enumerate(terms)))
+        for terms in (one, other)
+    )
+    old = PersistentState(3, None, before)
+    new = PersistentState(4, None, after.compacted(min(base, after.last_index)))
+    change = change_between(old, new)
+    assert change is not None
+    assert changed(old, change) == new

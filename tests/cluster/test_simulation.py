@@ -20,7 +20,7 @@ from model_check.cli.cluster import simulate as cluster_simulate
 from model_check.cli.main import run
 from model_check.cluster import simulated
 from model_check.cluster.simulated import judgements
-from raft_ref import Log, NodeState
+from raft_ref import Config, Log, NodeState
 from raft_ref.cluster.io.wire import LENGTH_SIZE, decode_frame, encode_frame
 from raft_ref.cluster.server.driver import Driver
 from raft_ref.cluster.server.frames import Frame
@@ -33,7 +33,7 @@ from raft_ref.cluster.simulation import (
 )
 from raft_ref.cluster.simulation.host import Host
 from raft_ref.types import NodeId
-from tests.support.cluster_bugs import BUGS, Bug
+from tests.support.cluster_bugs import BUGS, EVERYTHING, Bug
 
 
 def problems(outcome: SimulationOutcome, *, judges_traces: bool = True) -> Iterator[str]:
@@ -68,8 +68,16 @@ def test_many_runs_hold_and_have_every_kind_of_fault() -> None:
     assert certainties.count("failed") > 0
 
 
+@pytest.mark.parametrize("seed", [0, 2])
+def test_all_checks_hold_with_snapshots_and_an_operator(seed: int) -> None:
+    outcome = simulate(seed, replace(EVERYTHING, seconds=2, traces=seed != 2))
+    assert list(problems(outcome)) == []
+    happened = outcome.metrics
+    assert min(happened.snapshots, happened.installs, happened.changes) > 0
+
+
 def test_the_same_seed_gives_the_same_run() -> None:
-    once, again, other = (simulate(seed, SimulationScale(seconds=1)) for seed in (3, 3, 4))
+    once, again, other = (simulate(seed, replace(EVERYTHING, seconds=1)) for seed in (3, 3, 4))
     assert (once.traces, once.history) == (again.traces, again.history)
     assert once.traces != other.traces
 
@@ -122,13 +130,16 @@ class EncodesFrames(Driver):
         assert isinstance(self._sender, Host)
         config = self._sender.config
         content = encode_frame(frame)[LENGTH_SIZE:]
-        return decode_frame(content, replace(config, id=destination), config.id, 0)
+        return decode_frame(
+            content, Config(id=destination, servers=frozenset({destination})), config.id, 0
+        )
 
 
 def test_encoding_frames_changes_nothing() -> None:
-    plain, encoded = correct_run(), simulate(2, new_driver=EncodesFrames)
-    assert plain.history == encoded.history
-    assert plain.traces == encoded.traces
+    scale = replace(EVERYTHING, seconds=1)
+    plain, encoded = simulate(2, scale), simulate(2, scale, new_driver=EncodesFrames)
+    is_same = (plain.history, plain.traces) == (encoded.history, encoded.traces)
+    assert is_same, encoded.errors  # pytest would take minutes to show a difference
 
 
 @pytest.mark.parametrize("bug", BUGS.values(), ids=BUGS)
@@ -191,7 +202,7 @@ def test_a_violation_is_saved_and_can_be_repeated(
 
     monkeypatch.setattr(simulated, "simulate", simulate_with_bug)
     monkeypatch.setattr(cluster_simulate, "simulate", simulate_with_bug)
-    arguments = ["cluster", "simulate", "--jobs", "1", "--traces-every", "99"]
+    arguments = ["cluster", "simulate", "--jobs", "1", "--traces-every", "99", "--fixed"]
     kept = [*("--seed", str(bug.since)), *("--dir", str(tmp_path / "kept"))]
     assert run([*arguments, *kept]) == 1
     first = capsys.readouterr()

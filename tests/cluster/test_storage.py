@@ -15,9 +15,17 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as some
 
-from raft_ref import Entry, PersistentState
+from raft_ref import Entry, Members, PersistentState
 from raft_ref.cluster.io.sqlite import SqliteStorage
-from raft_ref.cluster.server.storage import Change, Identity, StorageError, changed
+from raft_ref.cluster.server.storage import (
+    Change,
+    Identity,
+    Marks,
+    SnapshotFile,
+    StorageError,
+    StoredBase,
+    changed,
+)
 
 OWN = Identity(1, "one", (1, 2, 3))
 
@@ -119,6 +127,46 @@ def test_an_interrupted_write_is_atomic(home: Path) -> None:
     assert set(found) == {0, 1, 2, 3}
 
 
+def based(index: int, term: int) -> StoredBase:
+    return StoredBase(
+        index, term, Members.all_voting([1, 5]), SnapshotFile("name", index, 9, b"sum")
+    )
+
+
+COMPACTIONS = [
+    Change(1, 1, 1, (Entry(1, None), *[Entry(1, "a")] * 600, Entry(1, None, based(1, 1).members))),
+    Change(1, 1, 603, (), based(590, 1)),
+    Change(2, None, 595, (Entry(2, "b"),), marks=Marks(is_upgraded=True, epoch=3)),
+    Change(2, None, 596, (), based(595, 2)),
+    Change(2, None, 596, (Entry(2, "c"),) * 3),
+    Change(3, None, 598, (Entry(3, "d"),), based(597, 3)),
+    Change(4, None, 1001, (), based(1000, 4)),
+    Change(4, None, 1001, (Entry(4, "e"),)),
+]
+
+
+def test_compacted_and_replaced_logs_are_restored(path: Path, tmp_path: Path) -> None:
+    for change in COMPACTIONS:
+        kept = save(path, change)
+        assert reopened(path) == kept
+    assert save(tmp_path / "other.db", *COMPACTIONS) == kept
+    with closing(sqlite3.connect(tmp_path / "other.db")) as database:
+        assert database.execute("SELECT position FROM entry").fetchall() == [(1001,)]
+    assert reopened(tmp_path / "other.db") == kept
+
+
+def test_a_start_gives_back_the_space_of_a_long_log(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("raft_ref.cluster.io.sqlite.MAX_UNUSED", 10**5)
+    long = Change(1, 1, 1, (Entry(1, "x" * 1000),) * 1000)
+    kept = save(path, long, Change(1, 1, 1001, (), based(999, 1)))
+    assert path.stat().st_size > 10**6
+    assert reopened(path) == kept
+    assert path.stat().st_size < 10**5
+    assert reopened(path) == kept
+
+
 # --- damage ----------------------------------------------------------------------------------
 
 
@@ -186,7 +234,10 @@ def test_a_damaged_header_of_the_write_ahead_log_is_detected(home: Path) -> None
         "UPDATE state SET voted_for = NULL",
         "UPDATE state SET last_index = 1",
         "DELETE FROM state",
-        "INSERT INTO entry VALUES (3, 1, 'x', 1)",
+        "INSERT INTO entry VALUES (3, 1, 'x', 1, 0)",
+        "UPDATE entry SET kind = 1 WHERE position = 2",
+        "UPDATE record SET content = '{\"epoch\":1}'",
+        "DELETE FROM record",
         "DROP TABLE entry",
     ],
 )

@@ -13,11 +13,13 @@ import pytest
 
 from model_check.cluster.checks import conforms
 from model_check.cluster.simulated import as_trace
+from model_check.oracle.traces.files import read_trace
 from raft_ref import Config, PersistentState
 from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.server.coalescing import ServerStep
+from raft_ref.cluster.server.replication import replicating
 from raft_ref.cluster.server.storage import StorageError, change_between
-from raft_ref.cluster.simulation import simulate
+from raft_ref.cluster.simulation import SimulationScale, simulate
 from spec import formats
 
 NOTHING = PersistentState()
@@ -139,3 +141,25 @@ def test_a_new_trace_begins_after_a_run_without_one(
 def test_an_unusable_path_is_a_one_line_error(tmp_path: Path) -> None:
     with pytest.raises(StorageError, match="cannot write the trace"):
         opened(tmp_path / "nowhere" / "trace.ndjson")
+
+
+def test_a_trace_from_before_the_upgrade_is_judged_with_those_of_servers_that_join(
+    tmp_path: Path,
+) -> None:
+    outcome = simulate(0, SimulationScale(operator=True, seconds=1))
+    paths = [tmp_path / f"{each.config.id}.ndjson" for each in outcome.recordings]
+    for path, recording in zip(paths, outcome.recordings, strict=True):
+        own = recording.config.id
+        config = replicating(own, CONFIG.servers) if own in CONFIG.servers else recording.config
+        trace = TraceFile(path, config, NOTHING, b"", (1, 2, 3))
+        for each in recording.steps:
+            if isinstance(each, PersistentState):
+                note = trace.note(())
+                trace.close()
+                trace = TraceFile(path, config, each, note, (1, 2, 3))
+            else:
+                trace.note([each])
+                trace.write([each])
+        trace.close()
+    assert len(paths) > 3
+    assert conforms(lambda: read_trace(paths, "raft-ref")).answer == "holds"

@@ -17,7 +17,9 @@ from raft_ref import (
     Config,
     ConflictHint,
     Entry,
+    InstallSnapshot,
     Members,
+    PreVote,
     RequestVote,
     RequestVoteReply,
 )
@@ -28,19 +30,29 @@ from raft_ref.cluster.io.wire import (
     MAX_FRAME_ENTRIES,
     MAX_NUMBER,
     MAX_RISE,
+    MAX_SERVERS,
+    MAX_SNAPSHOT,
     decode_frame,
     decode_length,
     encode_frame,
 )
 from raft_ref.cluster.server.commands import MAX_TEXT
+from raft_ref.cluster.server.compaction import MAX_CHUNK
 from raft_ref.cluster.server.frames import (
+    BASIC_VERSION,
     VERSION,
+    Chunk,
+    ChunkRequest,
     Forward,
     ForwardedReply,
     ForwardId,
     Frame,
     Malformed,
     RaftFrame,
+    Reminder,
+    SnapshotOffer,
+    SnapshotRejected,
+    is_basic,
 )
 from raft_ref.cluster.server.replies import Count, Done, Failed, Value
 from tests.support.cluster_frames import send_frames
@@ -79,6 +91,21 @@ FRAMES: list[Frame] = [
     ForwardedReply(ForwardId(5, 6), Failed("ERR", "no")),
 ]
 
+MEMBERS, CHECKSUM = Members(frozenset({1, 2, 77}), learners=frozenset({9})), bytes(range(32))
+SNAPSHOT = InstallSnapshot(
+    source=2, destination=1, term=2, last_included_index=5, last_included_term=1, members=MEMBERS
+)
+UPGRADED: list[Frame] = [
+    RaftFrame(replace(APPEND_ENTRIES, entries=(Entry(1, None), Entry(2, None, MEMBERS)))),
+    RaftFrame(replace(APPEND_ENTRIES, round=3)),
+    RaftFrame(PreVote(source=2, destination=1, term=1, last_log_index=0, last_log_term=0)),
+    SnapshotOffer(SNAPSHOT, 100, CHECKSUM),
+    ChunkRequest(CHECKSUM, 0, 10),
+    Chunk(CHECKSUM, 10, b"data"),
+    SnapshotRejected(CHECKSUM),
+    Reminder(2, 7),
+]
+
 
 def content(frame: Frame) -> bytes:
     return encode_frame(frame)[LENGTH_SIZE:]
@@ -89,7 +116,7 @@ def decoded(frame: bytes, current_term: int = 0) -> Frame:
     return decode_frame(frame, CONFIG, 2, current_term)
 
 
-@pytest.mark.parametrize("frame", FRAMES)
+@pytest.mark.parametrize("frame", FRAMES + UPGRADED)
 def test_a_frame_can_be_decoded(frame: Frame) -> None:
     encoded = encode_frame(frame)
     assert decode_length(encoded[:LENGTH_SIZE]) == len(encoded) - LENGTH_SIZE
@@ -98,7 +125,14 @@ def test_a_frame_can_be_decoded(frame: Frame) -> None:
 
 def test_a_change_of_the_format_requires_a_new_version() -> None:
     digest = sha256(b"".join(map(encode_frame, FRAMES))).hexdigest()
-    assert (VERSION, digest[:16]) == (8, "2209ec7f8bef28cc")
+    assert (BASIC_VERSION, digest[:16]) == (8, "2209ec7f8bef28cc")
+    digest = sha256(b"".join(map(encode_frame, UPGRADED))).hexdigest()
+    assert (VERSION, digest[:16]) == (9, "724746e1fc2ef658")
+
+
+def test_only_the_frames_of_the_earlier_version_are_basic() -> None:
+    assert all(map(is_basic, FRAMES))
+    assert not any(map(is_basic, UPGRADED))
 
 
 def test_entries_are_encoded_without_overhead() -> None:
@@ -183,7 +217,18 @@ GET = '["GET","k"]'
         (content(entries(Entry(1, "é"))).replace("é".encode(), b"\xed\xa0"), "UTF-8"),
         (changed(RaftFrame(APPEND_ENTRIES), entries=[[1]]), "length 3"),
         (changed(RaftFrame(APPEND_ENTRIES), entries=[[1, "", None, ""]]), "length 3"),
-        (content(entries(Entry(1, "[]", Members.all_voting([1])))), "Expected `null`"),
+        (content(entries(Entry(1, "[]", Members.all_voting([1])))), "both a command and"),
+        (content(entries(Entry(1, None, Members(frozenset())))), "length >= 1"),
+        (content(entries(Entry(1, None, Members.all_voting(range(MAX_SERVERS + 1))))), "<= 1024"),
+        (content(SnapshotOffer(SNAPSHOT, MAX_SNAPSHOT + 1, CHECKSUM)), "`int` <="),
+        (content(SnapshotOffer(SNAPSHOT, 1, b"short")), "length >= 32"),
+        (content(SnapshotOffer(replace(SNAPSHOT, members=None), 1, CHECKSUM)), "without members"),
+        (content(SnapshotOffer(replace(SNAPSHOT, source=3), 1, CHECKSUM)), "a message of server 3"),
+        (content(SnapshotOffer(replace(SNAPSHOT, term=2**40), 1, CHECKSUM)), "is impossible"),
+        (content(ChunkRequest(CHECKSUM, 0, MAX_CHUNK + 1)), "`int` <="),
+        (content(ChunkRequest(CHECKSUM, -1, 1)), "`int` >= 0"),
+        pytest.param(content(Chunk(CHECKSUM, 0, bytes(MAX_CHUNK + 1))), "length <=", id="chunk"),
+        (content(Chunk(CHECKSUM, 0, b"data")).replace(b"data", b"dota"), "a wrong checksum"),
         (changed(RaftFrame(APPEND_ENTRIES), entries=[[MAX_NUMBER + 1, "", None]]), "`int` <="),
         (forward("[]"), "empty command"),
         (forward(""), "not a command"),
@@ -233,7 +278,9 @@ ANYTHING = some.recursive(
 def test_random_fields_are_malformed_or_decoded(
     data: some.DataObject,
 ) -> None:
-    values: list[object] = msgspec.msgpack.decode(content(data.draw(some.sampled_from(FRAMES))))
+    values: list[object] = msgspec.msgpack.decode(
+        content(data.draw(some.sampled_from(FRAMES + UPGRADED)))
+    )
     for _ in range(data.draw(some.integers(1, 3))):
         values[data.draw(some.integers(0, len(values) - 1))] = data.draw(ANYTHING)
     try:
@@ -245,7 +292,7 @@ def test_random_fields_are_malformed_or_decoded(
 
 @given(some.data())
 def test_modified_bytes_are_malformed_or_decoded(data: some.DataObject) -> None:
-    changing = bytearray(content(data.draw(some.sampled_from(FRAMES))))
+    changing = bytearray(content(data.draw(some.sampled_from(FRAMES + UPGRADED))))
     for _ in range(data.draw(some.integers(1, 3))):
         changing[data.draw(some.integers(0, len(changing) - 1))] = data.draw(some.integers(0, 255))
     try:

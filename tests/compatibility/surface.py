@@ -59,6 +59,7 @@ PUBLIC = [
     "raft_ref.wellformed",
     "raft_ref.cluster.simulation",
     "raft_ref.cluster.io.client:Client,ClientError",
+    "raft_ref.cluster.io.admin:Admin,AdminError",
     "raft_ref.cluster.io.session:SessionClient",
     "raft_ref.cluster.io.local_cluster:LocalCluster,Member",
     "spec.properties",

@@ -64,7 +64,7 @@ def test_a_migration_is_logged_once_and_the_database_can_be_written(old, caplog)
         storage.save_now(Change(9, None, len(old.content["entries"]) + 1, (Entry(9, "x"),)), b"")
     assert content_of(old.path, old.identity)["entries"] == [*old.content["entries"], [9, "x"]]
     ((event, details),) = ((each.message, each.details) for each in caplog.records)
-    assert (event, details["from_format"], details["to_format"]) == ("database migrated", 1, 2)
+    assert (event, details["from_format"], details["to_format"]) == ("database migrated", 1, 3)
     assert set(files_of(old.path.parent)) == {"raft.db", "settings.toml", "trace.ndjson"}
 
 
@@ -178,7 +178,7 @@ def test_the_database_of_another_server_is_not_migrated(old):
 
 @pytest.mark.parametrize("state", ["stopped", "killed", "rollback journal"])
 @pytest.mark.parametrize(
-    ("version", "by"), [(3, "a newer"), (0, "an unknown"), ("b", "an unknown")]
+    ("version", "by"), [(4, "a newer"), (0, "an unknown"), ("b", "an unknown")]
 )
 def test_an_unknown_format_is_neither_called_damaged_nor_changed(old, state, version, by):
     with closing(sqlite3.connect(old.path)) as database:

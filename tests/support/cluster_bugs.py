@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from dataclasses import replace
+from typing import Any, NamedTuple
 
+from raft_ref.cluster.server.batch import KeyRequested
 from raft_ref.cluster.server.commands import as_words
 from raft_ref.cluster.server.driver import Driver
 from raft_ref.cluster.server.frames import Forward
+from raft_ref.cluster.server.read_batches import ReadBatches
 from raft_ref.cluster.server.replies import Done, Reply, Value
 from raft_ref.cluster.server.requests import Request, Requests, ToClient
-from raft_ref.cluster.server.server import Batch, CommandRequested, Input, Server
-from raft_ref.cluster.server.state_machine import StateMachine
+from raft_ref.cluster.server.server import Batch, Input, Server
+from raft_ref.cluster.server.state_machine import MachineImage, StateMachine
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.cluster.simulation import (
     NetworkConditions,
@@ -19,8 +22,8 @@ from raft_ref.cluster.simulation import (
     SimulationScale,
     simulate,
 )
-from raft_ref.cluster.simulation.host import NewDriver, NewServer
-from raft_ref.types import Index, NodeId, Term
+from raft_ref.cluster.simulation.host import Host, NewDriver, NewServer
+from raft_ref.types import Index, Leader, Members, NodeId, Term
 
 
 class SendsBeforeDurable(Driver):
@@ -52,13 +55,11 @@ class ReadsLocally(Server):
     """A leader reads from its own store, without confirming that it still leads."""
 
     def _handle_input(self, given: Input) -> None:
-        if isinstance(given, CommandRequested) and self.is_leader:
-            words = as_words(given.command)
-            if words[0] == b"GET":
-                reply = Value(self.state_machine.store.get(words[1]))
-                self._requests.answers.append(ToClient(given.request, reply))
-                return
-        super()._handle_input(given)
+        if isinstance(given, KeyRequested) and self.is_leader:
+            reply = Value(self.state_machine.store.get(given.key))
+            self._requests.answers.append(ToClient(given.request, reply))
+        else:
+            super()._handle_input(given)
 
 
 class _AcceptsRepeated(Requests):
@@ -108,6 +109,91 @@ class CallsTwice(Server):
         self.state_machine = _ForgetsCalls()
 
 
+class _OmitsSessions(StateMachine):
+    def freeze(self) -> MachineImage:
+        return replace(super().freeze(), sessions=[])
+
+
+class SnapshotLacksSessions(Server):
+    """A snapshot has the store, but not the sessions."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.state_machine = _OmitsSessions()
+
+
+class _KeepsWriting(StateMachine):
+    def freeze(self) -> MachineImage:
+        image = super().freeze()
+        self.thaw()
+        return image
+
+
+class SnapshotIsNotAtomic(Server):
+    """Commands change the store while its snapshot is written."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.state_machine = _KeepsWriting()
+
+
+class SnapshotIsNotSynced(Driver):
+    """The database names a snapshot whose file was never synced."""
+
+    async def _persist(self, batch: Batch) -> None:
+        await super()._persist(batch)
+        assert isinstance(self._sender, Host)
+        self._sender.disk.files._synced.clear()
+
+
+class SnapshotLacksMembers(Driver):
+    """A snapshot is stored with the first members, not with those of its last entry."""
+
+    async def _persist(self, batch: Batch) -> None:
+        if batch.change is not None and batch.change.base is not None:
+            base = replace(batch.change.base, members=Members.all_voting((1, 2, 3)))
+            batch = replace(batch, change=replace(batch.change, base=base))
+        await super()._persist(batch)
+
+
+class _JoinsEarlierRequest(ReadBatches):
+    def add(self, now: Seconds, reads: list[KeyRequested]) -> None:
+        super().add(now, reads)
+        self._groups[-1].first -= 1
+
+
+class ReadJoinsEarlierRound(Server):
+    """A read shares the request for an index that was made before it began."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self._reads = _JoinsEarlierRequest(self.replica.timing, self._effects)
+
+
+class SkipsPreVote(Server):
+    """A server stands for election without asking first."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.replica.config = replace(self.config, pre_vote=False)
+
+
+class TrustsNewServer(Server):
+    """The leader takes a server that it adds to have its whole log."""
+
+    def _dispatch_requests(self) -> None:
+        leader, log = self.state.role, self.state.log
+        if isinstance(leader, Leader):
+            for each in self.replica.members.learners - self.replica.heard.keys():
+                leader = replace(
+                    leader,
+                    next_index=leader.next_index.raised(each, log.last_index + 1),
+                    match_index=leader.match_index.raised(each, log.last_index),
+                )
+            self.replica.state = replace(self.state, role=leader)
+        super()._dispatch_requests()
+
+
 class Bug(NamedTuple):
     """A bug, and how it is found."""
 
@@ -122,7 +208,7 @@ class Bug(NamedTuple):
     @property
     def shows_in_traces(self) -> bool:
         """Whether only the traces show it."""
-        return self.new_driver is not Driver
+        return self.new_driver is not Driver or self.new_server is SkipsPreVote
 
     def simulate(self, seed: int) -> SimulationOutcome:
         return simulate(seed, self.scale, self.new_server, self.new_driver)
@@ -135,14 +221,32 @@ REPETITIVE = SimulationScale(
     clients=6, keys=1, network=NetworkConditions(repetition=0.5, delay=0.03)
 )
 
+CROWDED = SimulationScale(clients=12, keys=1, seconds=1.5, fault_interval=9)
+EVERYTHING = SimulationScale(snapshots=True, operator=True)
+
 BUGS: dict[str, Bug] = {
-    "sends before fsync": Bug("was never sent", new_driver=SendsBeforeDurable, since=3),
+    "sends before fsync": Bug("was never sent", new_driver=SendsBeforeDurable, since=2),
     "forgets to save": Bug("RESTART-TERM at .*: the term after", new_driver=ForgetsToSave),
-    "answers before commit": Bug(ANOMALY, AnswersBeforeCommit, since=37),
+    "answers before commit": Bug(ANOMALY, AnswersBeforeCommit),
     "reads from a stale leader": Bug(
-        "explains the answer .* to GET", ReadsLocally, scale=MANY_CLIENTS, since=8
+        "explains the answer .* to GET", ReadsLocally, scale=MANY_CLIENTS, since=6
     ),
-    "appends twice": Bug(ANOMALY, AppendsTwice, scale=REPETITIVE, since=9),
-    "answers by index": Bug(f"{ANOMALY}|got", AnswersByIndex, since=1),
+    "appends twice": Bug(ANOMALY, AppendsTwice, scale=REPETITIVE, since=2),
+    "answers by index": Bug(f"{ANOMALY}|got", AnswersByIndex, since=14),
     "calls twice": Bug("call .* got Count", CallsTwice),
+    "snapshot lacks sessions": Bug("NOSESSION", SnapshotLacksSessions, scale=EVERYTHING, since=3),
+    "snapshot is not atomic": Bug(
+        "stores differ|got Count", SnapshotIsNotAtomic, scale=EVERYTHING, since=3
+    ),
+    "snapshot is not synced": Bug(
+        "DamagedSnapshot|FileNotFound", new_driver=SnapshotIsNotSynced, scale=EVERYTHING, since=6
+    ),
+    "snapshot lacks members": Bug(
+        "SNAPSHOT-MEMBERS|RESTART-LOG", new_driver=SnapshotLacksMembers, scale=EVERYTHING
+    ),
+    "read joins an earlier round": Bug(
+        "explains the answer .* to GET", ReadJoinsEarlierRound, scale=CROWDED, since=0
+    ),
+    "skips the pre-vote": Bug("PREVOTE-QUORUM", SkipsPreVote),
+    "trusts a new server": Bug("that it promised|differ", TrustsNewServer, scale=EVERYTHING),
 }

@@ -1,1 +1,2 @@
-"""``raft-ref cluster``: its options (`commands`), and a module for each subcommand."""
+"""``raft-ref cluster``: its options (`commands`), those of an operator (`admin`), and a module
+for each other subcommand."""

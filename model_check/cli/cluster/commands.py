@@ -8,13 +8,15 @@ from __future__ import annotations
 
 import sys
 import tempfile
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, nullcontext
+from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
 import click
 
+from model_check.cli.cluster import admin
+from model_check.cli.cluster.errors import complaining
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.groups import (
@@ -24,8 +26,6 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from model_check.cli.output import require_writable
 from raft_ref.cluster.io.limits import LIMIT_HELP
-from raft_ref.entry.installation import how_to_add
-from raft_ref.entry.systems import require
 
 _nodes_option = click.option(
     "--nodes",
@@ -41,6 +41,15 @@ _password_option = click.option(
     type=click.Path(dir_okay=False),
     help="A file with the password that clients must give (AUTH). Only its owner may have access "
     "to it.",
+)
+
+
+_trace_option = click.option(
+    "--trace/--no-trace",
+    "traces",
+    default=True,
+    help="Whether servers keep traces, which are checked. Without, a leader sends entries while it "
+    "writes them, as it does by default in a live cluster.",
 )
 
 
@@ -117,13 +126,13 @@ def cluster_command(context: click.Context) -> None:
 def node_command(
     limits: _Limits, /, *, path: Path, secret: str | None, password: str | None
 ) -> int:
-    """Run one server, as a service, until SIGTERM or Ctrl-C.
+    """Run one server, as a service, until SIGTERM or Ctrl-C. A leader first hands over.
 
     Writes its log to standard error, one JSON object per line. The limits for clients have the
     names and units of Redis: 64mb is 64 * 1024 * 1024 bytes, and 0 means no limit.
 
-    Exit codes: 0 it was stopped, 2 it could not start or continue, for example because its data is
-    damaged or the disk is full.
+    Exit codes: 0 it was stopped or removed, 2 it could not start or continue, for example because
+    its data is damaged or the disk is full.
     """
     with complaining():
         from raft_ref.cluster.io.logs import report_fatal_problem
@@ -185,10 +194,10 @@ def run_command(
 @cluster_command.command("demo")
 @_empty_dir_option("Keep all files in this empty directory. By default, they are deleted.")
 def demo_command(*, directory: Path | None) -> int:
-    """Watch a cluster lose its leader, elect another, and lose no data.
+    """Watch a cluster lose its leader, replace a server, and lose no data.
 
-    Runs three servers on this machine, kills the leader and restarts it. Then checks the traces of
-    all servers, as raft-ref trace does.
+    Runs three servers on this machine, kills the leader and restarts it, and replaces a server
+    while a client writes. Then checks the traces of all servers, as raft-ref trace does.
 
     Exit codes: 0 the traces conform, 1 they do not, 2 the cluster could not run.
     """
@@ -214,9 +223,11 @@ def demo_command(*, directory: Path | None) -> int:
 @_nodes_option
 @_clients_option(8)
 @_empty_dir_option("Keep all files in this empty directory. By default, only if a check fails.")
+@_trace_option
 @json_option
 def torture_command(
     *,
+    traces: bool,
     seconds: float,
     seed: int,
     servers: int,
@@ -226,9 +237,11 @@ def torture_command(
 ) -> int:
     """Inject faults into a live cluster, then check that nothing was lost.
 
-    Kills, pauses and restarts servers. Proxies between them cut links, in one or both directions,
-    reset connections, and lose, repeat, delay and reorder messages. Clients send requests all the
-    time. Then all faults end, and these checks follow: the clients' history is linearizable, every
+    Kills, stops, pauses and restarts servers, and with strace cuts their power. Proxies between
+    them cut links, reset connections, and lose, repeat, delay and reorder messages. Servers take
+    snapshots, an operator replaces them, and clients send requests all the time.
+
+    Then all faults end, and these checks follow: the clients' history is linearizable, every
     acknowledged write is still there, every call in a session was applied exactly once, the traces
     of the servers conform to the rules, and all servers agree.
 
@@ -241,7 +254,9 @@ def torture_command(
         from model_check.cli.cluster.torture import run_torture
         from raft_ref.cluster.torture.run import TortureScale
 
-        scale = TortureScale(servers=servers, clients=clients, seconds=seconds, seed=seed)
+        scale = TortureScale(
+            servers=servers, clients=clients, seconds=seconds, seed=seed, traces=traces
+        )
         return EXIT_CODES[run_torture(scale, directory, json_path)]
 
 
@@ -274,9 +289,13 @@ def torture_command(
     "Keep the history and the traces of the last run in this empty directory. By default, only if "
     "a check fails, which ends the command."
 )
+@_trace_option
+@click.option("--fixed", is_flag=True, help="Keep the first members, and take no snapshots.")
 @json_option
 def simulate_command(
     *,
+    traces: bool,
+    fixed: bool,
     runs: int,
     seed: int,
     servers: int,
@@ -290,8 +309,10 @@ def simulate_command(
     """Run the servers many times with a simulated clock, network and disk.
 
     The servers are the same as in a live cluster. Messages are lost, repeated and reordered, the
-    network is partitioned, and servers pause, or crash and lose what was not yet on disk. Clients
-    send requests all the time. Then all faults end, and these checks follow: all servers agree, the
+    network is partitioned, and servers pause, or crash and lose what was not yet on disk. They
+    take snapshots, an operator adds and removes them, and clients send requests all the time.
+
+    Then all faults end, and these checks follow: all servers agree, the
     clients' history is linearizable, every call in a session was applied exactly once, and the
     traces conform to the rules.
 
@@ -306,23 +327,17 @@ def simulate_command(
         from model_check.cluster.simulated import Series
         from raft_ref.cluster.simulation import SimulationScale
 
-        of_each = SimulationScale(servers=servers, clients=clients, seconds=seconds)
+        of_each = SimulationScale(
+            servers=servers,
+            clients=clients,
+            seconds=seconds,
+            snapshots=not fixed,
+            operator=not fixed,
+            traces=traces,
+        )
         series = Series(scale=of_each, seed=seed, runs=runs, traces_every=traces_every)
         return EXIT_CODES[run_simulations(series, jobs, directory, json_path)]
 
 
-@contextmanager
-def complaining(*, is_live: bool = True) -> Iterator[None]:
-    """Report the errors that keep a cluster from running as a `click.ClickException`."""
-    if is_live:
-        require("cluster")
-    try:
-        from raft_ref.cluster.io.client import ClientError
-        from raft_ref.cluster.io.server_process import ServiceError
-        from raft_ref.cluster.io.settings import SettingsError
-    except ModuleNotFoundError as error:
-        raise click.ClickException(f"{error.name} is missing: {how_to_add('cluster')}") from None
-    try:
-        yield
-    except (ServiceError, SettingsError, ClientError, TimeoutError) as error:
-        raise click.ClickException(str(error)) from None
+for _command in admin.COMMANDS:
+    cluster_command.add_command(_command)

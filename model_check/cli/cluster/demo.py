@@ -1,9 +1,11 @@
-"""``raft-ref cluster demo``: a tutorial in which a cluster loses its leader, but no data."""
+"""``raft-ref cluster demo``: a tutorial in which a cluster loses a leader and replaces a server."""
 
 from __future__ import annotations
 
 import textwrap
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -12,13 +14,17 @@ import click
 from model_check.oracle.traces.files import read_trace
 from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.verdict import TraceVerdict
-from raft_ref.cluster.io.client import ReplyValue
+from raft_ref.cluster.io.client import ClientError, ReplyValue
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
+from raft_ref.cluster.io.session import SessionClient
 from spec.monitor.profiles import PAPER
 
 SERVERS = 3
 WRITES = 20
 """Number of writes while one server is down."""
+
+SNAPSHOTS = "\n[snapshots]\nentries = 50\n"
+"""Far fewer than by default, so that the new server needs a snapshot."""
 
 
 def play(directory: Path) -> bool:
@@ -28,7 +34,7 @@ def play(directory: Path) -> bool:
         ClientError, TimeoutError: if the cluster does not work as it should.
         SettingsError: if the directory cannot be used.
     """
-    cluster = LocalCluster(directory, SERVERS)
+    cluster = LocalCluster(directory, SERVERS, more=SNAPSHOTS)
     with cluster:
         Demo(cluster).play()
     return _judge(cluster)
@@ -58,6 +64,7 @@ class Demo:
         second = self._kill(first)
         self._write_on(second)
         self._restart(first, second)
+        self._replace()
 
     def _elect(self) -> Member:
         self._title("An election")
@@ -132,6 +139,64 @@ class Demo:
         )
         found = self._call(back, "GET", "color")
         self._say(f"GET color at {back}: {_shown(found)}.")
+
+    def _replace(self) -> None:
+        self._title("A server is replaced under load")
+        is_over = threading.Event()
+        with ThreadPoolExecutor(1) as pool:
+            counting = pool.submit(self._count, is_over)
+            try:
+                new = self._add()
+                self._remove_leader()
+            finally:
+                is_over.set()
+        count, longest = counting.result()
+        found = _shown(self._call(new, "GET", "counter"))
+        if found != str(count):
+            raise ClientError(f"ERR the counter is {found} after {count} increments")
+        self._say(
+            f"The client has counted to {count}, and GET counter at {new} gives {found}: nothing "
+            f"was lost or applied twice. Its longest wait was {longest * 1000:.0f} ms."
+        )
+
+    def _count(self, is_over: threading.Event) -> tuple[int, float]:
+        """Increment a counter until the end; returns how often, and the longest latency."""
+        count, longest = 0, 0.0
+        with SessionClient(self.cluster.addresses) as client:
+            while not is_over.wait(0.005):
+                start = time.monotonic()
+                client.incr("counter")
+                count, longest = count + 1, max(longest, time.monotonic() - start)
+        return count, longest
+
+    def _add(self) -> Member:
+        leader = self.cluster.wait_for_leader()
+        self._say("A client now increments a counter all the time, in a session (§8).")
+        wait_for(lambda: _about(leader, "snapshot_index") not in "0?", "a snapshot")
+        self._say(
+            f"{leader} has written a snapshot of its store, and discarded its log up to entry "
+            f"{_about(leader, 'snapshot_index')} (§7)."
+        )
+        new = self.cluster.new_member()
+        new.start()
+        self.cluster.admin().add(new.number, new.address)
+        self._say(
+            f"raft-ref cluster add: {new} is a learner. It gets the log, but has no vote yet."
+        )
+        wait_for(
+            lambda: str(new.number) in _about(new, "voters").split(), f"the promotion of {new}"
+        )
+        self._say(f"{new} has received a snapshot and the entries after it, and was promoted (§6).")
+        return new
+
+    def _remove_leader(self) -> None:
+        old = self.cluster.wait_for_leader()
+        self.cluster.admin().remove(old.number)
+        wait_for(lambda: not old.is_running, f"{old} to stop")
+        self._say(
+            f"raft-ref cluster remove: {old}, the leader, has handed over to "
+            f"{self.cluster.wait_for_leader()}, which has removed it. Then it stopped by itself."
+        )
 
     def _others(self, leader: Member) -> tuple[Member, Member]:
         one, other = (each for each in self.cluster.members.values() if each is not leader)

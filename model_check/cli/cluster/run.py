@@ -26,7 +26,7 @@ def watch(cluster: LocalCluster, max_seconds: float | None) -> None:
         ServiceError: if all its servers have ended.
     """
     end = None if max_seconds is None else time.monotonic() + max_seconds
-    first = cluster.members[1]
+    first = cluster.members[min(cluster.members)]
     for problem in first.settings.warnings:
         click.echo(f"warning: {first.path}: {problem}", err=True)
     with cluster:
@@ -57,6 +57,9 @@ def _show(cluster: LocalCluster, end: float | None) -> None:
 def _infos(cluster: LocalCluster, end: float | None) -> Iterator[Infos]:
     """The state of the servers, every `EVERY` seconds."""
     while end is None or time.monotonic() < end:
+        for member in cluster.discover():  # raft-ref cluster add has written its settings
+            member.start()
+            click.echo(f"{member} serves clients at {member.settings.client}")
         cluster.require_any()
         yield {member.number: member.info() for member in cluster.members.values()}
         time.sleep(EVERY)
@@ -65,11 +68,12 @@ def _infos(cluster: LocalCluster, end: float | None) -> Iterator[Infos]:
 def _print_changes(cluster: LocalCluster, all_infos: Iterable[Infos]) -> None:
     """Without a terminal: print a line when there is a new leader, or a server has ended."""
     terms: set[str] = set()
-    running = list(cluster.members.values())
+    ended: set[int] = set()
     for infos in all_infos:
-        for member in [each for each in running if not each.is_running]:
-            running.remove(member)
-            click.echo(f"{member} has ended: {member.last_log_message()}")
+        for member in cluster.members.values():
+            if not member.is_running and member.number not in ended:
+                ended.add(member.number)
+                click.echo(f"{member} has ended: {member.last_log_message()}")
         for number, info in infos.items():
             if info is not None and info["role"] == "leader" and info["term"] not in terms:
                 terms.add(info["term"])

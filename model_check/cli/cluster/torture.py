@@ -73,7 +73,7 @@ def _run_cluster(directory: Path, scale: TortureScale) -> TortureOutcome:
 def _judging(
     outcome: TortureOutcome, directory: Path, scale: TortureScale
 ) -> Iterator[ClusterJudgement]:
-    traces = LocalCluster(directory, scale.servers).traces
+    traces = LocalCluster(directory, scale.servers).traces if scale.traces else []
     answers = judgements(outcome, traces)
     while True:
         with live_status("judging"):

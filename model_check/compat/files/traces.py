@@ -21,6 +21,7 @@ from msgspec import UnsetType, structs
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.traces.claims import STEP_NAMES, Claims
 from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.native.header import with_all_joining
 from model_check.oracle.traces.native.lines import AnyTraceLine, ObservedFieldsPart, StartLine
 from model_check.oracle.traces.native.reader import PlacedRecords, read_records
 from model_check.oracle.traces.native.variants import Variants, is_header
@@ -32,6 +33,8 @@ from raft_ref.files.records import Loose
 _IMPLIED = STEP_NAMES | {"send"}
 _BARE = frozenset({"format", "version", "servers"})
 _CLAIMS = ("complete", "synchronous", "chronological")
+_SENDING = ["max_size_per_append", "conflict_hints", "pipelining"]
+_BEFORE_UPGRADE = (_SENDING, [*_SENDING, "single_server_changes"])
 _UNOBSERVED = (
     '"unobserved" in the first line is deprecated, and with it APPLY-ORDER is not checked; claim '
     '"complete" and "synchronous" instead'
@@ -49,7 +52,7 @@ def read_upgraded(
     begun = [(first, rest) for rest in logs if (first := next(rest, None)) is not None]
     found = [_header_in(record, variants) for (_, record), _ in begun]
     notes: list[str] = []
-    headers = _agreed(found, notes)
+    headers = _agreed(_across_upgrade(with_all_joining(found), notes), notes)
 
     def upgraded(number: int) -> PlacedRecords:
         first, rest = begun[number]
@@ -79,6 +82,29 @@ def _header_in(record: AnyTraceLine | Loose, variants: Variants) -> dict[str, An
     if isinstance(record, Loose) and is_header(record.value):
         return variants.header(record)
     return {}
+
+
+def _across_upgrade(headers: list[dict[str, Any]], notes: list[str]) -> list[dict[str, Any]]:
+    """The same first line for the files of a live cluster that was upgraded while it ran.
+
+    Those that were begun before claim none of the new features, but for changes of the members.
+    """
+    earlier = [each for each in headers if each.get("features") in _BEFORE_UPGRADE]
+    if not earlier or all(each == earlier[0] for each in headers):
+        return headers
+    model = earlier[0] | {"features": _BEFORE_UPGRADE[-1]}
+    for each in headers:
+        features = each.get("features")
+        has_changes = isinstance(features, list) and "single_server_changes" in features
+        is_same = each | {name: model.get(name) for name in ("features", "complete")} == model
+        if not is_same or not (has_changes or each in earlier):
+            return headers
+    if any(each.get("complete") != model.get("complete") for each in earlier):
+        return headers
+    notes.append(
+        "some files were begun before an upgrade, so the rules of later features are left out"
+    )
+    return [model] * len(headers)
 
 
 def _agreed(headers: list[dict[str, Any]], notes: list[str]) -> list[dict[str, Any]]:

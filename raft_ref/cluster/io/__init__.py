@@ -2,9 +2,8 @@
 
 **Who calls whom.** `server_process.serve` runs one server as a process: it configures logs and
 signals, and runs a `LiveNode` in an event loop. The node runs the loop that
-`raft_ref.cluster.server` describes. Only two things happen outside the event loop:
-`SqliteStorage.save` waits for the disk in a worker thread, and `metrics_server` answers Prometheus
-in threads.
+`raft_ref.cluster.server` describes. Only the disk is waited for outside the event loop, in
+threads: by `SqliteStorage.save`, and by the jobs of `snapshot_files`.
 
 **The way of a command.** `client_connection` parses it and hands it to the node, which queues it.
 If the server forwards it to the leader, the frame leaves through `peer_sender`. The leader's
@@ -20,7 +19,7 @@ applied, the reply returns the same way.
    server (`outbox`).
 3. Everything that others can occupy is bounded: connections, requests, memory and time. The limits
    are constants at the beginning of each module; those for clients are settings (`limits`). The
-   exceptions are the log and the store: they grow with every write.
+   exceptions are the store, and the trace if there is one.
 4. Raft messages have priority over requests in all queues, so load does not cause elections.
 
 Members of a cluster trust each other, as Raft requires: one that violates the algorithm can keep
@@ -29,13 +28,17 @@ the others from making progress.
 ================  =================================================================================
 `server_process`  runs one server as a process
 `settings`        its settings, a TOML file; `limits`: those for clients
-`node`            the loop of a live server
+`node`            the loop of a live server; `startup`: its start; `reporting`: what it logs
+`open_requests`   the requests of clients that wait, with their limits
+`acquaintances`   notices members that have lost data, and decides on the upgrade
+`admin`           an operator's client; `admin_protocol`; `operator_desk`: the server's side
+`snapshot_files`  the files of snapshots, and the threads that work on them
 `client_port`     accepts clients; `client_connection`: serves one
 `resp`            the Redis protocol without sockets; `resp_parser`: parses commands
 `transport`       connects the servers; `peer_sender`, `peer_listener`: the two ends
 `handshake`       authenticates servers, by a `secret`, certificates (`tls`) or both
-`wire`            encodes and decodes frames
-`sqlite`          stores the persistent state; `wal_check`: detects damage
+`wire`            encodes and decodes frames; `frame_checks`: validates them
+`sqlite`          stores the persistent state; `rows`: its tables; `wal_check`: detects damage
 `trace_file`      writes the trace
 `logs`            writes logs as lines of JSON
 `metrics`         counts and measures; `metrics_server`: answers Prometheus

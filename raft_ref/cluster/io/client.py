@@ -58,7 +58,7 @@ class Client:
     def call(self, *words: Word) -> ReplyValue:
         """Send a command, and return its reply. Raises `ClientError`."""
         try:
-            self._socket.sendall(_packed(words))
+            self._socket.sendall(packed(words))
             while (reply := self._reader.gets()) is False:
                 content = self._socket.recv(65536)
                 if not content:
@@ -104,7 +104,7 @@ class AsyncClient:
 
     async def call(self, *words: Word) -> ReplyValue | hiredis.ReplyError:
         """Send a command, and return its reply. Raises `OSError` if the connection ends before."""
-        self._writer.write(_packed(words))
+        self._writer.write(packed(words))
         while (reply := self._replies.gets()) is False:
             content = await self._reader.read(65536)
             if not content:
@@ -118,7 +118,8 @@ class AsyncClient:
         self._writer.close()
 
 
-def _packed(words: Sequence[Word]) -> bytes:
+def packed(words: Sequence[Word]) -> bytes:
+    """A command in the Redis protocol."""
     # The stub of hiredis wrongly accepts only one word.
     content: bytes = hiredis.pack_command(tuple(words))  # type: ignore[arg-type] # see above
     return content

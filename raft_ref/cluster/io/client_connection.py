@@ -6,6 +6,10 @@ them.
 
 Commands are handled a limited number at a time, and then other connections have their turn. So a
 client that pipelines many commands does not block the event loop.
+
+The commands of a connection take effect in their order, but a read by index is not ordered by the
+log. So a read goes through the log if earlier commands are on their way there, and a write waits
+until earlier reads are answered.
 """
 
 from __future__ import annotations
@@ -16,12 +20,14 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Protocol, TypeAlias, cast
 
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.resp import (
     Instruction,
+    ReadKey,
     Replicate,
     RespConnection,
     SendAndClose,
@@ -30,6 +36,7 @@ from raft_ref.cluster.io.resp import (
     encode_info,
 )
 from raft_ref.cluster.io.sockets import keep_alive
+from raft_ref.cluster.server.commands import as_text
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Command
@@ -73,6 +80,9 @@ class Port(Protocol):
     def execute(self, command: Command, on_reply: OnReply) -> None:
         """Replicate a command."""
 
+    def read(self, key: bytes, on_reply: OnReply) -> None:
+        """Read a key."""
+
     def facts(self) -> Facts:
         """The state of this server."""
 
@@ -104,6 +114,12 @@ class ClientConnection(BufferedProtocol):
         self._resp = RespConnection(limits=port.limits, password=port.password)
         self._instructions: Iterator[Instruction] | None = None
         """Commands that were read and not handled yet. Reading is paused until all are."""
+        self._held: Replicate | None = None
+        """A write that waits for earlier reads."""
+        self._reads = 0
+        """The number of reads by index without a reply."""
+        self._writes = 0
+        """The number of commands for the log without a reply."""
         self._replies: deque[_PendingReply] = deque()
         self._ready: Bytes = 0
         """The size of the replies that are known and not written yet."""
@@ -189,7 +205,7 @@ class ClientConnection(BufferedProtocol):
             if self._is_busy():
                 transport.pause_reading()
                 return  # `_flush` continues
-            instruction = next(self._instructions, None)
+            instruction, self._held = self._held or next(self._instructions, None), None
             if instruction is None:
                 self._instructions = None
                 if self._is_eof:
@@ -206,10 +222,22 @@ class ClientConnection(BufferedProtocol):
         asyncio.get_running_loop().call_soon(self._handle_commands)
 
     def _is_busy(self) -> bool:
+        if self._held is not None and self._reads:
+            return True
         return len(self._replies) >= MAX_PIPELINED or self._unsent >= MAX_UNSENT
 
     def _carry_out(self, instruction: Instruction) -> None:
         match instruction:
+            case Replicate() if self._reads:
+                self._held = instruction
+            case Replicate(command):
+                self._write(command)
+            case ReadKey(key) if self._writes:
+                self._write(as_text((b"GET", key)))
+            case ReadKey(key):
+                self._reads += 1
+                self._replies.append(pending := _PendingReply())
+                self._port.read(key, partial(self._replied, pending, 1, 0))
             case SendReply(content):
                 self._reply(content)
             case SendAndClose(content):
@@ -217,10 +245,11 @@ class ClientConnection(BufferedProtocol):
                 self._end()
             case SendInfo():
                 self._reply(encode_info(self._port.facts()))
-            case Replicate(command):
-                pending = _PendingReply()
-                self._replies.append(pending)
-                self._port.execute(command, lambda reply: self._replied(pending, reply))
+
+    def _write(self, command: Command) -> None:
+        self._writes += 1
+        self._replies.append(pending := _PendingReply())
+        self._port.execute(command, partial(self._replied, pending, 0, 1))
 
     # --- replies ---------------------------------------------------------------------------------
 
@@ -228,7 +257,9 @@ class ClientConnection(BufferedProtocol):
         self._replies.append(_PendingReply(content))
         self._schedule_writing(content)
 
-    def _replied(self, pending: _PendingReply, reply: Reply) -> None:
+    def _replied(self, pending: _PendingReply, reads: int, writes: int, reply: Reply) -> None:
+        self._reads -= reads
+        self._writes -= writes
         pending.content = self._resp.encode(reply)
         self._schedule_writing(pending.content)
 

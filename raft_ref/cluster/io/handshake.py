@@ -8,7 +8,14 @@
                 nonce                     ->
                                           <- Challenge  nonce, proof
     Proof       proof                     ->
+                                          <- Invitation founders, stage
+    Introduction  run, stage, address     ->
                                           <- Welcome, or Refusal with the reason
+
+A server of release 2b9d725 refuses a hello of this version. The connecting server then tries again
+with `frames.BASIC_VERSION`, which has neither Invitation nor Introduction. `acquaintances` decides
+on what these say. An operator begins with its own kind of hello, and answers the Invitation with
+its request (see `admin_protocol`).
 
 Challenge and Proof are omitted if the servers share no secret. Then they are authenticated by their
 certificates (see `tls`), or not at all, which `settings` allows only on loopback. A proof is an
@@ -35,12 +42,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from hashlib import sha256
 from hmac import compare_digest, digest
-from typing import Annotated, TypeAlias
+from typing import Annotated, Literal, TypeAlias
 
 import msgspec
 from msgspec import Meta, Struct
 
-from raft_ref.cluster.server.frames import VERSION, Malformed
+from raft_ref.cluster.io.rows import ServerRun
+from raft_ref.cluster.server.frames import BASIC_VERSION, VERSION, Malformed
+from raft_ref.cluster.server.orders import AddressText, ServerNumber
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.types import NodeId
 
@@ -51,6 +60,11 @@ MAX_HANDSHAKE = 4096
 
 SAME_RELEASE = "run the same release of raft-ref on all servers: stop all, upgrade, and start them"
 """The remedy for servers that use different versions of the protocol."""
+
+UpgradeStage: TypeAlias = Literal["basic", "new", "upgraded"]
+
+FinalVerdict: TypeAlias = Literal["removed", "lost", "unjoined"]
+"""Why a server must stop: it was removed, has lost data, or has founded a cluster of its own."""
 
 _Nonce = Annotated[bytes, Meta(min_length=NONCE_SIZE, max_length=NONCE_SIZE)]
 _Version = Annotated[int, Meta(ge=0, lt=2**31)]
@@ -64,9 +78,14 @@ class Hello(Struct, frozen=True, tag="hello", forbid_unknown_fields=True):
     """The version of the frames that follow; see `frames.VERSION`."""
     cluster: str
     members: tuple[NodeId, ...]
-    source: NodeId
+    """The founders of the cluster."""
+    source: ServerNumber
     destination: NodeId
     nonce: _Nonce
+
+
+class OperatorHello(Hello, frozen=True, tag="operator"):
+    """The first frame of an operator, who has the settings of the server ``source``."""
 
 
 class _AnyHello(Struct, frozen=True, tag="hello"):
@@ -89,17 +108,46 @@ class PeerProof(Struct, frozen=True, tag="proof", forbid_unknown_fields=True):
     proof: _Digest
 
 
+class Invitation(Struct, frozen=True, tag="invitation", forbid_unknown_fields=True):
+    """The accepting server has authenticated the other, and tells it about the cluster."""
+
+    founders: tuple[ServerNumber, ...]
+    stage: UpgradeStage
+
+
+class Introduction(Struct, frozen=True, tag="introduction", forbid_unknown_fields=True):
+    """The connecting server tells about itself."""
+
+    run: ServerRun
+    stage: UpgradeStage
+    address: AddressText
+    """The address on which it listens."""
+
+
+_ANONYMOUS = Introduction(ServerRun(0, 0, 0), "basic", "")
+
+
 class Welcome(Struct, frozen=True, tag="welcome", forbid_unknown_fields=True):
     """The handshake is complete; frames may follow."""
 
 
-class HandshakeRefusal(Struct, frozen=True, tag="refusal", forbid_unknown_fields=True):
+class HandshakeRefusal(Struct, frozen=True, tag="refusal", omit_defaults=True):
     """The two servers are not configured for the same cluster; the connection is closed."""
 
     problem: str
+    verdict: FinalVerdict | None = None
 
 
-_Step: TypeAlias = Hello | Challenge | PeerProof | Welcome | HandshakeRefusal
+_Step: TypeAlias = (
+    Hello
+    | OperatorHello
+    | Challenge
+    | PeerProof
+    | Invitation
+    | Introduction
+    | Welcome
+    | HandshakeRefusal
+)
 
 _encoder = msgspec.json.Encoder()
 _decoder: msgspec.json.Decoder[_Step] = msgspec.json.Decoder(_Step)
@@ -107,19 +155,45 @@ _UNREADABLE = (msgspec.DecodeError, UnicodeDecodeError, RecursionError)
 
 
 class Refused(Exception):
-    """The peer is authenticated, but not configured for the same cluster as this server."""
+    """The peer is authenticated, but the two servers cannot work together."""
+
+    def __init__(self, problem: str, verdict: FinalVerdict | None = None) -> None:
+        super().__init__(problem)
+        self.verdict = verdict
+        """Why the connecting server must stop; None if it may try again."""
+
+    @property
+    def is_for_version(self) -> bool:
+        """Whether the peer does not know the version of the hello. Its words have not changed."""
+        return "of the protocol between servers" in str(self)
 
 
 class Connecting:
-    """The state of the handshake in the connecting server."""
+    """The state of the handshake in the connecting server, or in an operator's client."""
 
-    def __init__(self, identity: Identity, peer: NodeId, secret: bytes | None) -> None:
+    def __init__(
+        self,
+        identity: Identity,
+        peer: NodeId,
+        secret: bytes | None,
+        introduction: Introduction = _ANONYMOUS,
+        *,
+        is_basic: bool = False,
+        is_operator: bool = False,
+    ) -> None:
         self._secret = secret
+        self._introduction = None if is_operator else introduction
         self._is_authenticated = secret is None
         """Whether the peer is."""
+        self.invitation: Invitation | None = None
+        """None until it arrives, and with a server of an earlier release."""
+        kind, version = (
+            OperatorHello if is_operator else Hello,
+            BASIC_VERSION if is_basic else VERSION,
+        )
         nonce = secrets.token_bytes(NONCE_SIZE)
         self.hello = _encoder.encode(
-            Hello(VERSION, identity.cluster, identity.members, identity.server, peer, nonce)
+            kind(version, identity.cluster, identity.members, identity.server, peer, nonce)
         )
         """The first frame to send."""
 
@@ -133,13 +207,16 @@ class Connecting:
         match _decode(content):
             case Challenge(nonce, proof):
                 return self._prove(nonce, proof)
-            case Welcome() if self._is_authenticated:
-                return None
-            case Welcome():
+            case Welcome() | Invitation() if not self._is_authenticated:
                 raise Malformed("the peer has not proved that it knows the secret of the cluster")
-            case HandshakeRefusal(problem):
-                raise Refused(problem)
-            case Hello() | PeerProof():
+            case Invitation() as invitation if self.invitation is None:
+                self.invitation = invitation
+                return _encoder.encode(self._introduction) if self._introduction else None
+            case Welcome() if self._introduction is not None:
+                return None
+            case HandshakeRefusal(problem, verdict):
+                raise Refused(problem, verdict if self._is_authenticated else None)
+            case _:
                 raise Malformed("a challenge, a welcome or a refusal was expected")
 
     def _prove(self, nonce: bytes, proof: bytes) -> bytes:
@@ -157,12 +234,21 @@ class Accepting:
     """The state of the handshake in the accepting server.
 
     ``is_certified`` returns whether the peer has the certificate of a given server, and always true
-    without TLS.
+    without TLS. ``admit`` has the last word on a server, and may raise `Refused`.
     """
 
     def __init__(
-        self, identity: Identity, secret: bytes | None, is_certified: Callable[[NodeId], bool]
+        self,
+        identity: Identity,
+        secret: bytes | None,
+        is_certified: Callable[[NodeId], bool],
+        stage: UpgradeStage = "basic",
+        admit: Callable[[NodeId, Introduction | None], None] = lambda _source, _said: None,
     ) -> None:
+        self._stage = stage
+        self._admit = admit
+        self._invited: Hello | None = None
+        self.is_operator = False
         self._identity = identity
         self._secret = secret
         self._is_certified = is_certified
@@ -182,24 +268,27 @@ class Accepting:
             case Hello() as hello if self._hello is None:
                 self._hello = hello, content
                 if self._secret is None:
-                    return self._welcome(hello)
+                    return self._invite(hello)
                 proof = _proof(self._secret, b"accepting", content, self._nonce)
                 return _encoder.encode(Challenge(self._nonce, proof))
-            case PeerProof(proof) if self._hello is not None and self._secret is not None:
+            case Introduction() as said if self._invited is not None:
+                return self._welcome(self._invited, said)
+            case PeerProof(proof) if self._hello and self._secret and self._invited is None:
                 hello, hello_content = self._hello
                 if not compare_digest(
                     proof, _proof(self._secret, b"connecting", hello_content, self._nonce)
                 ):
                     raise Malformed("the peer has a different secret")
-                return self._welcome(hello)
-            case Hello() | Challenge() | PeerProof() | Welcome() | HandshakeRefusal():
-                raise Malformed("a hello was expected first, and then a proof")
+                return self._invite(hello)
+            case _:
+                raise Malformed("a hello was expected first, then a proof, then an introduction")
 
-    def _welcome(self, hello: Hello) -> bytes:
+    def _invite(self, hello: Hello) -> bytes:
+        """The answer to a peer that has proved that it knows the secret."""
         this = self._identity
         if not self._is_certified(hello.source):
             raise Malformed(f"the certificate is not that of server {hello.source}")
-        if hello.version != VERSION:
+        if hello.version not in (VERSION, BASIC_VERSION):
             raise Refused(_other_version(hello, f"server {this.server}"))
         if hello.cluster != this.cluster:
             raise Refused(
@@ -207,26 +296,51 @@ class Accepting:
                 f"{this.server} to {this.cluster!r}: correct cluster, directory or [servers] in "
                 "the settings"
             )
-        if hello.members != this.members:
-            raise Refused(
-                f"server {hello.source} is configured with the servers {list(hello.members)}, and "
-                f"server {this.server} with {list(this.members)}: [servers] must be the same"
-            )
         if hello.destination != this.server:
             raise Refused(
                 f"server {hello.source} expected server {hello.destination} here, and this is "
                 f"server {this.server}: correct the address of server {hello.destination} in "
                 f"[servers] of server {hello.source}"
             )
-        if hello.source not in this.members or hello.source == this.server:
+        if isinstance(hello, OperatorHello):
+            self.source, self.is_operator = hello.source, True
+        else:
+            self._require_founders(hello)
+            if hello.version == BASIC_VERSION:
+                return self._welcome(hello, None)
+            self._invited = hello
+        return _encoder.encode(Invitation(this.members, self._stage))
+
+    def _require_founders(self, hello: Hello) -> None:
+        this = self._identity
+        if hello.members == this.members:
+            return
+        if self._stage == "upgraded" and hello.source not in this.members:
+            raise Refused(
+                f"server {hello.source} was started to found a cluster of the servers "
+                f"{list(hello.members)}, but the cluster exists: empty its directory, and start it "
+                "with the line join = true",
+                "unjoined" if hello.version == VERSION else None,
+            )
+        raise Refused(
+            f"server {hello.source} is configured with the servers {list(hello.members)}, and "
+            f"server {this.server} with {list(this.members)}: [servers] must be the same at the "
+            "first start"
+        )
+
+    def _welcome(self, hello: Hello, said: Introduction | None) -> bytes:
+        this = self._identity
+        has_joined = said is not None and said.stage == "upgraded"
+        if hello.source == this.server or not (has_joined or hello.source in this.members):
             raise Refused(f"no other member is server {hello.source}: correct its id")
+        self._admit(hello.source, said)
         self.source = hello.source
         return _encoder.encode(Welcome())
 
 
-def refusal(problem: str) -> bytes:
+def refusal(problem: str, verdict: FinalVerdict | None = None) -> bytes:
     """A `HandshakeRefusal`, encoded."""
-    return _encoder.encode(HandshakeRefusal(problem))
+    return _encoder.encode(HandshakeRefusal(problem, verdict))
 
 
 def _proof(secret: bytes, role: bytes, hello: bytes, nonce: bytes) -> bytes:
@@ -246,6 +360,6 @@ def _decode(content: bytes) -> _Step:
     except _UNREADABLE as error:
         with suppress(*_UNREADABLE):
             hello = msgspec.json.decode(content, type=_AnyHello)
-            if hello.version != VERSION:  # not `Refused`, since the peer is not authenticated
+            if hello.version not in (VERSION, BASIC_VERSION):  # the peer is not authenticated
                 raise Malformed(_other_version(hello, "this server")) from None
         raise Malformed(f"not a handshake: {error}") from None

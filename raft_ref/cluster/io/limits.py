@@ -98,7 +98,7 @@ def client_limits(given: Mapping[str, int | str]) -> ClientLimits:
         if name == "client-output-buffer-limit":
             limits[name] = _output_limit(value)
         else:
-            limits[name] = _at_least(_LEAST.get(name, 0), name, _size(name, value))
+            limits[name] = _at_least(_LEAST.get(name, 0), name, parse_size(name, value))
     return ClientLimits(**{name.replace("-", "_"): value for name, value in limits.items()})
 
 
@@ -106,10 +106,11 @@ def _output_limit(text: int | str) -> OutputLimit:
     name, words = "client-output-buffer-limit", str(text).split()
     if len(words) != 4 or words[0] != "normal":
         raise ValueError(f"{name} must be 'normal HARD SOFT SECONDS', not {text!r}")
-    return OutputLimit(*(_size(name, word) for word in words[1:]))
+    return OutputLimit(*(parse_size(name, word) for word in words[1:]))
 
 
-def _size(name: str, given: int | str) -> int:
+def parse_size(name: str, given: int | str) -> int:
+    """The number, perhaps with a unit, that is given for a setting. Raises `ValueError`."""
     found = _SIZE.fullmatch(str(given))
     if found is None:
         raise ValueError(f"{name} must be a number, such as 10000 or 64mb, not {given!r}")

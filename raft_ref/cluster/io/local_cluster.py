@@ -9,11 +9,13 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
-from typing import Self, TypeAlias, TypeVar
+from typing import Any, Self, TypeAlias, TypeVar
 
+from raft_ref.cluster.io.admin import Admin
 from raft_ref.cluster.io.client import Client, ClientError
 from raft_ref.cluster.io.durable import write_durably
 from raft_ref.cluster.io.secret import make_secret, read_password
@@ -28,6 +30,7 @@ from raft_ref.cluster.io.settings import (
 )
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.entry.systems import require
+from raft_ref.files.documents import read_toml
 from raft_ref.types import NodeId
 
 T = TypeVar("T")
@@ -47,12 +50,19 @@ class Member:
         self.path = path
         self.settings: Settings = read_settings(path, options)
         self._options = [f"--{name}={value}" for name, value in options.items()]
+        self.launch: Callable[..., subprocess.Popen[bytes]] = subprocess.Popen
+        """Starts its process."""
         self._process: subprocess.Popen[bytes] | None = None
 
     @property
     def number(self) -> NodeId:
         """The number of the server."""
         return self.settings.config.id
+
+    @property
+    def address(self) -> Address:
+        """The address on which it listens for other servers."""
+        return self.settings.servers[self.number]
 
     def __str__(self) -> str:
         return f"S{self.number}"
@@ -73,7 +83,7 @@ class Member:
             return
         with (self.path.parent / LOG).open("ab") as log:
             # In a session of its own, it does not get Ctrl-C: this process does, and then stops it.
-            self._process = subprocess.Popen(  # noqa: S603
+            self._process = self.launch(
                 [sys.executable, "-m", "raft_ref.cluster", str(self.path), *self._options],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -145,6 +155,7 @@ class LocalCluster:
     The first time, the settings of all servers are written. ``links`` has addresses at which one
     server reaches another, if these are not the addresses on which the others listen. ``trace`` is
     whether the servers write traces. ``options`` are passed to all servers on their command line.
+    ``more`` is text for the end of the settings, such as a table ``[snapshots]``.
 
     Raises:
         SettingsError: if the directory holds a cluster of another size, or cannot be used.
@@ -158,19 +169,76 @@ class LocalCluster:
         *,
         trace: bool = True,
         options: Options = MappingProxyType({}),
+        more: str = "",
     ) -> None:
         require("cluster")
         self.directory = directory
         paths = [directory / f"server-{number}" / SETTINGS for number in range(1, servers + 1)]
-        existing = sorted(directory.glob(f"server-*/{SETTINGS}"))
-        if not existing:
-            _write_settings(paths, links or {}, trace)
-        elif set(existing) != set(paths):
+        if not any(directory.glob(f"server-*/{SETTINGS}")):
+            _write_settings(paths, links or {}, trace, more)
+        self._options = options
+        self.members: dict[NodeId, Member] = {}
+        """All servers that have a directory, also those that were removed."""
+        found = self.discover()
+        has_grown = any(member.settings.joins for member in found)
+        if not has_grown and {member.path for member in found} != set(paths):
             raise SettingsError(
-                f"{directory} holds a cluster of {len(existing)} servers, not {servers}"
+                f"{directory} holds a cluster of {len(found)} servers, not {servers}"
             )
-        members = [Member(path, options) for path in paths]
-        self.members = {member.number: member for member in members}
+
+    @classmethod
+    def in_directory(cls, directory: Path, options: Options = MappingProxyType({})) -> Self:
+        """The cluster that a directory holds. Raises `SettingsError` if there is none."""
+        count = len([*directory.glob(f"server-*/{SETTINGS}")])
+        if not count:
+            raise SettingsError(f"{directory} holds no cluster: it has no server-N/{SETTINGS}")
+        return cls(directory, count, options=options)
+
+    def discover(self) -> list[Member]:
+        """Take up the servers whose settings were written since; returns these."""
+        known = {member.path for member in self.members.values()}
+        paths = set(self.directory.glob(f"server-*/{SETTINGS}")) - known
+        new = sorted((Member(path, self._options) for path in paths), key=lambda each: each.number)
+        self.members = self.members | {member.number: member for member in new}
+        return new
+
+    def admin(self, timeout: Seconds = 15.0) -> Admin:
+        """An operator's client. Raises `SettingsError`."""
+        settings = self.members[max(self.members)].settings
+        servers = {number: each.address for number, each in self.members.items()}
+        return Admin(replace(settings, servers=servers), timeout)
+
+    def new_member(
+        self,
+        number: NodeId | None = None,
+        address: Address | None = None,
+        links: Links | None = None,
+        beside: Iterable[Member] = (),
+    ) -> Member:
+        """Write the settings of a server that joins, like those of the last one.
+
+        It is neither started nor added. By default it gets the next number, and a free port. Its
+        settings name the servers ``beside`` it, by default all.
+
+        Raises:
+            SettingsError: if they cannot be written.
+        """
+        model, (port, client) = self.members[max(self.members)], free_ports(2)
+        number = model.number + 1 if number is None else number
+        path = self.directory / f"server-{number}" / SETTINGS
+        if path.exists():
+            raise SettingsError(f"{path} exists: choose another number")
+        reached = {
+            each.number: (links or {}).get((number, each.number), each.address)
+            for each in beside or self.members.values()
+        }
+        content = read_toml(model.path)
+        content.pop("metrics", None)
+        content |= {"id": number, "join": True, "directory": ".", "client": f"{HOST}:{client}"}
+        content["servers"] = reached | {number: address or Address(HOST, port)}
+        _write(path, _as_toml(content))
+        self.discover()
+        return self.members[number]
 
     @property
     def traces(self) -> list[Path]:
@@ -250,7 +318,7 @@ def wait_for(poll: Callable[[], T | None], what: str, within: Seconds = 30.0) ->
     return found
 
 
-def _write_settings(paths: list[Path], links: Links, trace: bool) -> None:
+def _write_settings(paths: list[Path], links: Links, trace: bool, more: str) -> None:
     ports = free_ports(2 * len(paths))
     addresses = [Address(HOST, port) for port in ports]
     servers = dict(enumerate(addresses[: len(paths)], start=1))
@@ -258,20 +326,46 @@ def _write_settings(paths: list[Path], links: Links, trace: bool) -> None:
     name, directory = secrets.token_hex(16), paths[0].parent.parent
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        make_secret(directory / SECRET)
-        for number, (path, client) in enumerate(zip(paths, clients, strict=True), start=1):
-            reached = {to: links.get((number, to), address) for to, address in servers.items()}
-            listed = "\n".join(f'{to} = "{address}"' for to, address in reached.items())
-            path.parent.mkdir(parents=True, exist_ok=True)
-            write_durably(
-                path,
-                f'id = {number}\ncluster = "{name}"\nsecret = "../{SECRET}"\n'
-                f'directory = "."\nclient = "{client}"\n'
-                f"trace = {str(trace).lower()}\n\n[servers]\n{listed}\n",
-            )
     except OSError as error:
-        where = error.filename or directory
-        raise SettingsError(f"cannot write {where}: {error.strerror}") from None
+        raise SettingsError(
+            f"cannot write {error.filename or directory}: {error.strerror}"
+        ) from None
+    make_secret(directory / SECRET)
+    for number, (path, client) in enumerate(zip(paths, clients, strict=True), start=1):
+        content = {
+            "id": number,
+            "cluster": name,
+            "secret": f"../{SECRET}",
+            "directory": ".",
+            "client": client,
+            "trace": trace,
+            "servers": {to: links.get((number, to), each) for to, each in servers.items()},
+        }
+        _write(path, _as_toml(content) + more)
+
+
+def _write(path: Path, text: str) -> None:
+    try:
+        path.parent.mkdir(exist_ok=True)
+        write_durably(path, text)
+    except OSError as error:
+        raise SettingsError(f"cannot write {error.filename or path}: {error.strerror}") from None
+
+
+def _as_toml(content: Mapping[Any, object]) -> str:
+    """Settings have only texts, numbers and truth values, and tables of these."""
+    tables = {name: value for name, value in content.items() if isinstance(value, dict)}
+    lines = [
+        f"{name} = {json.dumps(str(value) if isinstance(value, Address) else value)}\n"
+        for name, value in content.items()
+        if name not in tables
+    ]
+    return "".join(lines + [f"\n[{name}]\n{_as_toml(table)}" for name, table in tables.items()])
+
+
+def free_address() -> Address:
+    """An unused address on loopback."""
+    return Address(HOST, *free_ports(1))
 
 
 def free_ports(count: int) -> list[int]:

@@ -34,6 +34,11 @@ class ServerMetrics:
         self.refused = self._counter(
             "requests_refused", "Requests of clients refused because too many were open."
         )
+        self.snapshots_written = self._counter("snapshots_written", "Snapshots that it has taken.")
+        self.snapshots_received = self._counter("snapshots_received", "Snapshots from leaders.")
+        self.snapshot_failures = self._counter(
+            "snapshot_failures", "Snapshots that could not be written, read or received."
+        )
         self.save_seconds = self._histogram("save_seconds", "Time to make a change durable.")
         self.handle_seconds = self._histogram("handle_seconds", "Time to handle a batch of inputs.")
         self.encode_seconds = self._histogram("encode_seconds", "Time to encode a frame.")
@@ -51,6 +56,8 @@ class ServerMetrics:
         return {
             "saves": _sample(self.save_seconds, "_count"),
             "steps": _sample(self.steps, "_total"),
+            "snapshots_written": _sample(self.snapshots_written, "_total"),
+            "snapshots_received": _sample(self.snapshots_received, "_total"),
             "rejections": _sample(self.rejections, "_total"),
         } | {name: _sample(getattr(self, name), "_sum") for name in times}
 
@@ -70,6 +77,11 @@ class ServerMetrics:
             "is_leader": ("1 if the server is leader.", lambda: server.is_leader),
             "commit_index": ("The last committed index.", lambda: server.state.commit_index),
             "last_index": ("The last index of the log.", lambda: server.state.log.last_index),
+            "snapshot_index": (
+                "The last compacted index.",
+                lambda: server.state.log.snapshot_index,
+            ),
+            "voters": ("The number of voters.", lambda: len(server.replica.members.voters)),
             "open_requests": ("Requests without a reply yet.", lambda: server.open_requests),
         }
         for name, (text, read) in gauges.items():

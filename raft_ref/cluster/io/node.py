@@ -8,42 +8,46 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from contextlib import ExitStack, closing
+from itertools import count
 from random import SystemRandom
 from time import perf_counter
-from typing import NamedTuple
 
 from raft_ref import role_name
-from raft_ref.cluster.io.client_connection import OnReply
+from raft_ref.cluster.io import operator_desk, startup
+from raft_ref.cluster.io.acquaintances import outdated_copy, removal
+from raft_ref.cluster.io.admin_protocol import AdminRequest, AdminResponse, StatusRequest
 from raft_ref.cluster.io.client_port import ClientPort
-from raft_ref.cluster.io.logs import EventLog
+from raft_ref.cluster.io.handshake import Refused
+from raft_ref.cluster.io.logs import EventLog, log_failure
 from raft_ref.cluster.io.metrics import ServerMetrics
+from raft_ref.cluster.io.open_requests import OpenRequests
+from raft_ref.cluster.io.reporting import report_batch, report_job
 from raft_ref.cluster.io.secret import read_password
 from raft_ref.cluster.io.settings import Settings
+from raft_ref.cluster.io.snapshot_files import JobThreads
 from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.io.tls import require_valid
 from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.io.transport import Transport
-from raft_ref.cluster.io.wire import MAX_NUMBER
+from raft_ref.cluster.server.batch import FrameArrived, Input, OrderGiven, StopRequested
 from raft_ref.cluster.server.driver import Driver, NoTrace
 from raft_ref.cluster.server.frames import Frame
 from raft_ref.cluster.server.inbox import Inbox
+from raft_ref.cluster.server.jobs import FileJob, JobDone
+from raft_ref.cluster.server.orders import AdminAnswer
+from raft_ref.cluster.server.replication import is_upgraded
 from raft_ref.cluster.server.replies import Reply, not_done
 from raft_ref.cluster.server.requests import RequestId
-from raft_ref.cluster.server.server import Batch, CommandRequested, FrameArrived, Server
 from raft_ref.cluster.server.storage import Change, StorageError
 from raft_ref.cluster.server.timers import Seconds
-from raft_ref.events import Receive
-from raft_ref.messages import AppendEntriesReply
-from raft_ref.types import Command, NodeId, Term
+from raft_ref.types import NodeId
 
-MAX_OPEN = 10_000
-"""The most open requests of clients. Further ones are refused, and not applied."""
-
-MAX_OPEN_SIZE = 64 * 2**20
-"""The most characters in the commands of open requests together."""
-
-MAX_WAIT: Seconds = 0.2
+MAX_WAIT: Seconds = 0.1
 """The longest wait for inputs. So the server notices in time that it should stop."""
+
+LAST_WORDS: Seconds = 0.02
+"""The time for the last replies and frames to leave, before the connections are closed."""
 
 _log = EventLog("node")
 
@@ -64,56 +68,72 @@ class LiveNode:
         password = None if settings.password is None else read_password(settings.password)
         self._settings = settings
         self._loop = asyncio.get_running_loop()
-        _require_database(settings)
-        self._storage = SqliteStorage(settings.database_path, settings.identity)
-        _require_possible_term(settings, self._storage.persistent.current_term)
-        self.server = Server(
-            settings.config,
-            self._storage.persistent,
-            settings.timing,
-            chance,
-            self._loop.time(),
-        )
-        self._metrics = ServerMetrics(self.server)
-        self._transport = Transport(
-            settings,
-            self._metrics,
-            self._receive,
-            lambda: self.server.state.current_term,
-            chance,
-        )
-        self._clients = ClientPort(self._execute, self._info, settings.limits, password)
-        self._trace = self._open_trace()
-        storage = MeasuredStorage(self._storage, self._metrics)
-        self._driver = Driver(storage, self._trace or NoTrace(), self)
         self._inbox = Inbox()
         self._has_inputs = asyncio.Event()
-        self._open: dict[RequestId, _OpenRequest] = {}
-        self._open_size = 0
-        self._last_request: RequestId = 0
+        with ExitStack() as stack:
+            self._storage = stack.enter_context(closing(startup.open_storage(settings, chance)))
+            self.server = startup.restored(settings, self._storage, chance)
+            self._others = startup.acquaintances_of(settings, self._storage, self.server, chance)
+            self._metrics = ServerMetrics(self.server)
+            self._transport = Transport(
+                settings,
+                self._metrics,
+                self._receive,
+                lambda: self.server.state.current_term,
+                chance,
+                self._others,
+                self._administer,
+            )
+            trace = stack.enter_context(closing(self._open_trace())) if settings.trace else None
+            self._files = stack.pop_all()
+        self._others.on_news = self._note_news
+        self._requests = OpenRequests(self._inbox, self._has_inputs.set, self._metrics)
+        self._clients = ClientPort(
+            self._requests.execute, self._info, settings.limits, password, self._requests.read
+        )
+        self._jobs = JobThreads(settings.directory, self._job_done)
+        self._measured = MeasuredStorage(self._storage, self._metrics)
+        self._driver = Driver(self._measured, trace or NoTrace(), self)
+        self._orders: dict[RequestId, asyncio.Future[AdminAnswer]] = {}
+        self._order_numbers = count(1)
+        self._has_news = True
+        self._members_seen: tuple[object, object] = None, None
 
-    async def run(self, stop: asyncio.Event) -> None:
-        """Serve until ``stop`` is set.
+    async def run(self, stop: asyncio.Event) -> bool:
+        """Serve until ``stop`` is set, or the server is removed. True if it must be started again.
 
         Raises:
             OSError: if an address is not available.
-            StorageError: if a change may not have become durable.
+            StorageError: if a change may not have become durable, or the server has lost data.
         """
         metrics: asyncio.Server | None = None
+        timeout = self._settings.timing.request_timeout
+        watch = self._requests.watch(timeout, lambda: self._measured.has_waited(timeout))
+        watching = asyncio.create_task(watch, name="timeouts of requests")
+        watching.add_done_callback(log_failure)
         try:
+            self._follow_members()
             if self._settings.metrics is not None:
                 metrics = await self._metrics.serve(self._settings.metrics)
             await self._transport.start()
             await self._clients.start(self._settings.client)
             _log.info("started", client=str(self._settings.client), **self._state())
-            await self._serve(stop)
+            return await self._serve(stop)
         finally:
+            watching.cancel()
+            self._requests.refusal = not_done("the server is stopping")
+            self._requests.give_up("the server has stopped")
+            await asyncio.sleep(LAST_WORDS)
             if metrics is not None:
                 metrics.close()
             self._clients.stop()
             await self._transport.stop()
-            self._close()
-            _log.info("stopped")
+            self._jobs.stop()
+            self._files.close()
+            _log.info(
+                "stopped",
+                **({"problem": str(self._others.verdict)} if self._others.verdict else {}),
+            )
 
     # --- effects, as `driver.Sender` -------------------------------------------------------------
 
@@ -123,10 +143,16 @@ class LiveNode:
 
     def reply(self, request: RequestId, reply: Reply) -> None:
         """Reply to a client, if it is still connected."""
-        opened = self._open.pop(request)
-        self._open_size -= opened.size
-        self._metrics.request_seconds.observe(perf_counter() - opened.start)
-        opened.on_reply(reply)
+        self._requests.reply(request, reply)
+
+    def answer(self, request: RequestId, answer: AdminAnswer) -> None:
+        """Answer an operator, if it is still connected."""
+        if not (waiting := self._orders.pop(request)).done():
+            waiting.set_result(answer)
+
+    def start_job(self, job: FileJob) -> None:
+        """Have a job done in a thread."""
+        self._jobs.start(job)
 
     # --- inputs ----------------------------------------------------------------------------------
 
@@ -136,33 +162,64 @@ class LiveNode:
         else:
             self._metrics.dropped.inc()
 
-    def _execute(self, command: Command, on_reply: OnReply) -> None:
-        size = len(command)
-        if len(self._open) >= MAX_OPEN or self._open_size + size > MAX_OPEN_SIZE:
-            self._metrics.refused.inc()
-            on_reply(not_done("too many requests are open"))
-            return
-        self._last_request += 1
-        self._open[self._last_request] = _OpenRequest(on_reply, perf_counter(), size)
-        self._open_size += size
-        self._inbox.put_command(CommandRequested(self._last_request, command))
+    def _put(self, given: Input) -> None:
+        self._inbox.put_urgent(given)
         self._has_inputs.set()
+
+    def _job_done(self, done: JobDone) -> None:
+        report_job(done, self._metrics)
+        self._put(done)
+
+    def _note_news(self) -> None:
+        self._has_news = True
+        self._has_inputs.set()
+
+    async def _administer(self, request: AdminRequest) -> AdminResponse:
+        server, others = self.server, self._others
+        if isinstance(request, StatusRequest):
+            return operator_desk.status_of(server, self._settings, others)
+        has_secret = self._settings.secret is not None or self._settings.certificates is not None
+        is_basic = others.stage == "basic"
+        if is_basic and has_secret and operator_desk.completes_upgrade(request, server, others):
+            server.upgrade()
+            self._follow_stage()
+        answer = operator_desk.refusal_of(request, self._settings, others)
+        if answer is None:
+            number = next(self._order_numbers)
+            waiting = self._orders[number] = self._loop.create_future()
+            self._put(OrderGiven(number, request))
+            answer = await waiting
+        _log.info("order", order=repr(request), outcome=answer.outcome, answer=answer.text)
+        return answer
 
     # --- the loop --------------------------------------------------------------------------------
 
-    async def _serve(self, stop: asyncio.Event) -> None:
-        while not stop.is_set():
+    async def _serve(self, stop: asyncio.Event) -> bool:
+        server, is_stopping = self.server, False
+        while not server.may_stop:
             await self._wait()
-            inputs = self._inbox.take()
-            with self._metrics.handle_seconds.time():
-                batch = self.server.handle(self._loop.time(), inputs)
-            self._report(batch)
+            if self._has_news and await self._act_on_news():
+                return not stop.is_set()
+            if not is_stopping and (stop.is_set() or self._others.verdict is not None):
+                is_stopping = True
+                self._requests.refusal = not_done("the server is stopping")
+                self._put(StopRequested())
+            start = perf_counter()
+            batch = server.handle(self._loop.time(), self._inbox.take())
+            self._metrics.handle_seconds.observe(perf_counter() - start)
+            if server.has_lost_entries:
+                await self._end(Refused(outdated_copy(server.config.id), "lost"))
+            report_batch(batch, server, self._metrics)
+            self._follow_stage()
+            self._follow_members()
             await self._driver.carry_out(batch)
-            await asyncio.sleep(0)  # let connections queue what has arrived, for the next batch
+            if self._inbox:
+                await asyncio.sleep(0)  # let connections send, and queue what has arrived
+        return False
 
     async def _wait(self) -> None:
         """Wait for inputs, for the server's deadline, or for `MAX_WAIT`."""
-        if self._inbox:
+        if self._inbox or self._has_news:
             return
         self._has_inputs.clear()
         seconds = min(max(0.0, self.server.deadline - self._loop.time()), MAX_WAIT)
@@ -170,21 +227,50 @@ class LiveNode:
         await self._has_inputs.wait()
         timer.cancel()
 
-    def _report(self, batch: Batch) -> None:
-        """Count the steps of a batch, and log changes of role."""
-        self._metrics.steps.inc(len(batch.steps))
-        for step in batch.steps:
-            match step.event:
-                case Receive(AppendEntriesReply(success=False)) if self.server.is_leader:
-                    self._metrics.rejections.inc()
-                case _:
-                    pass
-            before, after = step.before, step.after
-            if type(before.role) is not type(after.role):
-                role = role_name(after.role)
-                _log.info(
-                    f"became {role}", term=after.current_term, commit_index=after.commit_index
-                )
+    async def _act_on_news(self) -> bool:
+        """Act on what handshakes have shown. True if the server must be started again."""
+        self._has_news, others, storage = False, self._others, self._storage
+        if others.verdict is not None and storage.record.ended is None:
+            await self._end(others.verdict)
+        if others.must_fall_back:
+            _log.info("falling back, since the cluster is not upgraded")
+            await asyncio.to_thread(storage.update_record, is_upgraded=False)
+            self._settings.trace_path.unlink(missing_ok=True)  # it claims features, and has no term
+            return True
+        if others.stage == "basic" and others.may_upgrade:
+            self.server.upgrade()
+        if (runs := others.to_record()) != others.recorded:
+            await asyncio.to_thread(storage.update_record, peers=runs)
+            others.recorded = runs
+        return False
+
+    async def _end(self, verdict: Refused) -> None:
+        """Record that the server must never run again. One that was removed may finish its work."""
+        await asyncio.to_thread(self._storage.update_record, ended=str(verdict))
+        if verdict.verdict != "removed":
+            raise StorageError(str(verdict))
+        _log.info("removed from the cluster")
+
+    def _follow_stage(self) -> None:
+        others = self._others
+        if others.stage == "new":
+            others.stage = startup.stage_of(self.server, self._storage)
+        elif others.stage == "basic" and is_upgraded(self.server.config):
+            others.stage = "upgraded"
+            _log.info("upgraded: all servers have this release, and its features are on")
+
+    def _follow_members(self) -> None:
+        """Connect to new members, and let go of removed ones."""
+        log, roster = self.server.replica.log, self.server.state_machine.roster
+        if self._members_seen[0] is roster and self._members_seen[1] == log.configurations:
+            return
+        self._members_seen, others = (roster, log.configurations), self._others
+        others.announced = roster.contacts(log, self.server.state.last_applied)
+        others.removed = frozenset(roster.removed)
+        if self.server.config.id in others.removed:
+            others.refused(removal(self.server.config.id))
+        self._has_news = True
+        self._transport.follow_members()
 
     # --- the rest --------------------------------------------------------------------------------
 
@@ -193,57 +279,29 @@ class LiveNode:
         return {**self._state(), **self._clients.counts(), **self._metrics.totals()}
 
     def _state(self) -> Mapping[str, object]:
-        state = self.server.state
+        server, state, members = self.server, self.server.state, self.server.replica.members
+        base = server.snapshots.compaction.base
         return {
             "id": self._settings.config.id,
             "role": role_name(state.role),
             "term": state.current_term,
-            "leader": "none" if self.server.leader is None else self.server.leader,
+            "leader": "none" if server.leader is None else server.leader,
             "commit_index": state.commit_index,
             "last_index": state.log.last_index,
-            "keys": len(self.server.state_machine.store),
-            "digest": self.server.state_machine.digest,
-            "open_requests": self.server.open_requests,
+            "keys": len(server.state_machine.store),
+            "digest": server.state_machine.digest,
+            "open_requests": server.open_requests,
+            "snapshot_index": state.log.snapshot_index,
+            "snapshot_size": 0 if base is None else base.size,
+            "voters": " ".join(map(str, sorted(members.voters))),
+            "learners": " ".join(map(str, sorted(members.learners))),
+            "upgraded": int(self._others.stage != "basic"),
         }
 
-    def _open_trace(self) -> TraceFile | None:
-        if not self._settings.trace:
-            return None
-        stored = self._storage
-        path, config = self._settings.trace_path, self._settings.config
-        return TraceFile(path, config, stored.persistent, stored.note)
-
-    def _close(self) -> None:
-        self._storage.close()
-        if self._trace is not None:
-            self._trace.close()
-
-
-class _OpenRequest(NamedTuple):
-    """A request of a client that has no reply yet."""
-
-    on_reply: OnReply
-    start: Seconds
-    size: int
-
-
-def _require_possible_term(settings: Settings, term: Term) -> None:
-    """Refuse to start in a term that all other servers would refuse."""
-    if term > MAX_NUMBER:
-        raise StorageError(
-            f"{settings.database_path} has term {term}, which elections cannot reach: a message "
-            "was forged; no election can follow, so restore all servers from earlier backups"
-        )
-
-
-def _require_database(settings: Settings) -> None:
-    """Refuse to start without a database if there is a trace: then the database was lost."""
-    database, trace = settings.database_path, settings.trace_path
-    if not database.exists() and trace.exists() and trace.stat().st_size > 0:
-        raise StorageError(
-            f"{database} is missing, but {trace.name} is not: the server has lost its vote and its "
-            "log, and must not continue; to start a new cluster, remove both on all servers"
-        )
+    def _open_trace(self) -> TraceFile:
+        stored, path = self._storage, self._settings.trace_path
+        founders = stored.identity.members
+        return TraceFile(path, self.server.config, stored.persistent, stored.note, founders)
 
 
 class MeasuredStorage:
@@ -252,9 +310,15 @@ class MeasuredStorage:
     def __init__(self, storage: SqliteStorage, metrics: ServerMetrics) -> None:
         self._storage = storage
         self._metrics = metrics
+        self._since: Seconds | None = None
+
+    def has_waited(self, seconds: Seconds) -> bool:
+        """Whether a change is being saved, and has been for this long."""
+        return self._since is not None and perf_counter() - self._since >= seconds
 
     async def save(self, change: Change, note: bytes) -> None:
         """Make a change durable; see `storage.Storage`."""
-        start = perf_counter()
+        self._since = start = perf_counter()
         await self._storage.save(change, note)
+        self._since = None
         self._metrics.save_seconds.observe(perf_counter() - start)

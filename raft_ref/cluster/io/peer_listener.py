@@ -1,4 +1,4 @@
-"""The port for other servers: authenticates connections, and decodes and validates frames.
+"""The port for servers and operators: authenticates connections, and decodes and validates frames.
 
 A *stranger* is a connection that has not completed the `handshake`. The server limits how many
 there are, how long they may take and how much they may send. So somebody without the secret or a
@@ -9,16 +9,26 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from itertools import count
 from typing import TypeAlias, cast
 
+import msgspec
+
 from raft_ref.cluster.io import wire
-from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Accepting, Refused, refusal
+from raft_ref.cluster.io.acquaintances import Acquaintances, removal
+from raft_ref.cluster.io.admin_protocol import (
+    MAX_REQUEST,
+    AdminRequest,
+    AdminResponse,
+    decode_request,
+)
+from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Accepting, Introduction, Refused, refusal
 from raft_ref.cluster.io.logs import EventLog, log_failure
 from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.settings import Settings
+from raft_ref.cluster.io.sockets import KEEP_ALIVE, keep_alive
 from raft_ref.cluster.io.tls import is_certified, is_refusal, problem_of
 from raft_ref.cluster.server.frames import Frame, Malformed
 from raft_ref.cluster.server.timers import Seconds
@@ -26,6 +36,7 @@ from raft_ref.types import NodeId, Term
 
 OnFrame: TypeAlias = Callable[[NodeId, Frame], None]
 CurrentTerm: TypeAlias = Callable[[], Term]
+OnOrder: TypeAlias = Callable[[AdminRequest], Awaitable[AdminResponse]]
 
 HANDSHAKE_TIMEOUT: Seconds = 5.0
 """For TLS and the whole handshake."""
@@ -36,6 +47,9 @@ FRAMES_PER_TURN = 250
 MAX_STRANGERS = 64
 """When there are more, the oldest is closed."""
 
+FAREWELL: Seconds = 2.0
+"""How long a server that was removed stays connected, so that it can answer its clients."""
+
 _log = EventLog("transport")
 
 
@@ -44,15 +58,17 @@ class PeerListener:
     """Receives frames from the other servers."""
 
     settings: Settings
+    others: Acquaintances
     secret: bytes | None
     tls: ssl.SSLContext | None
     metrics: ServerMetrics
     deliver: OnFrame
     current_term: CurrentTerm
     on_connected: Callable[[NodeId], None]
+    administer: OnOrder | None
     _server: asyncio.Server | None = None
     _current: dict[NodeId, asyncio.StreamWriter] = field(default_factory=dict)
-    """The latest connection of each server."""
+    """The open connection of each server."""
     _strangers: dict[asyncio.Task[None], asyncio.StreamWriter] = field(default_factory=dict)
     """The oldest first."""
     _connections: set[asyncio.Task[None]] = field(default_factory=set)
@@ -61,6 +77,13 @@ class PeerListener:
         """Listen. Raises `OSError` if the address is not available."""
         host, port = self.settings.servers[self.settings.config.id]
         self._server = await asyncio.start_server(self._accept, host, port)
+
+    def dismiss_removed(self) -> None:
+        """Tell the connected servers that were removed, and close their connections later."""
+        for peer in [each for each in self._current if each in self.others.removed]:
+            writer = self._current.pop(peer)
+            writer.write(wire.with_length(refusal(str(removal(peer)), "removed")))
+            asyncio.get_running_loop().call_later(FAREWELL, writer.close)
 
     async def stop(self) -> None:
         """Close all connections."""
@@ -87,21 +110,30 @@ class PeerListener:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         address = str(writer.get_extra_info("peername"))
+        source: NodeId | None = None
         try:
             async with asyncio.timeout(HANDSHAKE_TIMEOUT):
                 await self._start_tls(writer, address)
                 source = await self._shake_hands(reader, writer)
-            self._connected(source, writer)
-            await self._listen(source, reader)
+                request = await wire.read_frame(reader, MAX_REQUEST) if source is None else b""
+            self._strangers.pop(cast("asyncio.Task[None]", asyncio.current_task()), None)
+            if source is not None:
+                self._connected(source, writer)
+                await self._listen(source, reader)
+            elif self.administer is not None:
+                response = await self.administer(decode_request(request))
+                writer.write(wire.with_length(msgspec.json.encode(response)))
         except Malformed as error:
             self.metrics.malformed.inc()
             _log.warning("protocol violated", problem=str(error), address=address)
         except Refused as error:
             self._refused(str(error), address)
-            writer.write(wire.with_length(refusal(str(error))))
+            writer.write(wire.with_length(refusal(str(error), error.verdict)))
         except (asyncio.IncompleteReadError, OSError):
             pass  # the peer connects again if it wants to
         finally:
+            if source is not None and self._current.get(source) is writer:
+                del self._current[source]
             writer.close()
 
     def _refused(self, problem: str, address: str) -> None:
@@ -125,27 +157,32 @@ class PeerListener:
 
     async def _shake_hands(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
-    ) -> NodeId:
-        """Go through the handshake; returns the authenticated peer.
+    ) -> NodeId | None:
+        """Go through the handshake; returns the authenticated server, or None for an operator.
 
         Raises errors as `handshake.Accepting.receive` does.
         """
         connection: ssl.SSLObject | None = writer.get_extra_info("ssl_object")
+        host, *_ = writer.get_extra_info("peername") or ("",)
+
+        def admit(source: NodeId, said: Introduction | None) -> None:
+            self.others.admit(source, said, host, source in self._current)
+
         accepting = Accepting(
-            self.settings.identity,
+            self.others.identity,
             self.secret,
             lambda source: connection is None or is_certified(connection, source),
+            self.others.stage,
+            admit,
         )
         while accepting.source is None:
             answer = accepting.receive(await wire.read_frame(reader, MAX_HANDSHAKE))
             writer.write(wire.with_length(answer))
-        return accepting.source
+        return None if accepting.is_operator else accepting.source
 
     def _connected(self, source: NodeId, writer: asyncio.StreamWriter) -> None:
         """Replace the earlier connection of a server that has connected."""
-        task = asyncio.current_task()
-        assert task is not None
-        self._strangers.pop(task, None)
+        keep_alive(writer.get_extra_info("socket"), KEEP_ALIVE)  # to notice a machine that is gone
         if (earlier := self._current.get(source)) is not None:
             earlier.close()
         self._current[source] = writer

@@ -15,11 +15,12 @@ from dataclasses import dataclass, field
 from random import Random
 
 from raft_ref.cluster.io import wire
+from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, SAME_RELEASE, Connecting, Refused
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.metrics import ServerMetrics
-from raft_ref.cluster.io.settings import Settings
-from raft_ref.cluster.io.sockets import limit_unsent
+from raft_ref.cluster.io.settings import Address
+from raft_ref.cluster.io.sockets import KEEP_ALIVE, keep_alive, limit_unsent
 from raft_ref.cluster.io.tls import is_refusal, name_of, problem_of
 from raft_ref.cluster.server.frames import Frame, Malformed
 from raft_ref.cluster.server.outbox import Outbox
@@ -53,7 +54,7 @@ _log = EventLog("transport")
 class PeerSender:
     """Sends frames to one other server."""
 
-    settings: Settings
+    others: Acquaintances
     peer: NodeId
     secret: bytes | None
     tls: ssl.SSLContext | None
@@ -78,9 +79,7 @@ class PeerSender:
         pause = FIRST_PAUSE
         while True:
             seconds = await self._connect_and_send()
-            if (
-                seconds > MAX_PAUSE
-            ):  # not if the peer accepts a connection only to refuse this server
+            if seconds > MAX_PAUSE:  # not if the peer has accepted only to refuse this server
                 pause = FIRST_PAUSE
             await self._wait(pause * self.chance.uniform(0.5, 1))
             pause = min(2 * pause, MAX_PAUSE)
@@ -96,26 +95,37 @@ class PeerSender:
                 await self._connect_now.wait()
         self._connect_now.clear()
 
-    async def _connect_and_send(self) -> Seconds:
+    async def _connect_and_send(self, *, is_basic: bool = False) -> Seconds:
         """Connect, and send until the connection breaks. Returns how long it lasted."""
-        clock = asyncio.get_running_loop().time
+        clock, address = asyncio.get_running_loop().time, self.others.address_of(self.peer)
+        if address is None:
+            return 0.0
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT):
-                reader, writer = await self._connect()
+                reader, writer = await self._connect(address)
         except OSError as error:  # includes TimeoutError and ssl.SSLError
             if is_refusal(error):
                 self.metrics.untrusted.inc()
                 _log.warning("certificate refused", peer=self.peer, problem=problem_of(error))
             return 0.0
-        start = clock()
+        start, others = clock(), self.others
+        connecting = Connecting(
+            others.identity, self.peer, self.secret, others.introduction, is_basic=is_basic
+        )
         try:
             async with asyncio.timeout(HANDSHAKE_TIMEOUT):
-                await self._shake_hands(reader, writer)
+                await self._shake_hands(connecting, reader, writer)
+            keep_alive(writer.get_extra_info("socket"), KEEP_ALIVE)
             limit_unsent(writer.get_extra_info("socket"), MAX_UNSENT)
-            _log.info("connected", peer=self.peer, address=str(self.settings.servers[self.peer]))
-            await self._send_until_closed(reader, writer)
+            _log.info("connected", peer=self.peer, address=str(address))
+            await self._send_until_closed(connecting, reader, writer)
             reason = "the peer closed it"
         except (Malformed, Refused) as error:
+            if isinstance(error, Refused):
+                if error.is_for_version and not is_basic:
+                    writer.close()
+                    return await self._connect_and_send(is_basic=True)
+                others.refused(error)
             self.metrics.untrusted.inc()
             _log.warning("handshake failed", peer=self.peer, problem=str(error))
             return 0.0
@@ -130,8 +140,8 @@ class PeerSender:
         _log.info("connection lost", peer=self.peer, error=f"{reason}; its log may say why")
         return clock() - start
 
-    async def _connect(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        host, port = self.settings.servers[self.peer]
+    async def _connect(self, address: Address) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+        host, port = address
         if self.tls is None:
             return await asyncio.open_connection(host, port)
         return await asyncio.open_connection(
@@ -139,24 +149,33 @@ class PeerSender:
         )
 
     async def _shake_hands(
-        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+        self, connecting: Connecting, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         """Go through the handshake. Raises errors as `handshake.Connecting.receive` does."""
-        connecting = Connecting(self.settings.identity, self.peer, self.secret)
         answer: bytes | None = connecting.hello
         while answer is not None:
             writer.write(wire.with_length(answer))
             answer = connecting.receive(await wire.read_frame(reader, MAX_HANDSHAKE))
+        self.others.meet(self.peer, connecting.invitation.stage if connecting.invitation else None)
+
+    async def _await_end(self, connecting: Connecting, reader: asyncio.StreamReader) -> None:
+        """Wait until the peer closes the connection. It may first report a removal."""
+        with suppress(asyncio.IncompleteReadError, Malformed, OSError):
+            try:
+                connecting.receive(await wire.read_frame(reader, MAX_HANDSHAKE))
+            except Refused as error:
+                self.others.refused(error)
+                await reader.read(1)
 
     async def _send_until_closed(
-        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+        self, connecting: Connecting, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        """Send frames until the peer closes the connection, on which it never sends anything.
+        """Send frames until the peer closes the connection.
 
         Raises:
             OSError: if the connection breaks.
         """
-        closed = asyncio.create_task(reader.read(1))
+        closed = asyncio.create_task(self._await_end(connecting, reader))
         closed.add_done_callback(lambda _: self._wake_up.set())
         try:
             while not closed.done():

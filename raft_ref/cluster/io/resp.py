@@ -3,7 +3,7 @@
 `RespConnection` turns the input of a client into instructions for the server, and replies into
 bytes. Stock clients such as redis-cli and redis-py send some commands about the connection itself,
 such as ``HELLO``. These are answered here, as far as stock clients need them. Commands of the
-key-value store are replicated.
+key-value store are replicated, or read by index.
 """
 
 from __future__ import annotations
@@ -31,11 +31,18 @@ class SendReply:
     content: bytes
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Replicate:
     """Replicate the command, and send its reply."""
 
     command: Command
+
+
+@dataclass(slots=True)
+class ReadKey:
+    """Read a key, and send its value."""
+
+    key: bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +57,7 @@ class SendAndClose:
     content: bytes
 
 
-Instruction: TypeAlias = SendReply | Replicate | SendInfo | SendAndClose
+Instruction: TypeAlias = SendReply | Replicate | ReadKey | SendInfo | SendAndClose
 
 
 @dataclass(slots=True)
@@ -256,13 +263,16 @@ def encode_info(facts: Mapping[str, object]) -> bytes:
 
 
 def _replicate(words: Words) -> Instruction:
+    is_read = len(words) == 2 and words[0].upper() == b"GET"
+    if is_read and len(words[1]) < MAX_TEXT // 8:  # JSON makes a byte at most six
+        return ReadKey(words[1])
     refused = refusal(words)
     if refused is not None:
         return SendReply(_error(refused.code, refused.reason))
     text = as_text(words)
     if len(text.encode()) > MAX_TEXT:
         return SendReply(_error("ERR", f"a command is at most {MAX_TEXT} bytes long, as JSON"))
-    return Replicate(text)
+    return ReadKey(words[1]) if is_read else Replicate(text)
 
 
 def _wrong_number(words: Words) -> Instruction:

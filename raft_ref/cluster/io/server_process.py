@@ -1,4 +1,4 @@
-"""Runs one server as a process, until it gets SIGTERM or SIGINT."""
+"""Runs one server as a process, until it gets SIGTERM or SIGINT, or is removed."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from pathlib import Path
 from raft_ref.cluster.io.logs import EventLog, fatal_failure, json_logs, log_unhandled
 from raft_ref.cluster.io.node import LiveNode
 from raft_ref.cluster.io.settings import Settings, SettingsError
+from raft_ref.cluster.io.startup import join
 from raft_ref.cluster.server.storage import StorageError
 
 RESERVED = 400
@@ -72,7 +73,9 @@ async def _serve(settings: Settings) -> None:
     await asyncio.to_thread(lambda: None)  # imports modules now, while there are file descriptors
     maxclients = _affordable_clients(settings.limits.maxclients)
     limits = replace(settings.limits, maxclients=maxclients)
-    await LiveNode(replace(settings, limits=limits)).run(stop)
+    await join(settings, stop)
+    while not stop.is_set() and await LiveNode(replace(settings, limits=limits)).run(stop):
+        pass
     if failures:
         raise ServiceError(f"stopped by an internal error: {failures[0]}")
 

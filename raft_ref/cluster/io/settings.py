@@ -9,6 +9,7 @@
     secret = "secret"                   # a file, by which servers authenticate each other
     password = "password"               # a file with the password of clients; optional
     trace = true                        # write trace.ndjson, for raft-ref trace
+    join = true                         # only for a server that is added to a running cluster
     metrics = "127.0.0.1:9001"          # for Prometheus; optional
 
     [servers]                           # the addresses for other servers, this one included
@@ -20,6 +21,10 @@
     election_timeout = 0.5
     heartbeat_interval = 0.1
     request_timeout = 3.0
+
+    [snapshots]                         # see compaction.SnapshotPolicy
+    entries = 5000
+    size = "4mb"
 
     [clients]                           # see limits; named as in Redis
     maxclients = 10000
@@ -36,9 +41,10 @@ the connection nor protects it from modification. Certificates do all three. The
 that is not loopback is refused, unless it is for servers with certificates or for clients with a
 password, or ``insecure = true`` declares the network trusted.
 
-The name of the cluster and the numbers of its servers are stored with a server's state, so a server
-does not start with the directory of another cluster. ``raft-ref cluster run`` chooses a random
-name.
+The name of the cluster is stored with a server's state, so a server does not start with the
+directory of another cluster. ``raft-ref cluster run`` chooses a random name. At the first start,
+``[servers]`` names the founders. From then on the log names the members, and ``[servers]`` only
+gives addresses, which take precedence over those in the log.
 """
 
 from __future__ import annotations
@@ -54,7 +60,8 @@ from typing import Annotated, NamedTuple, TypeAlias
 import msgspec
 from msgspec import Meta, Struct
 
-from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, client_limits
+from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, client_limits, parse_size
+from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.replication import replicating
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Timing
@@ -101,6 +108,11 @@ class Address(NamedTuple):
         """Whether only this machine can reach it."""
         return self.host == "localhost" or ip_address(self.host).is_loopback
 
+    @property
+    def is_any(self) -> bool:
+        """Whether it stands for all addresses of a machine, so that it only serves to listen."""
+        return self.host != "localhost" and ip_address(self.host).is_unspecified
+
 
 @dataclass(frozen=True, slots=True)
 class Certificates:
@@ -131,11 +143,15 @@ class Settings:
     """The settings that should be changed, each with how."""
     password: Path | None = None
     """A file with the password that clients must give."""
+    joins: bool = False
+    """Whether the server is no founder of its cluster."""
+    snapshots: SnapshotPolicy = field(default_factory=SnapshotPolicy)
 
     @property
     def identity(self) -> Identity:
         """The identity that is stored with the state."""
-        return Identity(self.config.id, self.cluster, tuple(sorted(self.servers)))
+        founders = () if self.joins else tuple(sorted(self.servers))
+        return Identity(self.config.id, self.cluster, founders)
 
     @property
     def database_path(self) -> Path:
@@ -165,9 +181,11 @@ class _File(Struct, frozen=True, forbid_unknown_fields=True):
     secret: str | None = None
     password: str | None = None
     insecure: bool = False
+    join: bool = False
     trace: bool = False
     metrics: str | None = None
     timing: dict[str, float] = {}
+    snapshots: dict[str, int | str] = {}
     clients: dict[str, int | str] = {}
     tls: _Tls | None = None
 
@@ -199,14 +217,16 @@ def _with_options(found: _File, options: Options) -> _File:
 
 
 def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
-    servers = {_server(name): _address(text) for name, text in found.servers.items()}
+    servers = {_server(name): parse_address(text) for name, text in found.servers.items()}
     if len(servers) < len(found.servers):
         raise ValueError("[servers] names a server twice")
     if len(set(servers.values())) < len(servers):
         raise ValueError("[servers] gives two servers the same address")
     config = replicating(found.id, frozenset(servers))
-    client = _address(found.client)
-    metrics = None if found.metrics is None else _address(found.metrics)
+    if found.join and len(servers) == 1:
+        raise ValueError("with join = true, [servers] must also name a member of the cluster")
+    client = parse_address(found.client)
+    metrics = None if found.metrics is None else parse_address(found.metrics)
     if len(servers) > 1 and found.secret is None and found.tls is None:
         if not servers[found.id].is_loopback:
             where = f"servers.{found.id} = {str(servers[found.id])!r}"
@@ -235,6 +255,8 @@ def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
         limits=client_limits(found.clients),
         warnings=tuple(warnings),
         password=None if found.password is None else base / found.password,
+        joins=found.join,
+        snapshots=_snapshots(found.snapshots),
     )
 
 
@@ -273,13 +295,22 @@ def _timing(found: Mapping[str, float]) -> Timing:
     return Timing(**found)
 
 
+def _snapshots(found: Mapping[str, int | str]) -> SnapshotPolicy:
+    known = [each.name for each in fields(SnapshotPolicy)]
+    for name in found:
+        if name not in known:
+            raise ValueError(f"[snapshots] has no {name}; it has {', '.join(known)}")
+    return SnapshotPolicy(**{name: parse_size(name, value) for name, value in found.items()})
+
+
 def _server(name: str) -> NodeId:
     if not name.isdecimal():
         raise ValueError(f"[servers] must name servers by number, not {name!r}")
     return int(name)
 
 
-def _address(text: str) -> Address:
+def parse_address(text: str) -> Address:
+    """The address that is written ``host:port``. Raises `ValueError`."""
     host, _, port = text.rpartition(":")
     host = host.removeprefix("[").removesuffix("]")
     if not port.isdecimal() or not 0 < int(port) < 65536:

@@ -10,6 +10,9 @@ import socket
 import sys
 from contextlib import suppress
 
+KEEP_ALIVE = 2
+"""The seconds between keep-alives on connections between servers."""
+
 _ON_LINUX = {"TCP_KEEPIDLE": 4, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 6, "TCP_NOTSENT_LOWAT": 25}
 
 

@@ -9,11 +9,16 @@ The file is not synced. It survives the death of the process at any moment, but 
 If more is missing than the note holds, or the server has run without a trace since, a new file is
 begun, and the old one is renamed to ``.incomplete``. The old one can be judged alone, but not with
 those of other servers: they have lines about messages whose sending it lacks.
+
+A trace that was begun before the upgrade goes on, and does not claim the new features. Only when
+the members change must its first line say that they can; then the file is written anew, once.
 """
 
 from __future__ import annotations
 
+import json
 import os
+import shutil
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -21,9 +26,10 @@ from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.tracing import beginning, header, lines_of
 from raft_ref.config import Config
-from raft_ref.types import NodeState, PersistentState
+from raft_ref.types import NodeId, PersistentState
 
 _OFFSET_SIZE = 8
+_MEMBERSHIP = "single_server_changes"
 
 
 class TraceFile:
@@ -34,7 +40,12 @@ class TraceFile:
     """
 
     def __init__(
-        self, path: Path, config: Config, persistent: PersistentState, note: bytes
+        self,
+        path: Path,
+        config: Config,
+        persistent: PersistentState,
+        note: bytes,
+        founders: Sequence[NodeId] = (),
     ) -> None:
         self._server = config.id
         self._path = path
@@ -49,12 +60,17 @@ class TraceFile:
             self._set_aside()
         is_restart = self._size > 0
         if self._size == 0:
-            self._append(header(config))
-        self._append(beginning(config.id, NodeState(persistent), is_restart=is_restart))
+            joining = [config.id] if founders and config.id not in founders else []
+            self._append(header(config, founders, joining))
+        with path.open("rb") as file:
+            self._allows_changes = _MEMBERSHIP.encode() in file.readline()
+        self._append(beginning(config.id, persistent, is_restart=is_restart))
 
     def note(self, steps: Sequence[ServerStep]) -> bytes:
         """The lines of these steps, after their offset in the file."""
         self._noted = steps, lines_of(self._server, steps)
+        if not self._allows_changes and b'"members":{' in self._noted[1]:
+            self._allow_changes()
         return self._size.to_bytes(_OFFSET_SIZE, "big") + self._noted[1]
 
     def write(self, steps: Sequence[ServerStep]) -> None:
@@ -86,6 +102,21 @@ class TraceFile:
             self._size = offset
             self._append(lines)
         return True
+
+    def _allow_changes(self) -> None:
+        new, self._allows_changes = self._path.with_name(f".{self._path.name}.new"), True
+        try:
+            with self._path.open("rb") as old, new.open("wb") as file:
+                first = json.loads(old.readline())
+                first["features"] = [*first.get("features", ()), _MEMBERSHIP]
+                file.write(json.dumps(first).encode() + b"\n")
+                shutil.copyfileobj(old, file)
+            new.replace(self._path)
+            os.close(self._file)
+            self._file = os.open(self._path, os.O_RDWR | os.O_APPEND)
+            self._size = os.fstat(self._file).st_size
+        except OSError as error:
+            raise self._failed(error) from None
 
     def _set_aside(self) -> None:
         os.close(self._file)

@@ -17,39 +17,45 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from itertools import starmap
 from operator import attrgetter
 from typing import Annotated, Any, TypeAlias, Union, assert_never
+from zlib import crc32
 
 import msgspec
 from msgspec import Meta, Struct
 
-from raft_ref.cluster.server.commands import MAX_TEXT, InvalidCommand, as_words
+from raft_ref.cluster.io.frame_checks import require_one_command, require_possible, term_in
+from raft_ref.cluster.server.commands import MAX_TEXT
+from raft_ref.cluster.server.compaction import MAX_CHUNK
 from raft_ref.cluster.server.frames import (
+    Chunk,
+    ChunkRequest,
     Forward,
     ForwardedReply,
     ForwardId,
     Frame,
     Malformed,
     RaftFrame,
+    Reminder,
+    SnapshotFrame,
+    SnapshotOffer,
+    SnapshotRejected,
+    servers_in,
 )
 from raft_ref.cluster.server.replies import Reply
-from raft_ref.cluster.server.state_machine import refusal
 from raft_ref.config import Config
-from raft_ref.messages import AppendEntries, Message
+from raft_ref.messages import InstallSnapshot, Message
 from raft_ref.schema import (
     Array,
     Kind,
     Nullable,
     Record,
     Scalar,
-    SetOf,
     Shape,
     fields_of,
     members_of,
 )
-from raft_ref.types import Members, NodeId, Term
-from raft_ref.wellformed import MalformedEvent, check_message
+from raft_ref.types import Entry, Members, NodeId, Term
 
 MAX_FRAME = 8 * 2**20
 """In bytes: twice the size of the longest AppendEntries (see `replication`)."""
@@ -69,6 +75,12 @@ MAX_RISE = 2**32
 second, a term rises that far in 68 years. All servers would adopt a forged higher term, so a single
 forged message could use up all terms, and no election could ever follow."""
 
+MAX_SERVERS = 1024
+"""The most voters, and the most learners, in a configuration."""
+
+MAX_SNAPSHOT = 2**40
+"""The largest snapshot, in bytes. One for which the disk has no room is refused, too."""
+
 LENGTH_SIZE = 4
 
 _TLS_HANDSHAKE = b"\x16\x03"
@@ -80,6 +92,9 @@ _Limited = Annotated[int, Meta(ge=0, le=MAX_NUMBER)]
 """A term or an index."""
 _Number = Annotated[int, Meta(ge=0, lt=2**53)]
 _Command = Annotated[str, Meta(max_length=MAX_ENTRY)]
+_Servers = Annotated[frozenset[_Node], Meta(max_length=MAX_SERVERS)]
+_Checksum = Annotated[bytes, Meta(min_length=32, max_length=32)]
+_Offset = Annotated[int, Meta(ge=0, le=MAX_SNAPSHOT)]
 
 _Convert: TypeAlias = Callable[[Any], Any]
 
@@ -95,6 +110,46 @@ class _ForwardedReply(Struct, frozen=True, tag=-2, array_like=True, forbid_unkno
     incarnation: _Number
     number: _Number
     reply: Reply | None
+
+
+class _Offer(Struct, frozen=True, tag=-3, array_like=True, forbid_unknown_fields=True):
+    message: msgspec.Raw
+    size: Annotated[int, Meta(ge=1, le=MAX_SNAPSHOT)]
+    checksum: _Checksum
+
+
+class _ChunkRequest(Struct, frozen=True, tag=-4, array_like=True, forbid_unknown_fields=True):
+    checksum: _Checksum
+    offset: _Offset
+    length: Annotated[int, Meta(ge=1, le=MAX_CHUNK)]
+
+
+class _Chunk(Struct, frozen=True, tag=-5, array_like=True, forbid_unknown_fields=True):
+    checksum: _Checksum
+    offset: _Offset
+    data: Annotated[bytes, Meta(min_length=1, max_length=MAX_CHUNK)]
+    crc: _Number
+
+
+class _Rejected(Struct, frozen=True, tag=-6, array_like=True, forbid_unknown_fields=True):
+    checksum: _Checksum
+
+
+class _Reminder(Struct, frozen=True, tag=-7, array_like=True, forbid_unknown_fields=True):
+    term: _Limited
+    index: _Limited
+
+
+class _Members(Struct, frozen=True, forbid_unknown_fields=True):
+    """`Members` with limits. They are encoded as a map, which msgspec does by itself."""
+
+    voters: Annotated[frozenset[_Node], Meta(min_length=1, max_length=MAX_SERVERS)]
+    outgoing: _Servers
+    learners: _Servers
+
+
+def _members(found: _Members | None) -> Members | None:
+    return Members(found.voters, found.outgoing, found.learners) if found else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,14 +202,10 @@ def _type_of(shape: Shape) -> Any:
         case Array(item):
             items = tuple[_type_of(item), ...]  # type: ignore[misc, valid-type] # dynamic
             return Annotated[items, Meta(max_length=MAX_FRAME_ENTRIES)]
-        case SetOf(Scalar(kind=Kind.SERVER)):
-            return Annotated[frozenset[_Node], Meta(max_length=MAX_FRAME_ENTRIES)]
+        case Record(value_type) if value_type is Members:
+            return _Members
         case Record(value_type):
-            shapes = (each.shape for each in fields_of(value_type))
-            # The members of this cluster never change, so no entry may name any.
-            types = tuple(
-                None if each == Nullable(Record(Members)) else _type_of(each) for each in shapes
-            )
+            types = tuple(_type_of(each.shape) for each in fields_of(value_type))
             return tuple[types]  # type: ignore[valid-type] # dynamic
         case _:
             raise TypeError(f"fields of messages cannot have this shape: {shape}")
@@ -163,7 +214,7 @@ def _type_of(shape: Shape) -> Any:
 def _writer(shape: Shape) -> _Convert:
     """The function from values of this shape to what is encoded."""
     match shape:
-        case Nullable(Record(value_type)):
+        case Nullable(Record(value_type)) if value_type is not Members:
             values = _values_of(value_type)
             return lambda value: None if value is None else values(value)
         case Array(Record(value_type)):
@@ -176,10 +227,12 @@ def _writer(shape: Shape) -> _Convert:
 def _reader(shape: Shape) -> _Convert:
     """The function from what was encoded to values of this shape."""
     match shape:
+        case Nullable(Record(value_type)) if value_type is Members:
+            return _members
         case Nullable(Record(value_type)):
             return lambda found: None if found is None else value_type(*found)
-        case Array(Record(value_type)):
-            return lambda found: tuple(starmap(value_type, found))
+        case Array(Record(value_type)) if value_type is Entry:
+            return lambda found: tuple([Entry(t, text, m and _members(m)) for t, text, m in found])
         case _:
             return _identity
 
@@ -197,10 +250,25 @@ _KINDS = tuple(_WireKind.of(kind, tag) for tag, kind in enumerate(members_of(Mes
 _BY_KIND: Mapping[type, _WireKind] = {each.kind: each for each in _KINDS}
 _BY_STRUCT: Mapping[type, _WireKind] = {each.struct: each for each in _KINDS}
 
-_encoder = msgspec.msgpack.Encoder()
+_encoder = msgspec.msgpack.Encoder(order="deterministic")
 _decoder: msgspec.msgpack.Decoder[Struct] = msgspec.msgpack.Decoder(
-    Union[(*_BY_STRUCT, _Forward, _ForwardedReply)]
+    Union[
+        (
+            *_BY_STRUCT,
+            _Forward,
+            _ForwardedReply,
+            _Offer,
+            _ChunkRequest,
+            _Chunk,
+            _Rejected,
+            _Reminder,
+        )
+    ]
 )
+_offered: msgspec.msgpack.Decoder[Struct] = msgspec.msgpack.Decoder(
+    _BY_KIND[InstallSnapshot].struct
+)
+_UNREADABLE = (msgspec.DecodeError, UnicodeDecodeError, RecursionError)
 
 
 def with_length(content: bytes) -> bytes:
@@ -223,6 +291,23 @@ def _as_struct(frame: Frame) -> Struct:
             return _Forward(identifier.incarnation, identifier.number, term, command)
         case ForwardedReply(identifier, reply):
             return _ForwardedReply(identifier.incarnation, identifier.number, reply)
+        case _:
+            return _as_struct_of_snapshots(frame)
+
+
+def _as_struct_of_snapshots(frame: SnapshotFrame | Reminder) -> Struct:
+    match frame:
+        case SnapshotOffer(message, size, checksum):
+            encoded = _encoder.encode(_BY_KIND[InstallSnapshot].to_struct(message))
+            return _Offer(msgspec.Raw(encoded), size, checksum)
+        case ChunkRequest(checksum, offset, length):
+            return _ChunkRequest(checksum, offset, length)
+        case Chunk(checksum, offset, data):
+            return _Chunk(checksum, offset, data, crc32(data))
+        case SnapshotRejected(checksum):
+            return _Rejected(checksum)
+        case Reminder(term, index):
+            return _Reminder(term, index)
         case _:
             assert_never(frame)
 
@@ -254,9 +339,14 @@ def decode_frame(content: bytes, config: Config, source: NodeId, current_term: T
     Raises:
         Malformed: if it is invalid, or ``source`` cannot have sent it.
     """
-    frame = _decode(content, config, source)
+    try:
+        frame = _as_frame(_decoder.decode(content))
+    except _UNREADABLE as error:
+        raise Malformed(str(error)) from None
+    if isinstance(frame, RaftFrame | SnapshotOffer):
+        require_possible(frame.message, config, source, servers_in(source, frame), MAX_ENTRY)
     highest = min(MAX_NUMBER, current_term + MAX_RISE)
-    term = _term(frame)
+    term = term_in(frame)
     if term > highest:
         raise Malformed(
             f"term {term} is impossible: the highest that this server accepts is {highest}"
@@ -264,59 +354,34 @@ def decode_frame(content: bytes, config: Config, source: NodeId, current_term: T
     return frame
 
 
-def _decode(content: bytes, config: Config, source: NodeId) -> Frame:
-    try:
-        decoded = _decoder.decode(content)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise Malformed(str(error)) from None
+def _as_frame(decoded: Struct) -> Frame:
+    if (kind := _BY_STRUCT.get(type(decoded))) is not None:
+        return RaftFrame(kind.from_struct(decoded))
     match decoded:
         case _Forward(incarnation, number, term, command):
-            _require_one_command(command)
+            require_one_command(command)
             return Forward(ForwardId(incarnation, number), term, command)
         case _ForwardedReply(incarnation, number, reply):
             return ForwardedReply(ForwardId(incarnation, number), reply)
         case _:
-            message = _BY_STRUCT[type(decoded)].from_struct(decoded)
-            _check(message, config, source)
-            return RaftFrame(message)
+            return _as_frame_of_snapshots(decoded)
 
 
-def _require_one_command(text: str) -> None:
-    """Refuse a command that a correct server would not have forwarded."""
-    if len(text.encode()) > MAX_TEXT:
-        raise Malformed(f"a forwarded command of more than {MAX_TEXT} bytes")
-    try:
-        refused = refusal(as_words(text))
-    except InvalidCommand as error:
-        raise Malformed(f"an invalid forwarded command: {error}") from None
-    if refused is not None:
-        raise Malformed(f"an invalid forwarded command: {refused.reason}")
-
-
-def _check(message: Message, config: Config, source: NodeId) -> None:
-    """Refuse a Raft message that ``source`` cannot have sent to this server."""
-    try:
-        check_message(message, receiver=config.id, known=config.known)
-    except MalformedEvent as error:
-        raise Malformed(str(error)) from None
-    if message.source != source:
-        raise Malformed(f"server {source} has sent a message of server {message.source}")
-    if isinstance(message, AppendEntries):
-        commands = [entry.payload for entry in message.entries if entry.payload is not None]
-        if len(commands) < len(message.entries):
-            raise Malformed("an entry without a command, which no server of this cluster appends")
-        longest = max((len(command.encode()) for command in commands), default=0)
-        if longest > MAX_ENTRY:
-            raise Malformed(f"an entry of {longest:,} bytes; the limit is {MAX_ENTRY:,}")
-
-
-def _term(frame: Frame) -> Term:
-    match frame:
-        case RaftFrame(message):
-            return message.term
-        case Forward(_, term):
-            return term
-        case ForwardedReply():
-            return 0
+def _as_frame_of_snapshots(decoded: Struct) -> SnapshotFrame | Reminder:
+    match decoded:
+        case _Offer(encoded, size, checksum):
+            message = _BY_KIND[InstallSnapshot].from_struct(_offered.decode(encoded))
+            if not isinstance(message, InstallSnapshot) or message.members is None:
+                raise Malformed("a snapshot without members")
+            return SnapshotOffer(message, size, checksum)
+        case _ChunkRequest(checksum, offset, length):
+            return ChunkRequest(checksum, offset, length)
+        case _Chunk(checksum, offset, data, crc):
+            if crc32(data) != crc:
+                raise Malformed(f"the chunk at byte {offset:,} of a snapshot has a wrong checksum")
+            return Chunk(checksum, offset, data)
+        case _Rejected(checksum):
+            return SnapshotRejected(checksum)
         case _:
-            assert_never(frame)
+            assert isinstance(decoded, _Reminder)
+            return Reminder(decoded.term, decoded.index)

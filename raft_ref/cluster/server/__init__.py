@@ -17,6 +17,10 @@ disk, so the simulation runs the same code as a live server.
    could trace the receipt of a message whose sending appears in no trace.
 3. *Send* messages to other servers, and replies to clients.
 
+There is one exception. If the change has only new entries of a leader, and no trace is kept, they
+are sent while they are written (`batch.Batch.may_send_first`). The leader counts itself for them
+only in a later batch. Work on snapshot files is done beside this loop, as `jobs`.
+
 All inputs that are ready form one batch, and a batch is one write to the disk. So the higher the
 load, the more requests share a write.
 
@@ -31,17 +35,27 @@ load, the more requests share a write.
 `outbox.MAX_QUEUED`                     frames for one peer that were not sent yet
 `requests.MAX_INCARNATIONS`             restarts of other servers that are remembered
 `state_machine.MAX_SESSIONS`            sessions of clients
+`compaction.MAX_CHUNK`                  one part of a snapshot
+`download.CHUNKS_IN_FLIGHT`             parts that were asked for; others are ignored
+`snapshots.MAX_READING`                 parts that are being read for others
+`administration.MAX_MEMBERS`, `_ORDERS` servers in the cluster, and orders that wait
 ======================================  ===========================================================
 
 **The modules:**
 
 ================  =================================================================================
-`server`          handles inputs: timeouts, Raft messages, clients' commands
+`server`          handles inputs, and collects their effects; `batch`: both of these
+`replica`         runs the core, its timers and the state machine; `indexed_log`: its log
+`read_batches`    answers reads by index, many at once
+`snapshots`       takes, sends and installs snapshots; `compaction`: when; `download`: in chunks
+`jobs`            the work on their files; `snapshot_format`: the content of one
+`administration`  carries out an operator's `orders`; `roster`: addresses, and removed servers
+`handover`        a leader hands over before it stops
 `requests`        tracks each client request until its outcome is known, or cannot be
-`timers`          the randomised election timeout, and the heartbeat interval (§5.2)
+`timers`          the election timeout, the heartbeat interval (§5.2), and those of extensions
 `coalescing`      merges AppendEntries, and delays small ones until earlier ones are acknowledged
 `replication`     the Raft configuration: extensions, and limits on AppendEntries
-`state_machine`   the key-value store, with client sessions (dissertation §6.3)
+`state_machine`   the key-value store, with sessions (dissertation §6.3); `overlay`: freezes it
 `commands`        commands as words, and as the text in log entries
 `replies`         the replies to clients
 `frames`          what servers send each other

@@ -10,14 +10,14 @@ Each message costs the follower a write to its disk and a reply. So, like Nagle'
   peer.
 
 The core could have sent the merged message itself: it contains entries of the leader's log, and the
-later of the two commit indexes. While its sender leads, no message is dropped: ``nextIndex`` is
-already past its entries, so later messages do not repeat them, and the peer would have to reject
-one first.
+later of the two commit indexes and rounds. While its sender leads, no message is dropped:
+``nextIndex`` is already past its entries, so later messages do not repeat them, and the peer would
+have to reject one first.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from raft_ref.config import Config
@@ -114,13 +114,15 @@ class Coalescer:
         return isinstance(role, Leader) and self._sent.get(peer, 0) > role.match_index[peer]
 
 
-def _append_entries(step: ServerStep) -> Iterator[AppendEntries]:
-    for output in step.outputs:
-        match output:
-            case Send(AppendEntries() as message):
-                yield message
-            case _:
-                pass
+def _append_entries(step: ServerStep) -> list[AppendEntries]:
+    return [message for output in step.outputs if (message := _replicating(output)) is not None]
+
+
+def _replicating(output: Output) -> AppendEntries | None:
+    """The AppendEntries of an output, unless it only carries a round for reads."""
+    if not isinstance(output, Send) or not isinstance(message := output.message, AppendEntries):
+        return None
+    return message if message.entries or message.prev_log_index or not message.round else None
 
 
 def _merged(config: Config, first: AppendEntries, second: AppendEntries) -> AppendEntries | None:
@@ -130,12 +132,13 @@ def _merged(config: Config, first: AppendEntries, second: AppendEntries) -> Appe
         first.prev_log_index + len(first.entries),
     ):
         return None
+    number = max(first.round, second.round)
     if not first.entries:
-        return second
+        return second if number == second.round else replace(second, round=number)
     entries = first.entries + second.entries
     if second.entries and not _fits(config, entries):
         return None
-    return replace(first, entries=entries, leader_commit=second.leader_commit)
+    return replace(first, entries=entries, leader_commit=second.leader_commit, round=number)
 
 
 def _fits(config: Config, entries: tuple[Entry, ...]) -> bool:
@@ -147,13 +150,7 @@ def _fits(config: Config, entries: tuple[Entry, ...]) -> bool:
 
 def _with_append_entries(step: ServerStep, messages: Sequence[AppendEntries]) -> ServerStep:
     """The step with these AppendEntries instead of its own."""
-    if list(_append_entries(step)) == messages:
+    if _append_entries(step) == messages:
         return step
-    others: list[Output] = []
-    for output in step.outputs:
-        match output:
-            case Send(AppendEntries()):
-                pass
-            case _:
-                others.append(output)
-    return replace(step, outputs=(*others, *map(Send, messages)))
+    others = [output for output in step.outputs if _replicating(output) is None]
+    return ServerStep(step.event, step.before, step.after, (*others, *map(Send, messages)))

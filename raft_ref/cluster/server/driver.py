@@ -9,23 +9,31 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
+from raft_ref.cluster.server.batch import Batch
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.frames import Frame
+from raft_ref.cluster.server.jobs import FileJob
+from raft_ref.cluster.server.orders import AdminAnswer
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.requests import RequestId
-from raft_ref.cluster.server.server import Batch
 from raft_ref.cluster.server.storage import Storage
 from raft_ref.types import NodeId
 
 
 class Sender(Protocol):
-    """Sends frames to other servers, and replies to clients."""
+    """Sends frames to other servers and replies to clients, and starts jobs."""
 
     def send(self, destination: NodeId, frame: Frame) -> None:
         """Send a frame to another server without waiting. It may get lost."""
 
     def reply(self, request: RequestId, reply: Reply) -> None:
         """Reply to a client of this server, if it is still connected."""
+
+    def answer(self, request: RequestId, answer: AdminAnswer) -> None:
+        """Answer an operator."""
+
+    def start_job(self, job: FileJob) -> None:
+        """Have a job done without waiting for it; see `jobs`."""
 
 
 class TraceWriter(Protocol):
@@ -62,18 +70,28 @@ class Driver:
         """Carry out a batch completely. Inputs may be queued for the next one meanwhile.
 
         Raises:
-            StorageError: if the change may not have become durable. Then nothing has been sent.
+            StorageError: if the change may not have become durable. Then nothing has been sent
+                that relies on it.
         """
-        await self._persist(batch)
-        self._send(batch)
+        # A trace claims that each step is durable before its messages leave.
+        if batch.may_send_first and isinstance(self._trace, NoTrace):
+            self._send(batch)
+            await self._persist(batch)
+        else:
+            await self._persist(batch)
+            self._send(batch)
 
     async def _persist(self, batch: Batch) -> None:
         if batch.change is not None:
             await self._storage.save(batch.change, self._trace.note(batch.steps))
         self._trace.write(batch.steps)
+        for job in batch.jobs:
+            self._sender.start_job(job)
 
     def _send(self, batch: Batch) -> None:
         for destination, frame in batch.sends:
             self._sender.send(destination, frame)
         for request, reply in batch.replies:
             self._sender.reply(request, reply)
+        for request, answer in batch.answers:
+            self._sender.answer(request, answer)

@@ -1,4 +1,4 @@
-"""The frames that servers send each other: Raft messages, and forwarded requests.
+"""The frames that servers send each other: Raft messages, forwarded requests, and snapshots.
 
 A request is forwarded to the leader *of a term*, and numbered, so that it is not appended twice if
 its frame arrives twice, late, or after the leader has crashed; see `requests`.
@@ -10,12 +10,15 @@ from dataclasses import dataclass
 from typing import TypeAlias, assert_never
 
 from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
-from raft_ref.messages import AppendEntries, Message
-from raft_ref.types import Command, Term
+from raft_ref.messages import AppendEntries, BasicMessage, InstallSnapshot, Message, RequestVote
+from raft_ref.types import Command, Index, NodeId, Term
 
-VERSION = 8
-"""The version of frames and of their encoding (see `wire`). Increase it when either changes:
-servers of different versions refuse each other's connections. Frames of version 2 were JSON."""
+VERSION = 9
+"""The version of frames and of their encoding (see `wire`). Increase it when either changes."""
+
+BASIC_VERSION = 8
+"""The version of release 2b9d725, with which a server still works. It has the frames that
+`is_basic` accepts, in the same encoding. Frames of version 2 were JSON."""
 
 OVERHEAD = 100
 """The size that `size_of` adds for each frame, and for each entry in one."""
@@ -60,7 +63,80 @@ class ForwardedReply:
     """None if the request is in no log and never will be."""
 
 
-Frame: TypeAlias = RaftFrame | Forward | ForwardedReply
+@dataclass(frozen=True, slots=True)
+class SnapshotOffer:
+    """A leader's InstallSnapshot, with the size and the SHA-256 of its file; see `download`."""
+
+    message: InstallSnapshot
+    size: int
+    checksum: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class ChunkRequest:
+    """Asks for a part of the snapshot with this checksum."""
+
+    checksum: bytes
+    offset: int
+    length: int
+
+
+@dataclass(frozen=True, slots=True)
+class Chunk:
+    """A part of the snapshot with this checksum."""
+
+    checksum: bytes
+    offset: int
+    data: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotRejected:
+    """All parts of a snapshot have arrived, and do not have its checksum."""
+
+    checksum: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Reminder:
+    """A leader reminds a follower whose log seems too short of what it has acknowledged in a term.
+
+    Usually the follower's rejection was only late. Otherwise it runs from an older copy of its
+    directory, and must stop.
+    """
+
+    term: Term
+    index: Index
+
+
+SnapshotFrame: TypeAlias = SnapshotOffer | ChunkRequest | Chunk | SnapshotRejected
+
+Frame: TypeAlias = RaftFrame | Forward | ForwardedReply | SnapshotFrame | Reminder
+
+
+def is_basic(frame: Frame) -> bool:
+    """Whether a server may send a frame before the cluster is upgraded; see `replication`."""
+    match frame:
+        case RaftFrame(AppendEntries(entries=entries, round=number)):
+            return not number and all(each.payload is not None for each in entries)
+        case RaftFrame(RequestVote(by_transfer=True)):
+            return False
+        case RaftFrame(message):
+            return isinstance(message, BasicMessage)
+        case _:
+            return isinstance(frame, Forward | ForwardedReply)
+
+
+def servers_in(source: NodeId, frame: Frame) -> frozenset[NodeId]:
+    """The sender of a frame, and the members that it names."""
+    servers = frozenset((source,))
+    if isinstance(frame, RaftFrame) and isinstance(frame.message, AppendEntries):
+        for entry in frame.message.entries:
+            if entry.members is not None:
+                servers |= entry.members.servers
+    elif isinstance(frame, SnapshotOffer) and frame.message.members is not None:
+        servers |= frame.message.members.servers
+    return servers
 
 
 def size_of(frame: Frame) -> int:
@@ -68,8 +144,10 @@ def size_of(frame: Frame) -> int:
     match frame:
         case RaftFrame(AppendEntries(entries=entries)):
             return OVERHEAD * (1 + len(entries)) + sum(entry.size for entry in entries)
-        case RaftFrame():
+        case RaftFrame() | SnapshotOffer() | ChunkRequest() | SnapshotRejected() | Reminder():
             return OVERHEAD
+        case Chunk(_, _, data):
+            return OVERHEAD + len(data)
         case Forward(_, _, command):
             return OVERHEAD + len(command)
         case ForwardedReply(_, reply):

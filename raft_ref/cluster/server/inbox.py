@@ -6,10 +6,8 @@ waited behind them, the server would start an election although the leader is al
 
 from __future__ import annotations
 
-from typing import assert_never
-
+from raft_ref.cluster.server.batch import CommandRequested, FrameArrived, Input, KeyRequested
 from raft_ref.cluster.server.frames import OVERHEAD, RaftFrame, size_of
-from raft_ref.cluster.server.server import CommandRequested, FrameArrived, Input
 from raft_ref.cluster.server.sized_queue import SizedQueue
 
 MAX_WAITING = 10_000
@@ -34,7 +32,7 @@ class Inbox:
     def __init__(self) -> None:
         self._messages: SizedQueue[Input] = SizedQueue()
         self._requests: SizedQueue[Input] = SizedQueue()
-        """Clients' requests, forwarded requests and their replies."""
+        """Clients' requests, forwarded requests and their replies, and snapshots."""
 
     def __bool__(self) -> bool:
         return bool(self._messages or self._requests)
@@ -42,7 +40,7 @@ class Inbox:
     def put_frame(self, arrived: FrameArrived) -> bool:
         """Queue a frame of another server; False if it was dropped."""
         queue = self._messages if isinstance(arrived.frame, RaftFrame) else self._requests
-        size = _size_of(arrived)
+        size = size_of(arrived.frame)
         if len(queue) >= MAX_WAITING or queue.size + size > MAX_WAITING_SIZE:
             return False
         queue.put(arrived, size)
@@ -50,7 +48,15 @@ class Inbox:
 
     def put_command(self, requested: CommandRequested) -> None:
         """Queue a command of a client of this server. The caller limits their number and size."""
-        self._requests.put(requested, _size_of(requested))
+        self._requests.put(requested, OVERHEAD + len(requested.command))
+
+    def put_read(self, requested: KeyRequested) -> None:
+        """Queue a read of such a client, within the same limits."""
+        self._requests.put(requested, OVERHEAD + len(requested.key))
+
+    def put_urgent(self, given: Input) -> None:
+        """Queue an input of which there are few, such as the result of a job."""
+        self._messages.put(given, OVERHEAD)
 
     def take(self) -> list[Input]:
         """Remove and return the inputs of the next batch."""
@@ -64,13 +70,3 @@ class Inbox:
                 break
             taken.append(self._requests.take())
         return taken
-
-
-def _size_of(given: Input) -> int:
-    match given:
-        case CommandRequested(_, command):
-            return OVERHEAD + len(command)
-        case FrameArrived(_, frame):
-            return size_of(frame)
-        case _:
-            assert_never(given)

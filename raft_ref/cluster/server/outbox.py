@@ -32,7 +32,7 @@ class Outbox:
     def __init__(self) -> None:
         self._messages: SizedQueue[Frame] = SizedQueue()
         self._requests: SizedQueue[Frame] = SizedQueue()
-        """Forwarded requests and their replies."""
+        """Forwarded requests and their replies, and snapshots."""
 
     def __bool__(self) -> bool:
         return bool(self._messages or self._requests)
@@ -68,6 +68,7 @@ def _contains(later: Frame, earlier: Frame) -> bool:
                 and more.prev_log_index == less.prev_log_index
                 and len(more.entries) >= len(less.entries)
                 and more.leader_commit >= less.leader_commit
+                and more.round >= less.round
             )
         case _:
             return False

@@ -9,6 +9,10 @@ A client gets one of three answers: the reply, *not done*, or *outcome unknown*.
 stay true for ever, since the client may retry. So a request that is in no log waits again, and one
 that was appended or forwarded and is not decided in time is answered "unknown".
 
+**In order.** A client may send commands without waiting for replies. If the leader changes, the
+earlier ones may come back to be retried. So later ones wait until all that went to an earlier
+leader are decided, or are given up as unknown.
+
 **At most once.** A frame between servers may arrive twice, late, or out of order. So each forwarded
 request has the random incarnation number of the server that forwards it, and a number that ascends
 within the incarnation. A leader accepts a request only if its number is higher than all before.
@@ -24,7 +28,8 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from operator import attrgetter
+from typing import Literal, NamedTuple, TypeAlias
 
 from raft_ref.cluster.server.frames import Forward, ForwardedReply, ForwardId
 from raft_ref.cluster.server.replies import Reply, not_done, unknown
@@ -59,19 +64,19 @@ class Request:
     command: Command
     origin: Origin
     deadline: Seconds
+    arrival: int
+    """Ascending."""
     stage: Literal["waiting", "forwarded", "appended", "closed"] = "waiting"
 
 
-@dataclass(frozen=True, slots=True)
-class ToClient:
+class ToClient(NamedTuple):
     """A reply for a client of this server."""
 
     request: RequestId
     reply: Reply
 
 
-@dataclass(frozen=True, slots=True)
-class ToServer:
+class ToServer(NamedTuple):
     """A reply for the server that forwarded a request."""
 
     server: NodeId
@@ -88,13 +93,17 @@ class Requests:
     incarnation: int
     """The incarnation number of this server."""
     term_at_start: Term
-    _waiting: deque[Request] = field(default_factory=deque)
+    _waiting: list[Request] = field(default_factory=list)
     _forwarded: dict[int, tuple[Request, Term]] = field(default_factory=dict)
     """By number: the request, and the term of the leader that it was forwarded to."""
     _appended: dict[Index, dict[Term, Sequence[Request]]] = field(default_factory=dict)
     _deadlines: deque[Request] = field(default_factory=deque)
     """All requests, in the order of arrival, which is also that of their deadlines."""
+    _arrivals: int = 0
     _forwards: int = 0
+    _applied_term: Term = 0
+    _awaited_since: Seconds | None = None
+    """Since when there has been a leader, and requests at earlier ones."""
     _open: int = 0
     _ended_term: Term = 0
     """The highest term whose leader has answered that it no longer leads."""
@@ -117,7 +126,8 @@ class Requests:
 
     def add(self, command: Command, origin: Origin, deadline: Seconds) -> None:
         """Add a request. Its deadline must not be before that of an earlier one."""
-        request = Request(command, origin, deadline)
+        self._arrivals += 1
+        request = Request(command, origin, deadline, self._arrivals)
         self._open += 1
         self._deadlines.append(request)
         self._waiting.append(request)
@@ -144,18 +154,41 @@ class Requests:
 
     def take_waiting(self, led_term: Term | None) -> list[Request]:
         """Remove and return the waiting requests; ``led_term`` as in `accept_forward`."""
-        waiting, self._waiting = self._waiting, deque()
+        if not self._waiting:
+            return []
+        waiting, self._waiting = self._waiting, []
         taken = []
-        for request in waiting:
+        for request in sorted(waiting, key=attrgetter("arrival")):
             if isinstance(request.origin, RemoteOrigin) and request.origin.term != led_term:
                 self._reject(request)
             elif request.stage == "waiting":
                 taken.append(request)
         return taken
 
-    def keep_waiting(self, request: Request) -> None:
-        """Put back one of these: there is no leader for it."""
-        self._waiting.append(request)
+    def keep_waiting(self, requests: Sequence[Request]) -> None:
+        """Put these back: no leader takes them now."""
+        self._waiting += requests
+
+    def awaits_earlier_terms(self, term: Term, now: Seconds, patience: Seconds) -> bool:
+        """Whether requests that went to leaders before that of ``term`` may still be decided.
+
+        Those that are not decided within ``patience`` of the first call are closed as unknown.
+        """
+        _, forwarded_in = next(iter(self._forwarded.values()), (None, term))
+        appended_in = min(next(iter(self._appended.values()), (term,)))
+        if min(forwarded_in, appended_in) >= term:
+            self._awaited_since = None
+            return False
+        if self._awaited_since is None:
+            self._awaited_since = now
+        if now < self._awaited_since + patience:
+            return True
+        for request in self._deadlines:
+            if request.stage in ("forwarded", "appended"):
+                self._expire_one(request)
+        self._forget_closed()
+        self._awaited_since = None
+        return False
 
     def may_forward(self, term: Term) -> bool:
         """Whether the leader of this term may still accept requests."""
@@ -181,12 +214,23 @@ class Requests:
                 for request in requests:
                     self._reject(request)
                 continue
-            if len(replies) != len(
-                requests
-            ):  # another entry with this index and term: a bug in Raft
+            if len(replies) != len(requests):  # another entry at this index and term: a bug
                 replies = [unknown("its entry was replaced by another")] * len(requests)
             for request, reply in zip(requests, replies, strict=True):
                 self._answer(request, reply)
+        if term > self._applied_term:
+            self._applied_term = term
+            self._reject_superseded(index, term)
+
+    def _reject_superseded(self, index: Index, term: Term) -> None:
+        """Terms never decrease along a log: no entry of an earlier term can follow this one."""
+        for later in [each for each in self._appended if each > index]:
+            by_term = self._appended[later]
+            for earlier in [each for each in by_term if each < term]:
+                for request in by_term.pop(earlier):
+                    self._reject(request)
+            if not by_term:
+                del self._appended[later]
 
     def forward_answered(self, answer: ForwardedReply) -> None:
         """Handle the answer to a forwarded request. It may arrive more than once."""

@@ -1,84 +1,76 @@
 """One server of the cluster: inputs go in, a `Batch` of effects comes out.
 
-It adds to `raft_ref.step` what a pure function lacks: timeouts, clients' requests, and a state
-machine. Everything about Raft itself is in `step`. The caller passes the time, and calls again when
-`Server.deadline` has passed. See the package docstring for who calls whom.
+It adds to `raft_ref.step` what a pure function lacks: timeouts, clients' requests, a state machine
+and its snapshots, and an operator. Everything about Raft itself is in `step`. The caller passes the
+time, and calls again when `Server.deadline` has passed. See the package docstring for who calls
+whom.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from math import inf
 from random import Random
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
-from raft_ref import ChangeRefused, step
+from raft_ref.cluster.server.administration import Administration
+from raft_ref.cluster.server.batch import (
+    Batch,
+    CommandRequested,
+    FrameArrived,
+    Input,
+    KeyRequested,
+    OrderGiven,
+    PendingEffects,
+    StopRequested,
+)
 from raft_ref.cluster.server.coalescing import Coalescer, ServerStep
 from raft_ref.cluster.server.commands import as_entry, as_text, grouped
-from raft_ref.cluster.server.frames import Forward, ForwardedReply, Frame, RaftFrame
+from raft_ref.cluster.server.compaction import SnapshotPolicy
+from raft_ref.cluster.server.frames import (
+    Forward,
+    ForwardedReply,
+    Frame,
+    RaftFrame,
+    Reminder,
+    is_basic,
+    servers_in,
+)
+from raft_ref.cluster.server.handover import Handover
+from raft_ref.cluster.server.jobs import JobDone
+from raft_ref.cluster.server.read_batches import ReadBatches
+from raft_ref.cluster.server.replica import Replica
+from raft_ref.cluster.server.replication import is_upgraded, upgraded
 from raft_ref.cluster.server.replies import Reply
-from raft_ref.cluster.server.requests import Request, RequestId, Requests, ToClient, ToServer
-from raft_ref.cluster.server.state_machine import NOOP, StateMachine
-from raft_ref.cluster.server.storage import Change, change_between
-from raft_ref.cluster.server.timers import Seconds, Timers, Timing
+from raft_ref.cluster.server.requests import Request, Requests, ToClient
+from raft_ref.cluster.server.snapshots import Snapshots
+from raft_ref.cluster.server.state_machine import NOOP, MachineImage, StateMachine
+from raft_ref.cluster.server.storage import Change, Marks, SnapshotFile, change_between
+from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.config import Config
 from raft_ref.events import (
     Appended,
     Apply,
     ClientRequest,
-    ElectionTimeout,
-    Event,
-    HeartbeatTimeout,
-    NotLeader,
     ReadLost,
     ReadReady,
+    ReadRequest,
     Receive,
-    ResetElectionTimer,
-    Restart,
-    Restore,
     Send,
 )
-from raft_ref.types import (
-    Candidate,
-    Command,
-    Follower,
-    Leader,
-    NodeId,
-    NodeState,
-    PersistentState,
-    PreCandidate,
-    Term,
+from raft_ref.extensions import transfer
+from raft_ref.messages import (
+    AppendEntriesReply,
+    InstallSnapshot,
+    Message,
+    ReadIndexReply,
+    TimeoutNow,
 )
+from raft_ref.types import Forwarding, Leader, NodeId, NodeState, PersistentState, Term
 
-
-@dataclass(frozen=True, slots=True)
-class FrameArrived:
-    """A frame has arrived from another server. It was validated, and its source authenticated."""
-
-    source: NodeId
-    frame: Frame
-
-
-@dataclass(frozen=True, slots=True)
-class CommandRequested:
-    """A client of this server has sent a command. No earlier request had this number."""
-
-    request: RequestId
-    command: Command
-
-
-Input: TypeAlias = FrameArrived | CommandRequested
-
-
-@dataclass(frozen=True, slots=True)
-class Batch:
-    """The effects of some inputs, in the order in which a `Driver` carries them out."""
-
-    steps: tuple[ServerStep, ...] = ()
-    change: Change | None = None
-    """The change of the persistent state, to be saved before anything is sent."""
-    sends: tuple[tuple[NodeId, Frame], ...] = ()
-    replies: tuple[tuple[RequestId, Reply], ...] = ()
+EPOCH = 2**28
+"""The numbers for requests of a read index that one epoch reserves; see `storage.Marks`."""
 
 
 class Server:
@@ -92,51 +84,93 @@ class Server:
         chance: Random,
         now: Seconds,
     ) -> None:
-        self.config = config
-        self.state = step(config, NodeState(persistent), Restart()).state
-        self.state_machine = StateMachine()
-        self._timing = timing
-        self._timers = Timers(timing, chance)
-        self._timers.restart_election(now)
+        self._effects = PendingEffects()
+        self.replica = Replica(config, persistent, timing, chance, now, self._take_outcome)
+        self.snapshots = Snapshots(self.replica, self._effects)
+        self.handover = Handover(self.replica)
+        self.has_lost_entries = False
+        """Whether the leader has shown that this server lacks entries which it had acknowledged."""
+        self._administration = Administration(self.replica, self._effects)
         self._requests = Requests(chance.getrandbits(53), persistent.current_term)
+        self._reads = ReadBatches(timing, self._effects)
         self._coalescer = Coalescer(config)
-        self._steps: list[ServerStep] = []
-        self._forwards: list[tuple[NodeId, Frame]] = []
-        self._now = now
+        self._marks = Marks(is_upgraded(config), 0)
+        self._keys: list[KeyRequested] = []
+        self._appending: Sequence[Request] = ()
+
+    def resume(
+        self,
+        epoch: int,
+        policy: SnapshotPolicy,
+        addresses: Mapping[NodeId, str],
+        snapshot: tuple[SnapshotFile, MachineImage] | None,
+    ) -> None:
+        """Before the first `handle`: give it its settings, and the rest of what was stored.
+
+        ``epoch`` must be durable, and above those of all earlier starts.
+        """
+        self._marks = replace(self._marks, epoch=epoch)
+        self.replica.state = replace(self.state, forwarding=Forwarding(epoch * EPOCH))
+        self._administration.addresses = addresses
+        self.snapshots.resume(policy, snapshot and snapshot[0])
+        if snapshot is not None:
+            self.state_machine.restore(snapshot[1])
+
+    def upgrade(self) -> None:
+        """Turn on the features that need all servers to have this release; see `replication`."""
+        if not is_upgraded(self.config):
+            self.replica.config = upgraded(self.config)
+
+    @property
+    def config(self) -> Config:
+        """The configuration of the core."""
+        return self.replica.config
+
+    @property
+    def state(self) -> NodeState:
+        """The state of the core."""
+        return self.replica.state
+
+    @property
+    def state_machine(self) -> StateMachine:
+        """The store, with all committed entries that this server knows of."""
+        return self.replica.state_machine
+
+    @state_machine.setter
+    def state_machine(self, machine: StateMachine) -> None:
+        self.replica.state_machine = machine
 
     @property
     def deadline(self) -> Seconds:
         """When `handle` must be called at the latest, even without inputs."""
-        request_deadline = self._requests.deadline
-        if request_deadline is None:
-            return self._timers.deadline
-        return min(self._timers.deadline, request_deadline)
+        of_requests = self._requests.deadline
+        others = min(self.replica.timers.earliest, self._reads.deadline)
+        return others if of_requests is None else min(others, of_requests)
 
     @property
     def is_leader(self) -> bool:
         """Whether this server is the leader, as far as it knows."""
-        return isinstance(self.state.role, Leader)
+        return isinstance(self.replica.state.role, Leader)
+
+    @property
+    def leader(self) -> NodeId | None:
+        """The leader of the current term, as far as this server knows."""
+        return self.replica.leader
+
+    @property
+    def open_requests(self) -> int:
+        """The number of clients' requests that this server tracks."""
+        return self._requests.open_count + self._reads.open_count
+
+    @property
+    def may_stop(self) -> bool:
+        """Whether it was asked to stop, and has done what it can to spare its clients."""
+        return self.handover.is_over(has_requests=self.open_requests > 0)
 
     @property
     def _led_term(self) -> Term | None:
         """The term that this server leads, if any."""
         return self.state.current_term if self.is_leader else None
-
-    @property
-    def leader(self) -> NodeId | None:
-        """The leader of the current term, as far as this server knows."""
-        match self.state.role:
-            case Leader():
-                return self.config.id
-            case Follower(leader):
-                return leader
-            case Candidate() | PreCandidate():
-                return None
-
-    @property
-    def open_requests(self) -> int:
-        """The number of clients' requests that this server tracks."""
-        return self._requests.open_count
 
     def handle(self, now: Seconds, inputs: Iterable[Input]) -> Batch:
         """Handle inputs and timeouts, and return their effects.
@@ -144,115 +178,201 @@ class Server:
         Inputs are handled before timeouts: if the process was suspended, a heartbeat may have
         arrived in time although the election timeout has passed since.
         """
-        self._now = max(now, self._now)
-        before = self.state.persistent
+        replica, before = self.replica, self.state
+        now = replica.now = max(now, replica.now)
         for each in inputs:
             self._handle_input(each)
-        if self._timers.deadline <= self._now:
-            self._time_out()
-        self._requests.expire(self._now)
+        if self._keys:
+            self._reads.add(now, self._keys)
+            self._keys = []
+        if replica.timers.earliest <= now:
+            replica.time_out()
+        self._requests.expire(now)
+        self._reads.expire(now)
+        self._append_noop()
+        if is_upgraded(replica.config):
+            self.handover.advance()
+            self._administration.advance()
         self._dispatch_requests()
+        if is_upgraded(replica.config):
+            self._dispatch_reads()
+            self.snapshots.advance()
         return self._batch(before)
 
+    # --- inputs ----------------------------------------------------------------------------------
+
     def _handle_input(self, given: Input) -> None:
-        match given:
-            case CommandRequested(request, command):
-                self._requests.add(command, request, self._request_deadline())
-            case FrameArrived(source, frame):
-                self._handle_frame(source, frame)
-            case _:
-                assert_never(given)
+        if isinstance(given, CommandRequested):
+            self._requests.add(given.command, given.request, self._request_deadline())
+        elif isinstance(given, KeyRequested):
+            if self.replica.config.read_index:
+                self._keys.append(given)
+            else:
+                self._handle_input(CommandRequested(given.request, as_text((b"GET", given.key))))
+        elif isinstance(given, FrameArrived):
+            self._handle_frame(given.source, given.frame)
+        elif isinstance(given, JobDone):
+            self.snapshots.done(given)
+        elif isinstance(given, OrderGiven):
+            self._administration.add(given)
+        elif isinstance(given, StopRequested):
+            self.handover.begin()
+        else:
+            assert_never(given)
 
     def _handle_frame(self, source: NodeId, frame: Frame) -> None:
+        if not is_upgraded(self.config) and not (is_basic(frame) and source in self.config.known):
+            self.upgrade()  # the sender knows that all servers are ready
+        if is_upgraded(self.config):
+            self.replica.know(servers_in(source, frame))
         match frame:
             case RaftFrame(message):
-                self._step(Receive(message))
+                self._receive(message)
             case Forward():
                 deadline = self._request_deadline()
                 self._requests.accept_forward(source, frame, self._led_term, deadline)
             case ForwardedReply():
                 self._requests.forward_answered(frame)
+            case Reminder(term, index):
+                state = self.state
+                self.has_lost_entries |= state.current_term <= term and state.log.last_index < index
             case _:
-                assert_never(frame)
+                self.snapshots.receive(source, frame)
+
+    def _receive(self, message: Message) -> None:
+        if isinstance(message, TimeoutNow) and self.handover.has_begun:
+            return
+        if isinstance(message, InstallSnapshot):  # only a `SnapshotOffer` leads to its content
+            return
+        self.replica.step(Receive(message))
+        leader = self.state.role
+        if not isinstance(message, AppendEntriesReply) or not isinstance(leader, Leader):
+            return
+        if message.term == self.state.current_term:
+            self.replica.heard[message.source] = self.replica.now
+            hint, matched = message.hint, leader.match_index[message.source]
+            if hint and hint.term is None and hint.index <= matched and is_upgraded(self.config):
+                self._effects.frames.append((message.source, Reminder(message.term, matched)))
 
     def _request_deadline(self) -> Seconds:
-        return self._now + self._timing.request_timeout
+        return self.replica.now + self.replica.timing.request_timeout
 
-    def _time_out(self) -> None:
-        if self.is_leader:
-            self._timers.restart_heartbeat(self._now)
-            self._step(HeartbeatTimeout())
-        else:
-            self._step(ElectionTimeout())
+    def _take_outcome(
+        self, output: Appended | Apply | ReadReady | ReadLost, replies: tuple[Reply, ...]
+    ) -> None:
+        if isinstance(output, Apply):
+            self.snapshots.compaction.entries += 1
+            self.snapshots.compaction.size += output.entry.size
+            self._requests.applied(output.index, output.entry.term, replies)
+        elif isinstance(output, ReadReady):
+            self._reads.ready(output.id, self.state_machine.store)
+        elif isinstance(output, ReadLost):
+            self._reads.lost(output.id)
+        elif self._appending:
+            self._requests.appended(self._appending, output.index, output.term)
+
+    # --- requests --------------------------------------------------------------------------------
+
+    def _append_noop(self) -> None:
+        """A leader needs an entry of its term to commit older ones (§8); until the upgrade, that is
+        a command. It also needs an entry to replace a damaged snapshot by a later one."""
+        state = self.state
+        if not self.is_leader or transfer.is_in_progress(state):
+            return
+        needs_later = self.snapshots.compaction.is_suspect and not state.log.entries
+        if state.log.last_term != state.current_term or needs_later:
+            self.replica.step(ClientRequest(as_entry((as_text(NOOP),))))
 
     def _dispatch_requests(self) -> None:
         """Append waiting requests if this server leads, or else forward them to the leader."""
-        leader, term = self.leader, self.state.current_term
-        waiting = self._requests.take_waiting(self._led_term)
-        if leader == self.config.id:
-            for group in grouped(waiting, lambda request: request.command):
-                self._append(group)
+        replica, requests = self.replica, self._requests
+        leader, term = replica.leader, replica.state.current_term
+        waiting = requests.take_waiting(self._led_term)
+        is_held = leader is None or requests.awaits_earlier_terms(
+            term, replica.now, replica.timing.election_timeout
+        )
+        if not waiting:
             return
-        for request in waiting:
-            if leader is not None and self._requests.may_forward(term):
-                self._forwards.append((leader, self._requests.forward(request, term)))
-            else:
-                self._requests.keep_waiting(request)
+        if leader == replica.config.id:
+            is_paused = replica.now < self._administration.paused_until
+            if not (is_held or is_paused or transfer.is_in_progress(replica.state)):
+                for group in grouped(waiting, lambda request: request.command):
+                    self._append(group)
+                return
+        elif leader is not None and not is_held and requests.may_forward(term):
+            self._effects.frames += [(leader, requests.forward(each, term)) for each in waiting]
+            return
+        requests.keep_waiting(waiting)
 
     def _append(self, group: Sequence[Request]) -> None:
-        self._step(
-            ClientRequest(as_entry(request.command for request in group)),
-            on_appended=lambda at: self._requests.appended(group, at.index, at.term),
-        )
+        self._appending = group
+        self.replica.step(ClientRequest(as_entry([request.command for request in group])))
+        self._appending = ()
 
-    def _step(self, event: Event, on_appended: Callable[[Appended], None] | None = None) -> None:
-        before = self.state
-        transition = step(self.config, before, event)
-        self.state = transition.state
-        self._steps.append(ServerStep(event, before, transition.state, transition.outputs))
-        for output in transition.outputs:
-            match output:
-                case Appended():
-                    if on_appended is not None:
-                        on_appended(output)
-                case Apply(index, entry):
-                    assert entry.payload is not None, "the no-op of the cluster is a command"
-                    replies = self.state_machine.apply(entry.payload)
-                    self._requests.applied(index, entry.term, replies)
-                case ResetElectionTimer():
-                    self._timers.restart_election(self._now)
-                case Send():
-                    pass  # sent with the batch
-                case NotLeader():
-                    pass  # requests are forwarded instead
-                case Restore() | ReadReady() | ReadLost() | ChangeRefused():
-                    raise AssertionError(f"{output} needs a feature that the cluster turns off")
-                case _:
-                    assert_never(output)
-        if self.is_leader and not isinstance(before.role, Leader):
-            self._start_leading()
+    def _dispatch_reads(self) -> None:
+        replica = self.replica
+        if replica.leader is not None and (request := self._reads.next_request(replica.now)):
+            replica.step(ReadRequest(request))
+        # A follower answers a read once it knows that the index is committed: it must not have to
+        # wait for the next heartbeat.
+        if self.is_leader and replica.announced < replica.state.commit_index:
+            given = [each for each in _messages(replica.steps) if isinstance(each, ReadIndexReply)]
+            if max((each.index for each in given), default=-inf) > replica.announced:
+                replica.send_heartbeats()
 
-    def _start_leading(self) -> None:
-        """Append an entry of the new term: older entries are committed only together with one, and
-        are not applied before (§5.4.2, §8)."""
-        self._timers.restart_heartbeat(self._now)
-        self._step(ClientRequest(as_entry((as_text(NOOP),))))
+    # --- the batch -------------------------------------------------------------------------------
 
-    def _batch(self, before: PersistentState) -> Batch:
-        steps = self._coalescer.coalesce(self._steps)
-        answers, forwards = self._requests.answers, self._forwards
-        self._steps, self._forwards, self._requests.answers = [], [], []
-        sends: list[tuple[NodeId, Frame]] = [
-            (output.message.destination, RaftFrame(output.message))
-            for each in steps
-            for output in each.outputs
-            if isinstance(output, Send)
-        ]
-        sends += forwards
-        sends += [(each.server, each.reply) for each in answers if isinstance(each, ToServer)]
-        return Batch(
+    def _batch(self, before: NodeState) -> Batch:
+        effects, state = self._effects, self.state
+        steps = self._coalescer.coalesce(self.replica.steps)
+        sends: list[tuple[NodeId, Frame]] = []
+        for message in _messages(steps):
+            if not isinstance(message, InstallSnapshot):
+                sends.append((message.destination, RaftFrame(message)))
+            elif (offer := self.snapshots.offer_for(message)) is not None:
+                sends.append((message.destination, offer))
+        for each in self._requests.answers:
+            if isinstance(each, ToClient):
+                effects.replies.append(each)
+            else:
+                effects.frames.append(each)
+        change = self._change(before.persistent)
+        batch = Batch(
             steps,
-            change_between(before, self.state.persistent),
-            tuple(sends),
-            tuple((each.request, each.reply) for each in answers if isinstance(each, ToClient)),
+            change,
+            (*sends, *effects.frames),
+            tuple(effects.replies),
+            tuple(effects.answers),
+            tuple(effects.jobs),
+            change is not None and _only_adds_entries(before, state, change),
         )
+        self.replica.steps, self._requests.answers = [], []
+        effects.clear()
+        return batch
+
+    def _change(self, before: PersistentState) -> Change | None:
+        state, marks = self.state, self._marks
+        change = change_between(before, state.persistent, self.snapshots.compaction.base)
+        # The next start begins at the next epoch, which must be above all numbers that are sent.
+        epoch = max(marks.epoch, state.forwarding.last_request // EPOCH if state.forwarding else 0)
+        if (marks.is_upgraded, marks.epoch) == (is_upgraded(self.config), epoch):
+            return change
+        self._marks = Marks(is_upgraded(self.config), epoch)
+        unchanged = Change(state.current_term, state.voted_for, state.log.last_index + 1)
+        return replace(change or unchanged, marks=self._marks)
+
+
+def _messages(steps: Sequence[ServerStep]) -> list[Message]:
+    return [output.message for each in steps for output in each.outputs if isinstance(output, Send)]
+
+
+def _only_adds_entries(before: NodeState, after: NodeState, change: Change) -> bool:
+    """Whether a leader has only appended entries, and has not counted itself for any of them. It
+    does that in a later batch, and so only when they are durable."""
+    return (
+        isinstance(before.role, Leader)
+        and isinstance(after.role, Leader)
+        and before.current_term == after.current_term
+        and after.commit_index < change.start
+        and change.marks is None
+    )

@@ -11,7 +11,7 @@ result of a command depends only on the commands before it, never on time or ran
 ``CAS key old new``                       replace ``old`` by ``new``; 1 if ``old`` was there, else 0
 ``RAFT.SESSION``                          open a session; returns its number
 ``RAFT.CALL session sequence command``    apply a command exactly once
-``RAFT.NOOP``                             nothing; appended by each new leader
+``RAFT.NOOP``                             nothing; a leader appends it if it needs an entry
 ========================================  =========================================================
 
 **Sessions** (dissertation §6.3). A client that gets no reply may send its command again, and the
@@ -29,13 +29,15 @@ refused: it may repeat a call that was applied before the session was dropped.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 from zlib import crc32
 
 from raft_ref.cluster.server.commands import InvalidCommand, Words, as_commands
+from raft_ref.cluster.server.overlay import Overlay
 from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
+from raft_ref.cluster.server.roster import Roster, announced
 from raft_ref.types import Command
 
 MAX_SESSIONS = 10_000
@@ -48,7 +50,7 @@ CALL = b"RAFT.CALL"
 _LARGEST = 2**63 - 1
 """Numbers are signed 64-bit integers."""
 
-Store = dict[bytes, bytes]
+Store = MutableMapping[bytes, bytes]
 
 
 class _Operation(NamedTuple):
@@ -139,6 +141,18 @@ class _Session:
     reply: Reply = field(default_factory=Done)
 
 
+@dataclass(frozen=True, slots=True)
+class MachineImage:
+    """All of a state machine at one moment: the content of a snapshot."""
+
+    store: dict[bytes, bytes]
+    sessions: Sequence[tuple[int, int, Reply]]
+    """Number, last call and its reply; the least recently used first."""
+    applied: int
+    digest: int
+    roster: Roster
+
+
 @dataclass(slots=True)
 class StateMachine:
     """The state after the commands applied so far."""
@@ -151,16 +165,40 @@ class StateMachine:
     """A checksum of all entries and replies so far, to compare servers."""
     _applied: int = 0
     """The number of commands applied."""
+    roster: Roster = field(default_factory=Roster)
+
+    def freeze(self) -> MachineImage:
+        """The present state. It stays as it is until `thaw`, while commands are applied."""
+        frozen = self.store
+        assert isinstance(frozen, dict), "one snapshot is written at a time"
+        self.store = Overlay(frozen)
+        sessions = [(number, each.sequence, each.reply) for number, each in self._sessions.items()]
+        return MachineImage(frozen, sessions, self._applied, self.digest, self.roster)
+
+    def thaw(self) -> None:
+        """The image is no longer used."""
+        if isinstance(self.store, Overlay):
+            self.store = self.store.merged()
+
+    def restore(self, image: MachineImage) -> None:
+        """Replace the state by an image, which nobody else may use."""
+        self.store, self.roster = image.store, image.roster
+        self._applied, self.digest = image.applied, image.digest
+        self._sessions = OrderedDict(
+            (number, _Session(sequence, reply)) for number, sequence, reply in image.sessions
+        )
 
     def apply(self, entry: Command) -> tuple[Reply, ...]:
         """Apply the commands in the next committed entry, and return their replies.
 
-        An entry that does not hold commands does nothing. It must not raise an error: every server
-        would fail on it, again after each restart.
+        An entry that holds neither commands nor an announcement does nothing. It must not raise an
+        error: every server would fail on it, again after each restart.
         """
         try:
             commands = as_commands(entry)
         except InvalidCommand:
+            if (announcement := announced(entry)) is not None:
+                self.roster = self.roster.with_announcement(announcement)
             return ()
         replies = tuple(map(self._apply, commands))
         self.digest = crc32(entry.encode(), self.digest)

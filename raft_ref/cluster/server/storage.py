@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from raft_ref.types import Entry, Index, Log, NodeId, PersistentState, Term
+from raft_ref.types import Entry, Index, Log, Members, NodeId, PersistentState, Term
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,7 +15,7 @@ class Identity:
     server: NodeId
     cluster: str
     members: tuple[NodeId, ...]
-    """All servers of the cluster, ascending."""
+    """The servers that have founded the cluster, ascending; none if it has yet to learn them."""
 
 
 class StorageError(Exception):
@@ -23,14 +23,50 @@ class StorageError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
+class SnapshotFile:
+    """A file with the state machine as of the entry at ``index``."""
+
+    name: str
+    index: Index
+    size: int
+    checksum: bytes
+    """Its SHA-256."""
+
+
+@dataclass(frozen=True, slots=True)
+class StoredBase:
+    """The last entry that a snapshot has replaced, the members as of it, and the snapshot."""
+
+    index: Index
+    term: Term
+    members: Members | None
+    file: SnapshotFile | None
+
+
+@dataclass(frozen=True, slots=True)
+class Marks:
+    """The durable state of a server beside that of Raft."""
+
+    is_upgraded: bool
+    """See `replication`."""
+    epoch: int
+    """It rises with each start, and when the numbers that it reserves are used up. So the numbers
+    of requests for a read index never repeat (see `raft_ref.types.Forwarding`)."""
+
+
+@dataclass(frozen=True, slots=True)
 class Change:
-    """The difference between two persistent states: term, vote, and the end of the log."""
+    """The difference between two persistent states: term, vote, and both ends of the log."""
 
     current_term: Term
     voted_for: NodeId | None
     start: Index
     """The log before this index is unchanged. From this index on, it consists of ``entries``."""
     entries: tuple[Entry, ...] = ()
+    base: StoredBase | None = None
+    """The new base of the log, which is before ``start``; None if it is unchanged."""
+    marks: Marks | None = None
+    """None if they are unchanged."""
 
 
 class Storage(Protocol):
@@ -46,19 +82,22 @@ class Storage(Protocol):
         """
 
 
-def change_between(before: PersistentState, after: PersistentState) -> Change | None:
+def change_between(
+    before: PersistentState, after: PersistentState, snapshot: SnapshotFile | None = None
+) -> Change | None:
     """The change from one state of a server to a later one; None if they are equal.
 
-    Raises:
-        ValueError: if a snapshot has replaced entries in between: storages keep no snapshots yet.
+    ``snapshot`` is the file of the later log's base.
     """
     if after is before:
         return None
-    if after.log.snapshot_index != before.log.snapshot_index:
-        raise ValueError(f"no storage can keep a snapshot up to index {after.log.snapshot_index}")
-    start = first_difference(before.log, after.log)
-    entries = after.log.between(start - 1, after.log.last_index)
-    is_log_unchanged = not entries and after.log.last_index == before.log.last_index
+    old, new = before.log, after.log
+    start = first_difference(old, new)
+    entries = new.between(start - 1, new.last_index)
+    if (new.base, new.snapshot_members) != (old.base, old.snapshot_members):
+        base = StoredBase(*new.base, new.snapshot_members, snapshot)
+        return Change(after.current_term, after.voted_for, start, entries, base)
+    is_log_unchanged = not entries and new.last_index == old.last_index
     if is_log_unchanged and (before.current_term, before.voted_for) == (
         after.current_term,
         after.voted_for,
@@ -68,7 +107,7 @@ def change_between(before: PersistentState, after: PersistentState) -> Change | 
 
 
 def first_difference(before: Log, after: Log) -> Index:
-    """The first index at which two logs of one server differ, or at which either has ended.
+    """The first index after the later base at which two logs of one server differ, or end.
 
     The search starts at the end: if both logs hold an entry with the same index and term, all
     entries before it are the same (Log Matching, §5.3). So its time depends on the size of the
@@ -77,14 +116,16 @@ def first_difference(before: Log, after: Log) -> Index:
     if after is before:
         return after.last_index + 1
     index = min(before.last_index, after.last_index)
-    while index > 0 and before.entry_at(index) != after.entry_at(index):
+    while index > after.snapshot_index and before.entry_at(index) != after.entry_at(index):
         index -= 1
-    return index + 1
+    return max(index, after.snapshot_index) + 1
 
 
 def changed(state: PersistentState, change: Change) -> PersistentState:
     """The state after a change."""
-    log = state.log
+    log, base = state.log, change.base
+    if base is not None:
+        log = Log(log.between(base.index, log.last_index), base.index, base.term, base.members)
     if change.start <= log.last_index:
         log = log.truncate_from(change.start)
     return replace(

@@ -1,4 +1,4 @@
-"""The timers of a server (§5.2): heartbeats for a leader, election timeouts for the others."""
+"""The timers of a server: heartbeats and election timeouts (§5.2), and those of extensions."""
 
 from __future__ import annotations
 
@@ -37,17 +37,44 @@ class Timing:
 
 @dataclass(slots=True)
 class Timers:
-    """The timer that runs now: only one of the two does."""
+    """When each timer elapses; never, if it does not run."""
 
     timing: Timing
     chance: Random
     deadline: Seconds = field(init=False, default=0.0)
-    """When it elapses."""
+    """That of the heartbeat interval at a leader, and of the election timeout at the others."""
+    contact: Seconds = field(init=False, default=inf)
+    quorum: Seconds = field(init=False, default=inf)
+    transfer: Seconds = field(init=False, default=inf)
+
+    @property
+    def earliest(self) -> Seconds:
+        """When the next one elapses."""
+        return min(self.deadline, self.contact, self.quorum, self.transfer)
+
+    def keep(
+        self, now: Seconds, *, is_in_contact: bool, checks_quorum: bool, is_transferring: bool
+    ) -> None:
+        """After a step: stop the timers of extensions that the state does not need, and start the
+        others."""
+        if not is_in_contact:
+            self.contact = inf
+        if not checks_quorum:
+            self.quorum = inf
+        elif self.quorum == inf:
+            self.restart_quorum(now)
+        end = now + self.timing.election_timeout
+        self.transfer = min(self.transfer, end) if is_transferring else inf
+
+    def restart_quorum(self, now: Seconds) -> None:
+        """Begin the time in which a quorum must answer: the longest election timeout."""
+        self.quorum = now + 2 * self.timing.election_timeout
 
     def restart_election(self, now: Seconds) -> None:
         """Begin a new randomised election timeout."""
         shortest = self.timing.election_timeout
         self.deadline = now + self.chance.uniform(shortest, 2 * shortest)
+        self.contact = now + shortest
 
     def restart_heartbeat(self, now: Seconds) -> None:
         """Begin a new heartbeat interval."""

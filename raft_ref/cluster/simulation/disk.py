@@ -7,8 +7,9 @@ from dataclasses import dataclass, field
 from random import Random
 
 from raft_ref.cluster.server.coalescing import ServerStep
-from raft_ref.cluster.server.storage import Change, changed
+from raft_ref.cluster.server.storage import Change, SnapshotFile, changed
 from raft_ref.cluster.server.timers import Seconds
+from raft_ref.cluster.simulation.files import SimulatedFiles
 from raft_ref.types import PersistentState
 
 
@@ -34,6 +35,10 @@ class Disk:
     durable: PersistentState = field(default_factory=PersistentState)
     trace: list[ServerStep | PersistentState] = field(default_factory=list)
     """The steps, and for each restart the persistent state."""
+    files: SimulatedFiles = field(default_factory=SimulatedFiles)
+    snapshot: SnapshotFile | None = None
+    """That of the durable log."""
+    epoch: int = 0
     writes: int = 0
     _writing: Change | None = None
     _noted: tuple[ServerStep, ...] = ()
@@ -53,17 +58,23 @@ class Disk:
         """Append steps to the trace."""
         self.trace += steps
 
-    def crash(self) -> None:
+    def crash(self, *, is_power_cut: bool) -> None:
         """The server crashes. A write in progress is durable with probability 1/2."""
         if self._writing is not None and self.chance.random() < 0.5:
             self._finish()
             self.trace += self._noted
         self._writing = None
         self.trace.append(self.durable)
+        if is_power_cut:
+            self.files.cut_power(self.chance)
 
     def _finish(self) -> None:
         assert self._writing is not None
         self.durable = changed(self.durable, self._writing)
+        if self._writing.base is not None:
+            self.snapshot = self._writing.base.file
+        if self._writing.marks is not None:
+            self.epoch = self._writing.marks.epoch
         self._writing = None
         self.writes += 1
 

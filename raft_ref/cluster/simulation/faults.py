@@ -1,4 +1,4 @@
-"""Injects faults into a simulated run: crashes, pauses, partitions, storms."""
+"""Injects faults into a simulated run: crashes, power cuts, stops, pauses, partitions, storms."""
 
 from __future__ import annotations
 
@@ -45,8 +45,10 @@ class Faults:
         self.conditions = self.network.conditions = PERFECT
         for host in self.hosts.values():
             host.crash_chance = 0.0
+            host.disk.files.is_full = False
             host.resume()
             host.start()
+        self.queue.after(0.2, self.end)  # a server may still be stopping
 
     def _wait(self) -> None:
         self.queue.after(self.chance.expovariate(1 / self.interval), self._next)
@@ -54,7 +56,10 @@ class Faults:
     def _next(self) -> None:
         if self.queue.now >= self.end_at:
             return
-        faults = (self._crash, self._pause, self._partition, self._cut_one_way, self._storm)
+        faults = (
+            *(self._crash, self._pause, self._partition, self._cut_one_way, self._storm),
+            *(self._cut_power, self._stop, self._cut_one_link, self._fill_disk),
+        )
         self.chance.choice(faults)()
         self._wait()
 
@@ -68,12 +73,36 @@ class Faults:
 
     def _target(self) -> Host:
         """A random server, and preferably a leader, whose faults have more consequences."""
-        leaders = [each for each in self.hosts.values() if each.server and each.server.is_leader]
+        present = [each for each in self.hosts.values() if not each.is_retired]
+        leaders = [each for each in present if each.server and each.server.is_leader]
         prefers_leader = leaders and self.chance.random() < 0.5
-        return self.chance.choice(leaders if prefers_leader else list(self.hosts.values()))
+        return self.chance.choice(leaders if prefers_leader else present)
 
     def _crash(self) -> None:
         self._target().crash()
+
+    def _cut_power(self) -> None:
+        """Of one server, or of all at once."""
+        for host in self.hosts.values() if self.chance.random() < 0.3 else [self._target()]:
+            host.crash(is_power_cut=True)
+
+    def _stop(self) -> None:
+        self._target().stop()
+
+    def _fill_disk(self) -> None:
+        """For a while, there is no room for snapshots."""
+        files = self._target().disk.files
+        files.is_full = True
+        self.queue.after(self.chance.uniform(0.1, 1), lambda: setattr(files, "is_full", False))
+
+    def _cut_one_link(self) -> None:
+        """Two servers cannot reach each other, but both reach all others."""
+        one = self._target().config.id
+        others = [n for n, each in self.hosts.items() if n != one and not each.is_retired]
+        if others:
+            self.partitions += 1
+            other = self.chance.choice(others)
+            self._cut({(one, other), (other, one)})
 
     def _pause(self) -> None:
         self.pauses += 1

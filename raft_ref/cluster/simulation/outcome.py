@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.coalescing import ServerStep
@@ -25,6 +25,18 @@ class Metrics:
     crashes: int
     partitions: int
     pauses: int
+    power_cuts: int = 0
+    """Crashes that have also damaged what was not synced of snapshots."""
+    stops: int = 0
+    """Servers that were asked to stop."""
+    snapshots: int = 0
+    """Snapshots that servers have taken."""
+    installs: int = 0
+    """Snapshots that servers have received."""
+    changes: int = 0
+    """Configurations that leaders have appended."""
+    changes_during_snapshots: int = 0
+    transfers: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,16 +45,20 @@ class Recording:
 
     config: Config
     steps: tuple[ServerStep | PersistentState, ...]
+    founders: tuple[NodeId, ...] = ()
+    joining: tuple[NodeId, ...] = ()
+    """All other servers of the run."""
 
     def lines(self) -> bytes:
         """The trace, as a live server writes it."""
-        lines = [header(self.config), beginning(self.config.id, NodeState(), is_restart=False)]
+        first = header(self.config, self.founders, self.joining)
+        lines = [first, beginning(self.config.id, PersistentState(), is_restart=False)]
         for each in self.steps:
             match each:
                 case ServerStep():
                     lines.append(lines_of(self.config.id, (each,)))
                 case PersistentState():
-                    lines.append(beginning(self.config.id, NodeState(each), is_restart=True))
+                    lines.append(beginning(self.config.id, each, is_restart=True))
         return b"".join(lines)
 
 
@@ -53,12 +69,15 @@ class SimulationOutcome:
     history: tuple[RecordedOperation, ...]
     """In the order in which the operations ended."""
     recordings: tuple[Recording, ...]
-    """One for each server."""
+    """One for each server; none without traces."""
     states: Mapping[NodeId, NodeState]
+    """Those of the servers that are members at the end."""
     stores: Mapping[NodeId, Mapping[bytes, bytes]]
     errors: Mapping[NodeId, str]
     """By server: the traceback of the first error that has stopped it. There should be none."""
     metrics: Metrics
+    digests: Mapping[NodeId, int] = field(default_factory=dict)
+    """By member: a checksum of all commands that it has applied, and of their replies."""
 
     @property
     def traces(self) -> Mapping[NodeId, bytes]:

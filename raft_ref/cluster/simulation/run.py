@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
 from dataclasses import dataclass, field, replace
 from random import Random
 
 from raft_ref.cluster.history import RecordedOperation
+from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.driver import Driver
 from raft_ref.cluster.server.frames import Frame
-from raft_ref.cluster.server.replication import replicating
+from raft_ref.cluster.server.replication import replicating, upgraded
 from raft_ref.cluster.server.server import Server
 from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.cluster.simulation.clients import SimulatedClient, SimulatedSessionClient
@@ -18,9 +19,10 @@ from raft_ref.cluster.simulation.event_queue import EventQueue
 from raft_ref.cluster.simulation.faults import Faults
 from raft_ref.cluster.simulation.host import Host, NewDriver, NewServer
 from raft_ref.cluster.simulation.network import NORMAL, NetworkConditions, SimulatedNetwork
+from raft_ref.cluster.simulation.operator import Operator
 from raft_ref.cluster.simulation.outcome import Metrics, Recording, SimulationOutcome
 from raft_ref.config import Config, Window
-from raft_ref.types import NodeId
+from raft_ref.types import Log, Members, NodeId, PersistentState
 
 TIMING = Timing(election_timeout=0.15, heartbeat_interval=0.05, request_timeout=1.0)
 
@@ -30,6 +32,8 @@ SETTLE_TIME: Seconds = 2.5
 MAX_ENTRIES, MAX_SIZE = 3, 150
 WINDOW = Window(max_entries=8, max_size=300)
 """Much lower than the limits in `replication`, so that short runs reach them."""
+
+SNAPSHOTS = SnapshotPolicy(entries=6, chunk=24)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,6 +49,12 @@ class SimulationScale:
     fault_interval: Seconds = 0.5
     """The mean time between two faults."""
     network: NetworkConditions = NORMAL
+    snapshots: bool = False
+    """Whether servers take snapshots, after every few entries."""
+    operator: bool = False
+    """Whether an operator adds and removes servers, and moves the leadership."""
+    traces: bool = True
+    """Whether servers keep traces. Without, a leader sends its entries while it writes them."""
 
 
 def simulate(
@@ -73,14 +83,13 @@ class SimulationRun:
     new_driver: NewDriver
     queue: EventQueue = field(default_factory=EventQueue)
     history: list[RecordedOperation] = field(default_factory=list)
-    hosts: Mapping[NodeId, Host] = field(init=False)
+    hosts: dict[NodeId, Host] = field(init=False)
     network: SimulatedNetwork = field(init=False)
     faults: Faults = field(init=False)
 
     def __post_init__(self) -> None:
         self.network = SimulatedNetwork(self.queue, self.chance, self._deliver, self.scale.network)
-        servers = frozenset(range(1, self.scale.servers + 1))
-        self.hosts = {server: self._host(_config(server, servers)) for server in sorted(servers)}
+        self.hosts = {server: self._host(server) for server in self._founders}
         self.faults = Faults(
             self.queue,
             self.chance,
@@ -91,12 +100,27 @@ class SimulationRun:
             self.scale.seconds,
         )
 
+    @property
+    def _founders(self) -> tuple[NodeId, ...]:
+        return tuple(range(1, self.scale.servers + 1))
+
     def run(self) -> None:
         """Run with faults, then without."""
         for host in self.hosts.values():
             host.start()
-        for client in self._clients():
+        scale, public = self.scale, list(self.hosts.values())
+        for client in self._clients(public):
             client.schedule()
+        if scale.operator:
+            Operator(
+                self.queue,
+                self.chance,
+                self.hosts,
+                public,
+                self._host,
+                scale.servers,
+                scale.seconds,
+            ).schedule()
         self.faults.begin()
         self.queue.run_until(self.scale.seconds)
         self.faults.end()
@@ -105,13 +129,21 @@ class SimulationRun:
     def outcome(self) -> SimulationOutcome:
         """The outcome, after `run`."""
         servers = {number: host.server for number, host in self.hosts.items() if host.server}
+        latest = max(servers.values(), key=lambda each: each.state.commit_index, default=None)
+        members = latest.replica.members.servers if latest else frozenset()
+        servers = {number: each for number, each in servers.items() if number in members}
+        named = self._founders, tuple(self.hosts)[self.scale.servers :]
+        recordings = (
+            Recording(each.config, tuple(each.disk.trace), *named) for each in self.hosts.values()
+        )
         return SimulationOutcome(
             tuple(self.history),
-            tuple(Recording(host.config, tuple(host.disk.trace)) for host in self.hosts.values()),
+            tuple(recordings) if self.scale.traces else (),
             {number: server.state for number, server in servers.items()},
-            {number: server.state_machine.store for number, server in servers.items()},
+            {number: dict(server.state_machine.store) for number, server in servers.items()},
             {number: host.error for number, host in self.hosts.items() if host.error},
             self._metrics(),
+            {number: server.state_machine.digest for number, server in servers.items()},
         )
 
     def _metrics(self) -> Metrics:
@@ -125,25 +157,29 @@ class SimulationRun:
             crashes=sum(host.crashes for host in hosts),
             partitions=self.faults.partitions,
             pauses=self.faults.pauses,
+            **sum((host.counts for host in hosts), Counter[str]()),
         )
 
-    def _host(self, config: Config) -> Host:
+    def _host(self, server: NodeId) -> Host:
+        founders = Members.all_voting(self._founders)
         return Host(
-            config,
+            _config(server, founders.voters | {server}),
             TIMING,
             self.queue,
             self.chance,
             self.network.send,
             self.new_server,
             self.new_driver,
-            Disk(self.chance),
+            Disk(self.chance, PersistentState(log=Log(snapshot_members=founders))),
+            SNAPSHOTS if self.scale.snapshots else SnapshotPolicy(entries=2**62, size=2**62),
+            self.scale.traces,
         )
 
     def _deliver(self, source: NodeId, destination: NodeId, frame: Frame) -> None:
         self.hosts[destination].receive(source, frame)
 
-    def _clients(self) -> list[SimulatedClient | SimulatedSessionClient]:
-        hosts, keys = list(self.hosts.values()), [b"k%d" % n for n in range(self.scale.keys)]
+    def _clients(self, hosts: list[Host]) -> list[SimulatedClient | SimulatedSessionClient]:
+        keys = [b"k%d" % n for n in range(self.scale.keys)]
         clients: list[SimulatedClient | SimulatedSessionClient] = [
             SimulatedClient(
                 number, self.queue, self.chance, hosts, self.history, keys, self.scale.seconds
@@ -161,7 +197,7 @@ class SimulationRun:
 
 def _config(server: NodeId, servers: frozenset[NodeId]) -> Config:
     return replace(
-        replicating(server, servers),
+        upgraded(replicating(server, servers)),
         max_entries_per_append=MAX_ENTRIES,
         max_size_per_append=MAX_SIZE,
         pipelining=WINDOW,

@@ -5,6 +5,9 @@
 `network`               proxies between the servers that lose, repeat, delay and reorder frames
 `clients`               send commands to any server, and record the replies
 `nemesis`               injects the planned faults into processes and proxies, and repairs them
+`power`                 a disk that loses whatever was not synced, by strace
+`replacement`           an operator who replaces servers meanwhile
+`remains`               reads the servers' directories afterwards
 `fault_counts`          counts the faults
 `run`                   a whole run
 ======================  ==========================================================================

@@ -12,7 +12,7 @@ import hiredis
 
 from raft_ref.cluster.history import RecordedOperation, certainty
 from raft_ref.cluster.io.client import AsyncClient
-from raft_ref.cluster.io.settings import Address
+from raft_ref.cluster.io.local_cluster import Member
 from raft_ref.cluster.server.commands import Words
 from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value, unknown
 from raft_ref.cluster.server.state_machine import CALL, SESSION
@@ -47,8 +47,8 @@ class Unreachable(Exception):
 class TortureConnection:
     """A connection to a random server. It is opened on demand, and closed after an error."""
 
-    def __init__(self, addresses: Sequence[Address], chance: Random) -> None:
-        self._addresses = addresses
+    def __init__(self, members: Sequence[Member], chance: Random) -> None:
+        self._members = members
         self._chance = chance
         self._client: AsyncClient | None = None
 
@@ -61,10 +61,13 @@ class TortureConnection:
         client = self._client or await self._connect()
         try:
             async with asyncio.timeout(self._chance.uniform(*TIMEOUT)):
-                return as_reply(words, await client.call(*words))
+                reply = as_reply(words, await client.call(*words))
         except (OSError, TimeoutError) as error:
             self.close()
             return unknown(str(error) or "no reply in time")
+        if certainty(reply) != "ok":  # the server may have been removed
+            self.close()
+        return reply
 
     def close(self) -> None:
         """Close the connection. The next call connects to another random server."""
@@ -75,7 +78,8 @@ class TortureConnection:
     async def _connect(self) -> AsyncClient:
         try:
             async with asyncio.timeout(self._chance.uniform(*TIMEOUT)):
-                self._client = await AsyncClient.connect(self._chance.choice(self._addresses))
+                address = self._chance.choice(self._members).settings.client
+                self._client = await AsyncClient.connect(address)
         except (OSError, TimeoutError) as error:
             raise Unreachable(str(error)) from None
         return self._client

@@ -27,3 +27,16 @@ class FaultCounts:
     """Frames that arrived after a later one."""
     delayed: int = 0
     """Frames delayed by at least `network.LATE`."""
+    power_cuts: int = 0
+    """Kills after which the disk has lost what was not synced."""
+    stops: int = 0
+    """Servers that were stopped by SIGTERM."""
+    partial_partitions: int = 0
+    """Partitions of only two servers from each other."""
+    replacements: int = 0
+    """Servers that were removed after another was added and promoted."""
+    transfers: int = 0
+    snapshots: int = 0
+    """Snapshots that servers have taken."""
+    installs: int = 0
+    """Snapshots that servers have received."""

@@ -1,19 +1,20 @@
-"""Proxies between the servers, one for each direction, which inject faults into the traffic.
+"""Proxies between the servers, which inject faults into the traffic of each direction.
 
-A server that connects to another one reaches a proxy, which connects to the other and relays the
-handshake. Each later frame may be lost, repeated or delayed. Frames with different delays are
-reordered. A frame may outlive the connection on which it came, and the process that sent it. Then
-it arrives on the next connection.
+A server that connects to another one reaches the other's proxy, which connects to it and relays the
+handshake. The hello tells the proxy who has connected. Each later frame may be lost, repeated or
+delayed. Frames with different delays are reordered. A frame may outlive the connection on which it
+came, and the process that sent it. Then it arrives on the next connection.
 """
 
 from __future__ import annotations
 
 import asyncio
+import json
 import socket
 import struct
 from asyncio import StreamReader, StreamWriter
-from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import permutations
 from random import Random
 from typing import TypeAlias
@@ -29,7 +30,7 @@ from raft_ref.types import NodeId
 LinkKey: TypeAlias = tuple[NodeId, NodeId]
 """The source and the destination of a link."""
 
-HANDSHAKE_FRAMES = 2
+HANDSHAKE_FRAMES = 3
 """The frames that the connecting server sends in the `handshake`. All are relayed."""
 
 LATE: Seconds = 0.05
@@ -57,18 +58,23 @@ class NetworkFaults:
 class ProxyNetwork:
     """The links between all servers."""
 
-    def __init__(self, servers: Iterable[NodeId], faults: NetworkFaults) -> None:
+    def __init__(self, faults: NetworkFaults) -> None:
         self.faults = faults
-        self._links = {link: ProxyLink(link, faults) for link in permutations(servers, 2)}
+        self.targets: dict[NodeId, Address] = {}
+        """The addresses on which the servers listen."""
+        self._proxies: dict[NodeId, asyncio.Server] = {}
+        self._links: dict[LinkKey, ProxyLink] = {}
+        self._connections: set[asyncio.Task[None]] = set()
 
-    async def start(self) -> Links:
-        """Listen; returns the addresses to which servers must connect instead of each other's."""
-        return {key: await link.start() for key, link in self._links.items()}
+    @property
+    def links(self) -> Links:
+        """The addresses to which servers must connect instead of each other's."""
+        return {(one, other): self._address(other) for one, other in permutations(self._proxies, 2)}
 
-    def connect_to(self, addresses: Mapping[NodeId, Address]) -> None:
-        """Set the addresses on which the servers listen."""
-        for (_, destination), link in self._links.items():
-            link.target = addresses[destination]
+    async def listen_for(self, server: NodeId) -> Address:
+        """Start the proxy of a server; returns its address."""
+        self._proxies[server] = await asyncio.start_server(partial(self._accept, server), HOST, 0)
+        return self._address(server)
 
     def reset(self, server: NodeId) -> None:
         """Reset all connections between a server and the others."""
@@ -78,8 +84,33 @@ class ProxyNetwork:
 
     async def stop(self) -> None:
         """Close all connections."""
-        for link in self._links.values():
-            await link.stop()
+        for proxy in self._proxies.values():
+            proxy.close()
+        for task in self._connections:
+            task.cancel()
+        await asyncio.gather(*self._connections, return_exceptions=True)
+
+    def _address(self, server: NodeId) -> Address:
+        return Address(*self._proxies[server].sockets[0].getsockname())
+
+    def _accept(self, destination: NodeId, reader: StreamReader, writer: StreamWriter) -> None:
+        task = asyncio.create_task(self._serve(destination, reader, writer))
+        self._connections.add(task)
+        task.add_done_callback(self._connections.discard)
+
+    async def _serve(self, destination: NodeId, reader: StreamReader, writer: StreamWriter) -> None:
+        try:
+            hello = await read_frame(reader)
+            said = json.loads(hello)
+            key = said["source"], destination
+            link = ProxyLink(key, self.faults)
+            if said["type"] == "hello":  # not a server that only asks for the founders
+                link = self._links.setdefault(key, link)
+            await link.serve(self.targets[destination], hello, reader, writer)
+        except (OSError, asyncio.IncompleteReadError):
+            pass  # one of the two is down
+        finally:
+            writer.close()
 
 
 class ProxyLink:
@@ -88,8 +119,6 @@ class ProxyLink:
     def __init__(self, key: LinkKey, faults: NetworkFaults) -> None:
         self._key = key
         self._faults = faults
-        self._server: asyncio.Server | None = None
-        self._connections: set[asyncio.Task[None]] = set()
         self._writers: set[StreamWriter] = set()
         """Both ends of all connections."""
         self._destination: StreamWriter | None = None
@@ -97,13 +126,6 @@ class ProxyLink:
         self._count = 0
         self._latest = 0
         """The highest number of a frame that has arrived."""
-        self.target: Address | None = None
-        """The address of the destination."""
-
-    async def start(self) -> Address:
-        """Listen; returns the address."""
-        self._server = await asyncio.start_server(self._accept, HOST, 0)
-        return Address(*self._server.sockets[0].getsockname())
 
     def reset(self) -> None:
         """Reset all connections, as a router does that has forgotten them."""
@@ -113,27 +135,12 @@ class ProxyLink:
             writer.transport.abort()
         self._faults.counts.resets += len(self._writers) // 2
 
-    async def stop(self) -> None:
-        """Close all connections."""
-        if self._server is not None:
-            self._server.close()
-        for task in self._connections:
-            task.cancel()
-        await asyncio.gather(*self._connections, return_exceptions=True)
-
-    async def _accept(self, reader: StreamReader, writer: StreamWriter) -> None:
-        task = asyncio.create_task(self._serve(reader, writer))
-        self._connections.add(task)
-        task.add_done_callback(self._connections.discard)
-
-    async def _serve(self, reader: StreamReader, writer: StreamWriter) -> None:
-        """Relay one connection until either end closes it."""
-        assert self.target is not None, "`connect_to` comes before the servers are started"
-        try:
-            answers, destination = await asyncio.open_connection(*self.target)
-        except OSError:
-            writer.close()
-            return
+    async def serve(
+        self, target: Address, hello: bytes, reader: StreamReader, writer: StreamWriter
+    ) -> None:
+        """Relay one connection until either end closes it. Raises `OSError` if it cannot begin."""
+        answers, destination = await asyncio.open_connection(*target)
+        destination.write(with_length(hello))
         self._writers |= {writer, destination}
         relays = [
             asyncio.create_task(self._relay(reader, destination)),
@@ -150,7 +157,7 @@ class ProxyLink:
             destination.close()
 
     async def _relay(self, reader: StreamReader, destination: StreamWriter) -> None:
-        for _ in range(HANDSHAKE_FRAMES):
+        for _ in range(HANDSHAKE_FRAMES - 1):
             destination.write(with_length(await read_frame(reader)))
         self._destination = destination
         while True:

@@ -16,6 +16,7 @@ class Target:
     """The server that a fault concerns."""
 
     server: NodeId
+    """Its place among the present servers, from 1."""
     prefers_leader: bool
     """Whether it is the leader instead, if one is known. Its faults have more consequences."""
 
@@ -68,7 +69,59 @@ class Storm:
     seconds: Seconds
 
 
-Fault: TypeAlias = Kill | Pause | Partition | OneWayPartition | Reset | Storm
+@dataclass(frozen=True, slots=True)
+class PowerCut:
+    """SIGKILL, and the disk loses what was not synced; a restart follows after some seconds."""
+
+    target: Target
+    is_total: bool
+    """Whether it hits all servers at once."""
+    seconds: Seconds
+
+
+@dataclass(frozen=True, slots=True)
+class GracefulStop:
+    """SIGTERM; the server is restarted after some seconds."""
+
+    target: Target
+    seconds: Seconds
+
+
+@dataclass(frozen=True, slots=True)
+class PartialPartition:
+    """For some seconds, no frames pass between a server and one other."""
+
+    target: Target
+    seconds: Seconds
+
+
+@dataclass(frozen=True, slots=True)
+class Replacement:
+    """An operator adds a new server, and then removes this one."""
+
+    target: Target
+
+
+@dataclass(frozen=True, slots=True)
+class Transfer:
+    """An operator makes a server the leader."""
+
+    target: Target
+
+
+Fault: TypeAlias = (
+    Kill
+    | PowerCut
+    | GracefulStop
+    | Pause
+    | Partition
+    | OneWayPartition
+    | PartialPartition
+    | Reset
+    | Storm
+    | Replacement
+    | Transfer
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,10 +164,16 @@ def _one_way(chance: Random, servers: Sequence[NodeId]) -> Fault:
     return OneWayPartition(_target(chance, servers), is_deaf, chance.uniform(0.5, 4))
 
 
+def _power_cut(chance: Random, servers: Sequence[NodeId]) -> Fault:
+    return PowerCut(_target(chance, servers), chance.random() < 0.25, chance.uniform(0.1, 2))
+
+
 _Draw: TypeAlias = Callable[[Random, Sequence[NodeId]], Fault]
 
 _KINDS_ALONE: tuple[tuple[_Draw, int], ...] = (
-    (lambda chance, servers: Kill(_target(chance, servers), chance.uniform(0.1, 2)), 30),
+    (lambda chance, servers: Kill(_target(chance, servers), chance.uniform(0.1, 2)), 15),
+    (_power_cut, 15),
+    (lambda chance, servers: GracefulStop(_target(chance, servers), chance.uniform(0.1, 2)), 8),
     (lambda chance, servers: Pause(_target(chance, servers), chance.uniform(0.1, 3)), 15),
 )
 """The kinds of faults for a cluster of one server, with their weights."""
@@ -123,6 +182,12 @@ _KINDS: tuple[tuple[_Draw, int], ...] = (
     *_KINDS_ALONE,
     (_partition, 20),
     (_one_way, 15),
+    (
+        lambda chance, servers: PartialPartition(_target(chance, servers), chance.uniform(0.5, 4)),
+        10,
+    ),
+    (lambda chance, servers: Replacement(_target(chance, servers)), 10),
+    (lambda chance, servers: Transfer(Target(chance.choice(servers), prefers_leader=False)), 8),
     (lambda chance, servers: Reset(_target(chance, servers)), 10),
     (lambda chance, _: Storm(chance.uniform(0.2, 2)), 10),
 )

@@ -17,10 +17,11 @@ from random import Random
 from typing import TypeAlias
 
 from raft_ref.cluster.history import RecordedOperation
-from raft_ref.cluster.io.local_cluster import LocalCluster, Member
-from raft_ref.cluster.io.settings import Address
-from raft_ref.cluster.io.sqlite import SqliteStorage
+from raft_ref.cluster.io.local_cluster import LocalCluster
+from raft_ref.cluster.server.state_machine import StateMachine
+from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.timers import Seconds
+from raft_ref.cluster.torture import remains
 from raft_ref.cluster.torture.clients import (
     Clock,
     TortureClient,
@@ -43,6 +44,9 @@ SETTLES_WITHIN: Seconds = 60.0
 
 POLL_INTERVAL: Seconds = 0.3
 
+SNAPSHOTS = "\n[snapshots]\nentries = 25\nchunk = 128\n"
+"""Settings with which snapshots are frequent, and take many chunks."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TortureScale:
@@ -56,6 +60,8 @@ class TortureScale:
     seed: int = 0
     fault_interval: Seconds = 1.5
     """The mean time between two faults."""
+    traces: bool = True
+    """Whether servers keep traces. Without, a leader sends its entries while it writes them."""
 
     def plan(self) -> list[PlannedFault]:
         """The faults of the run."""
@@ -80,6 +86,10 @@ class TortureOutcome:
     """The lowest commit index of all servers at the end."""
     logs: Mapping[NodeId, Log]
     """The logs in the servers' databases at the end."""
+    machines: Mapping[NodeId, StateMachine] = field(default_factory=dict)
+    """The snapshots on their disks, with the later committed entries applied."""
+    applied: Log | None = None
+    """The whole log, including compacted entries, from the traces; None without these."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,19 +112,19 @@ async def torture(directory: Path, scale: TortureScale, on_status: OnStatus) -> 
         SettingsError: if the directory cannot be used.
         TimeoutError: if no leader is elected at the start.
     """
-    servers = range(1, scale.servers + 1)
-    network = ProxyNetwork(servers, NetworkFaults(_chance(scale, "network"), FaultCounts()))
-    links = await network.start()
-    cluster = LocalCluster(directory, scale.servers, links)
-    members = cluster.members
-    network.connect_to({each: members[each].settings.servers[each] for each in servers})
+    network = ProxyNetwork(NetworkFaults(_chance(scale, "network"), FaultCounts()))
+    for number in range(1, scale.servers + 1):
+        await network.listen_for(number)
+    cluster = LocalCluster(
+        directory.resolve(), scale.servers, network.links, trace=scale.traces, more=SNAPSHOTS
+    )
+    network.targets = {number: each.address for number, each in cluster.members.items()}
+    run = TortureRun(scale, cluster, network, on_status)
     try:
-        await asyncio.to_thread(cluster.start)
-        await asyncio.to_thread(cluster.wait_for_leader)
-        run = TortureRun(scale, cluster, network, on_status)
         await run.run()
     finally:
         await asyncio.to_thread(cluster.stop)
+        await asyncio.to_thread(run.nemesis.close)
         await network.stop()
     return run.outcome()
 
@@ -125,7 +135,7 @@ def _chance(scale: TortureScale, purpose: str) -> Random:
 
 @dataclass(slots=True)
 class TortureRun:
-    """A run on a cluster that has a leader."""
+    """A run on a cluster that is not started yet."""
 
     scale: TortureScale
     cluster: LocalCluster
@@ -145,6 +155,10 @@ class TortureRun:
 
     async def run(self) -> None:
         """Run with faults, then without."""
+        for member in self.nemesis.present:
+            await self.nemesis.start(member)
+        await asyncio.to_thread(self.cluster.wait_for_leader)
+        self.clock.start = Clock().start
         polling = asyncio.create_task(self._keep_polling())
         try:
             async with asyncio.TaskGroup() as group:
@@ -152,7 +166,7 @@ class TortureRun:
                 await self.nemesis.carry_out(self.scale.plan())
                 await asyncio.sleep(max(0.0, self.scale.seconds - self.clock.now))
                 self._is_over = True
-                await self.nemesis.repair()
+                self.nemesis.repair()
                 await self._settle(clients)
         finally:
             polling.cancel()
@@ -161,14 +175,26 @@ class TortureRun:
 
     def outcome(self) -> TortureOutcome:
         """The outcome, once the servers have stopped."""
+        committed = min(_number(info, "commit_index") for info in self._infos.values())
+        everyone, counts = self.cluster.members.values(), self.network.faults.counts
+        events = remains.logged_events(everyone)
+        counts.snapshots, counts.installs = events["snapshot written"], events["snapshot received"]
+        stored = {}
+        for member in self.nemesis.present:
+            try:
+                stored[member.number] = remains.stored(member, committed)
+            except StorageError as error:
+                self.errors.setdefault(member.number, str(error))
         return TortureOutcome(
             operations=self.operations,
             fault_counts=self.network.faults.counts,
             terms=sorted(self.terms),
             errors=self.errors,
             unsettled=self.unsettled,
-            committed=min(_number(info, "commit_index") for info in self._infos.values()),
-            logs={number: _stored_log(member) for number, member in self.cluster.members.items()},
+            committed=committed,
+            logs={number: log for number, (log, _) in stored.items()},
+            machines={number: machine for number, (_, machine) in stored.items()},
+            applied=remains.applied_entries(everyone) if self.scale.traces else None,
         )
 
     # --- after the faults ------------------------------------------------------------------------
@@ -179,20 +205,25 @@ class TortureRun:
         try:
             async with asyncio.timeout(SETTLES_WITHIN):
                 await asyncio.gather(*clients)
+                awaited = "the replacement of a server, and its stop"
+                await asyncio.gather(*self.nemesis.orders)
                 awaited = "reading all keys"
                 self.operations += await self._read_all()
                 awaited = "agreement of the servers"
+                await self._poll()
                 while not _agree(self._infos):
                     await self._poll()
                     await asyncio.sleep(POLL_INTERVAL)
         except TimeoutError:
             self.unsettled = f"{awaited}: not within {SETTLES_WITHIN:g} s after the last fault"
+            for each in self.nemesis.orders:
+                each.cancel()
 
     async def _read_all(self) -> list[RecordedOperation]:
         """Read every key that was ever in use."""
         times = range(int(self.clock.now) + 1)
         keys = list(dict.fromkeys(key for time in times for key in keys_at(time)))
-        connection = TortureConnection(self._addresses(), _chance(self.scale, "last reads"))
+        connection = TortureConnection(self.nemesis.present, _chance(self.scale, "last reads"))
         return await read_all(keys, 0, connection, self.clock)
 
     # --- the state of the cluster ----------------------------------------------------------------
@@ -203,9 +234,10 @@ class TortureRun:
             await asyncio.sleep(POLL_INTERVAL)
 
     async def _poll(self) -> None:
-        members = self.cluster.members
+        members = {each.number: each for each in self.nemesis.present}
+        excused = self.nemesis.killed | self.nemesis.operator.leaving
         for number, member in members.items():
-            if not member.is_running and number not in self.nemesis.killed:
+            if not member.is_running and number not in excused:
                 self.errors[number] = member.last_log_message()
         infos = await asyncio.gather(*(asyncio.to_thread(each.info) for each in members.values()))
         self._infos = dict(zip(members, infos, strict=True))
@@ -234,11 +266,8 @@ class TortureRun:
         self, number: int, kind: type[TortureClient] | type[TortureSessionClient]
     ) -> TortureClient | TortureSessionClient:
         chance = _chance(self.scale, f"client {number}")
-        connection = TortureConnection(self._addresses(), chance)
+        connection = TortureConnection(self.nemesis.present, chance)
         return kind(number, chance, connection, self.clock, self.operations, lambda: self._is_over)
-
-    def _addresses(self) -> list[Address]:
-        return [member.settings.client for member in self.cluster.members.values()]
 
 
 def _agree(infos: Infos) -> bool:
@@ -255,11 +284,3 @@ def _agree(infos: Infos) -> bool:
 
 def _number(info: Mapping[str, str] | None, name: str) -> int:
     return 0 if info is None else int(info[name])
-
-
-def _stored_log(member: Member) -> Log:
-    storage = SqliteStorage(member.settings.database_path, member.settings.identity)
-    try:
-        return storage.persistent.log
-    finally:
-        storage.close()

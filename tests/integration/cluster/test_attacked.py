@@ -10,15 +10,16 @@ import socket
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 import psutil
 import pytest
 
 from raft_ref.cluster.io.client import ClientError
-from raft_ref.cluster.io.handshake import Connecting
+from raft_ref.cluster.io.handshake import Connecting, Introduction
 from raft_ref.cluster.io.local_cluster import LOG, LocalCluster, Member, wait_for
+from raft_ref.cluster.io.rows import ServerRun
 from raft_ref.cluster.io.secret import read_secret
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.sqlite import SqliteStorage
@@ -88,13 +89,23 @@ def test_an_announced_length_takes_no_memory(cluster: LocalCluster, content: byt
 # --- a member that misbehaves --------------------------------------------------------------------
 
 
-def as_server(member: Member, source: int, content: bytes) -> None:
+def taken_over(member: Member) -> Introduction:
+    """Kill a server, which would replace the connection, and begin a run in its place."""
+    member.kill()
+    with closing(SqliteStorage(member.settings.database_path, member.settings.identity)) as storage:
+        storage.update_record(epoch=storage.record.epoch + 1)
+    return Introduction(
+        ServerRun(storage.record.directory, storage.record.epoch, 0), "upgraded", ""
+    )
+
+
+def as_server(member: Member, source: int, said: Introduction, content: bytes) -> None:
     """Connect to a server as another member, and send this. The server must close the
     connection."""
     settings, own = member.settings, member.number
     assert settings.secret is not None
     identity = type(settings.identity)(source, settings.cluster, settings.identity.members)
-    connecting = Connecting(identity, own, read_secret(settings.secret))
+    connecting = Connecting(identity, own, read_secret(settings.secret), said)
     with socket.create_connection(settings.servers[own], 5) as connection:
         answer: bytes | None = connecting.hello
         while answer is not None:
@@ -124,7 +135,7 @@ def vote(member: Member, source: int, term: Term) -> Frame:
 def test_forged_frames_of_a_member_are_refused(cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
     other = next(number for number in cluster.members if number != leader.number)
-    cluster.members[other].kill()  # it would replace the connection
+    said = taken_over(cluster.members[other])
     term = int((leader.info() or {})["term"])
     forged: list[Frame] = [
         *(vote(leader, other, term) for term in (2**53 - 1, 2**52, 2**40)),
@@ -139,7 +150,7 @@ def test_forged_frames_of_a_member_are_refused(cluster: LocalCluster) -> None:
         ),
     ]
     for frame in forged:
-        as_server(leader, other, encode_frame(frame))
+        as_server(leader, other, said, encode_frame(frame))
     with leader.connect() as client:
         assert client.call("SET", "k", "v") in ("OK", b"OK")
     assert int((leader.info() or {})["term"]) < 2**32
@@ -155,7 +166,7 @@ def test_a_frame_of_millions_of_entries_takes_little_memory(
 ) -> None:
     leader = cluster.wait_for_leader()
     other = next(number for number in cluster.members if number != leader.number)
-    cluster.members[other].kill()  # it would replace the connection
+    said = taken_over(cluster.members[other])
     count = (MAX_FRAME - 100) // 3
     empty = encode_frame(
         RaftFrame(
@@ -173,7 +184,7 @@ def test_a_frame_of_millions_of_entries_takes_little_memory(
     beginning, no_entries, end = empty[:-3], empty[-3:-2], empty[-2:]
     assert no_entries == b"\x90"
     entries = b"\xdd" + count.to_bytes(4, "big") + b"\x92\x01\xa0" * count
-    as_server(leader, other, with_length(beginning + entries + end))
+    as_server(leader, other, said, with_length(beginning + entries + end))
     assert "Expected `array` of length <= " in problems_of(leader)
     assert psutil.Process(leader.pid).memory_info().rss < 300 * 2**20
 

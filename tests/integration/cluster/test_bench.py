@@ -20,3 +20,11 @@ def test_a_usage_error_is_one_line(
 ) -> None:
     assert run(["bench", "cluster", *arguments]) == 2
     assert complaint in capsys.readouterr().err
+
+
+def test_a_missing_etcd_is_named(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("PATH", "")
+    assert run(["bench", "cluster", "--against-etcd"]) == 2
+    assert "etcd is missing: install" in capsys.readouterr().err

@@ -23,9 +23,17 @@ def test_the_demo_runs_and_its_traces_conform(
 ) -> None:
     assert run(["cluster", "demo"]) == 0
     out = " ".join(capsys.readouterr().out.split())
-    titles = ("An election", "A write", "The leader dies", "Two of three", "It comes back")
+    titles = (
+        "An election",
+        "A write",
+        "The leader dies",
+        "Two of three",
+        "It comes back",
+        "is replaced",
+    )
     assert sorted(titles, key=out.index) == list(titles)
     assert out.count(": blue.") == 3
+    assert re.search(r"counted to (\d+), and GET counter at S4 gives \1:", out)
     assert re.search(r"the traces conform: Raft allows ([\d,]+) of \1 steps", out)
 
 

@@ -14,7 +14,10 @@ from raft_ref.cluster.io.client_connection import MAX_PIPELINED, MAX_UNSENT, OnR
 from raft_ref.cluster.io.client_port import ClientPort
 from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, OutputLimit, client_limits
 from raft_ref.cluster.io.local_cluster import HOST, free_ports
+from raft_ref.cluster.io.metrics import ServerMetrics
+from raft_ref.cluster.io.open_requests import OpenRequests
 from raft_ref.cluster.io.settings import Address
+from raft_ref.cluster.server.inbox import Inbox
 from raft_ref.cluster.server.replies import Reply, Value
 from raft_ref.types import Command
 
@@ -363,3 +366,43 @@ def test_the_longest_command_is_accepted() -> None:
         await caller.call(too_long, b"-ERR a command is at most 65536 bytes long, as JSON\r\n")
 
     play(scene)
+
+
+def test_a_read_and_a_write_of_one_connection_do_not_overtake_each_other() -> None:
+    async def scene(service: Service) -> None:
+        store, reads = service.store, []
+        store.is_slow = True
+        service.port.read = lambda _key, on_reply: reads.append(on_reply)
+        caller = await service.connect()
+        caller.writer.write(GET + GET + b"SET k v\r\n" + GET)
+        await until(lambda: len(reads) == 2)
+        for on_reply in reads:
+            await asyncio.sleep(0.02)
+            assert store.commands == 0
+            on_reply(Value(None))
+        await until(lambda: store.commands == 2)
+        assert len(reads) == 2, "the last read follows the write through the log"
+
+    play(scene)
+
+
+def test_requests_are_answered_in_time_while_the_disk_is_stalled(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("raft_ref.cluster.io.open_requests.GRACE", 0.01)
+    replies, is_stalled = [], [True]
+
+    async def scene(_service: Service) -> None:
+        requests = OpenRequests(Inbox(), lambda: None, ServerMetrics(None))
+        watching = asyncio.create_task(requests.watch(0.01, lambda: is_stalled[0]))
+        requests.execute("write", replies.append)
+        requests.read(b"key", replies.append)
+        await until(lambda: len(replies) == 2)
+        requests.execute("later", replies.append)
+        is_stalled[0] = False
+        await until(lambda: requests.refusal is None)
+        requests.reply(1, Value(None))
+        watching.cancel()
+
+    play(scene)
+    assert [each.code for each in replies] == ["UNKNOWN", "TRYAGAIN", "TRYAGAIN"]

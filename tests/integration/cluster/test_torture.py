@@ -24,9 +24,10 @@ from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.wire import LENGTH_SIZE, read_frame
 from raft_ref.cluster.server.commands import as_entry, as_text
 from raft_ref.cluster.server.replies import Count, Done, Value
+from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.simulation.network import PERFECT, NetworkConditions
 from raft_ref.cluster.torture.fault_counts import FaultCounts
-from raft_ref.cluster.torture.network import NetworkFaults, ProxyLink
+from raft_ref.cluster.torture.network import NetworkFaults, ProxyNetwork
 from raft_ref.cluster.torture.plan import plan
 from raft_ref.cluster.torture.run import TortureOutcome, TortureScale
 from tests.support.screen import read_back, run_in_terminal
@@ -41,25 +42,25 @@ def test_the_same_seed_gives_the_same_plan() -> None:
 
 def test_a_long_plan_has_many_faults_of_every_kind() -> None:
     counts = Counter(type(each.fault).__name__ for each in TortureScale(seconds=900, seed=1).plan())
-    assert len(counts) == 6
-    assert counts["Kill"] > 100 < counts["Partition"]
+    assert len(counts) == 11
+    assert min(counts.values()) > 20
 
 
 def test_a_single_server_has_no_network_faults() -> None:
     kinds = {type(each.fault).__name__ for each in TortureScale(servers=1).plan()}
-    assert kinds == {"Kill", "Pause"}
+    assert kinds == {"Kill", "PowerCut", "GracefulStop", "Pause"}
 
 
 # --- the proxies -----------------------------------------------------------------------------
 
-HANDSHAKE = [b"hello", b"proof"]
+HANDSHAKE = [b'{"type": "hello", "source": 1}', b"proof", b"introduction"]
 FRAMES = [b"%d" % number for number in range(200)]
 CUT, OTHER_WAY = frozenset({(1, 2)}), frozenset({(2, 1)})
 
 
 def through_a_link(
     conditions: NetworkConditions,
-    during: Callable[[NetworkFaults, ProxyLink], None] = lambda _faults, _link: None,
+    during: Callable[[NetworkFaults, ProxyNetwork], None] = lambda _faults, _link: None,
 ) -> tuple[list[bytes], FaultCounts]:
     """The frames that arrive. ``during`` is called after the handshake."""
     faults = NetworkFaults(Random(1), FaultCounts(), conditions)  # noqa: S311
@@ -67,7 +68,7 @@ def through_a_link(
 
 
 async def _through_a_link(
-    faults: NetworkFaults, during: Callable[[NetworkFaults, ProxyLink], None]
+    faults: NetworkFaults, during: Callable[[NetworkFaults, ProxyNetwork], None]
 ) -> list[bytes]:
     arrived: list[bytes] = []
 
@@ -78,10 +79,10 @@ async def _through_a_link(
         except (asyncio.IncompleteReadError, OSError):
             writer.close()
 
-    link = ProxyLink((1, 2), faults)
+    link = ProxyNetwork(faults)
     async with await asyncio.start_server(receive, HOST, 0) as server:
-        link.target = Address(*server.sockets[0].getsockname())
-        _, writer = await asyncio.open_connection(*await link.start())
+        link.targets[2] = Address(*server.sockets[0].getsockname())
+        _, writer = await asyncio.open_connection(*await link.listen_for(2))
         writer.write(b"".join(map(_framed, HANDSHAKE)))
         async with asyncio.timeout(10):
             while len(arrived) < len(HANDSHAKE):
@@ -100,16 +101,16 @@ def _framed(content: bytes) -> bytes:
 
 def test_without_faults_every_frame_arrives_once() -> None:
     arrived, counts = through_a_link(PERFECT)
-    assert arrived[:2] == HANDSHAKE
-    assert sorted(arrived[2:]) == sorted(FRAMES)
+    assert arrived[:3] == HANDSHAKE
+    assert sorted(arrived[3:]) == sorted(FRAMES)
     assert (counts.messages, counts.lost, counts.repeated) == (200, 0, 0)
 
 
 def test_frames_are_lost_repeated_and_reordered() -> None:
     arrived, counts = through_a_link(NetworkConditions(loss=0.3, repetition=0.3, delay=0.02))
-    assert len(arrived) - 2 == counts.messages - counts.lost + counts.repeated
+    assert len(arrived) - 3 == counts.messages - counts.lost + counts.repeated
     assert set(arrived) <= {*HANDSHAKE, *FRAMES}
-    assert arrived[2:] != sorted(arrived[2:], key=int)
+    assert arrived[3:] != sorted(arrived[3:], key=int)
     assert min(counts.lost, counts.repeated, counts.reordered, counts.delayed) > 5
 
 
@@ -118,11 +119,11 @@ def test_a_partition_can_cut_one_direction() -> None:
     assert cut == HANDSHAKE
     assert counts.lost == 200
     other, _ = through_a_link(PERFECT, lambda faults, _: faults.partitions.append(OTHER_WAY))
-    assert len(other) == 202
+    assert len(other) == 203
 
 
 def test_a_reset_breaks_the_connection() -> None:
-    arrived, counts = through_a_link(PERFECT, lambda _, link: link.reset())
+    arrived, counts = through_a_link(PERFECT, lambda _, link: link.reset(1))
     assert arrived == HANDSHAKE
     assert counts.resets == 1
 
@@ -159,6 +160,16 @@ WRONG: dict[str, tuple[TortureOutcome, bytes, str]] = {
     "unsettled": (replace(CORRECT, unsettled="answers: not within 60 s"), START, "not within 60 s"),
     "diverged": (replace(CORRECT, logs={1: LOG, 2: OTHER_LOG}), START, "committed entries differ"),
     "lost": (replace(CORRECT, logs={1: OTHER_LOG, 2: OTHER_LOG}), START, "k 1.1 is not in the log"),
+    "wrong snapshot": (
+        replace(CORRECT, applied=LOG, machines={1: StateMachine(store={b"k": b"1.1"})}),
+        START,
+        "a snapshot is not the result of the log",
+    ),
+    "lost in a snapshot": (
+        replace(CORRECT, logs={1: LOG.compacted(1)}, applied=OTHER_LOG),
+        START,
+        "k 1.1 is not in the log",
+    ),
     "counted twice": (
         replace(CORRECT, operations=[RecordedOperation(2, INCR, 0, 1, Count(2))]),
         START,

@@ -18,6 +18,7 @@ from prometheus_client import Counter
 from prometheus_client.samples import Sample
 
 from raft_ref import AppendEntries, Config, Entry, PersistentState, RequestVote
+from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Accepting
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from raft_ref.cluster.io.metrics import ServerMetrics
@@ -134,7 +135,9 @@ def test_a_server_that_starts_is_connected_at_once(
 
 def test_dropped_frames_are_counted(two: tuple[Settings, Settings]) -> None:
     metrics = new_metrics(two[0].config)
-    sender = PeerSender(two[0], 2, b"", None, metrics, CHANCE)
+    sender = PeerSender(
+        Acquaintances(two[0].identity, two[0].servers), 2, b"", None, metrics, CHANCE
+    )
     for number in range(10):
         sender.put(ForwardedReply(ForwardId(1, number), Value(bytes(MAX_QUEUED // 4))))
     assert [sample.value for sample in _totals(metrics.dropped)] == [7]

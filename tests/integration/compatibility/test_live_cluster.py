@@ -66,7 +66,7 @@ def test_a_stored_cluster_continues_with_its_keys_sessions_and_traces(tmp_path, 
             assert wait_for(lambda member=member: answers(member, requests), "replies") == wanted
     for member in cluster.members.values():
         events = [line["event"] for line in logged(member)]
-        assert events.count("database migrated") == (commit == FORMAT_1)
+        assert events.count("database migrated") == 1
         assert events.count("settings should be changed") == (commit == FORMAT_1)
     for path, before in traces.items():
         assert path.read_bytes().startswith(before)
@@ -149,7 +149,7 @@ def kill_at(beginning):
 
 {prepare}
 try:
-    SqliteStorage(Path(sys.argv[1]), identity_of("sessions"))
+    SqliteStorage(Path(sys.argv[1]), identity_of("sessions"))._database.execute("SELECT 1")
 except StorageError as error:
     sys.exit(str(error))
 """
@@ -163,7 +163,7 @@ def directory():
         yield Path(name)
 
 
-@pytest.mark.parametrize("statement", ["CREATE TABLE", "SELECT cluster"])
+@pytest.mark.parametrize("statement", ["CREATE TABLE", "SELECT 1"])
 def test_sigkill_within_and_after_a_migration_loses_nothing(directory, statement):
     content = unpack(FORMAT_1, directory)["databases"]["sessions"]
     path = directory / "sessions/raft.db"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from typing import Any
 
 import pytest
@@ -34,3 +35,15 @@ def test_raft_ref_is_measured(
     assert 0 < found["saves"] <= found["operations"] + 20, "each save has at least one write"
     assert found["latency_seconds"]["p50"] <= found["latency_seconds"]["p99"] < 0.5
     assert sum(found["shares"].values()) > 0
+
+
+@pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")
+def test_etcd_is_measured_beside_it(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(bench, "BACKLOG", Backlog(tiny=5, large=2, conflicting=3))
+    report = report_of(capsys, "--clients", "4", "--seconds", "0.5", "--against-etcd")
+    assert [each["kind"] for each in report["etcd"]["loads"]] == ["writes", "reads"]
+    for each in report["etcd"]["loads"]:
+        ours, etcd = (each[name]["operations_per_second"] for name in ("ours", "etcd"))
+        assert each["rate_ratio"] == pytest.approx(ours / etcd)

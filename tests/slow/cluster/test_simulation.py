@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 
 import pytest
 from jsonschema import Draft202012Validator
@@ -16,7 +17,7 @@ from raft_ref.cluster.simulation import (
 )
 from spec import formats
 from tests.cluster.test_simulation import problems
-from tests.support.cluster_bugs import REPETITIVE
+from tests.support.cluster_bugs import EVERYTHING, REPETITIVE
 
 
 def simulated_by_command(
@@ -47,6 +48,9 @@ def test_the_number_of_jobs_changes_nothing(capsys: pytest.CaptureFixture[str]) 
             fault_interval=0.2, network=NetworkConditions(loss=0.15, repetition=0.15, delay=0.03)
         ),
         REPETITIVE,
+        EVERYTHING,
+        replace(EVERYTHING, traces=False, fault_interval=0.2),
+        replace(EVERYTHING, servers=1),
     ],
 )
 def test_many_runs_hold(scale: SimulationScale) -> None:

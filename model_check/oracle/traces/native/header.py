@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import msgspec
 
@@ -52,6 +52,18 @@ def header_in(place: Place, line: bytes) -> Header:
             f'{place}: "complete" names {unknown[0]!r}, which is neither a server nor a learner'
         )
     return header
+
+
+def with_all_joining(headers: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """The first lines of several files, each with the servers that any of them names as joining.
+
+    A server cannot know in advance which others will join.
+    """
+    lists = [each.get("joining", []) for each in headers]
+    if all(each == lists[0] for each in lists) or not all(isinstance(each, list) for each in lists):
+        return headers
+    joining = list({str(name): name for each in lists for name in each}.values())
+    return [each and {**each, "joining": joining} for each in headers]
 
 
 def decoded_line(place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) -> T:

@@ -1,0 +1,29 @@
+"""The errors that keep a cluster from running, as errors of the command line."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import click
+
+from raft_ref.entry.installation import how_to_add
+from raft_ref.entry.systems import require
+
+
+@contextmanager
+def complaining(*, is_live: bool = True) -> Iterator[None]:
+    """Report the errors that keep a cluster from running as a `click.ClickException`."""
+    if is_live:
+        require("cluster")
+    try:
+        from raft_ref.cluster.io.admin import AdminError
+        from raft_ref.cluster.io.client import ClientError
+        from raft_ref.cluster.io.server_process import ServiceError
+        from raft_ref.cluster.io.settings import SettingsError
+    except ModuleNotFoundError as error:
+        raise click.ClickException(f"{error.name} is missing: {how_to_add('cluster')}") from None
+    try:
+        yield
+    except (AdminError, ServiceError, SettingsError, ClientError, TimeoutError) as error:
+        raise click.ClickException(str(error)) from None

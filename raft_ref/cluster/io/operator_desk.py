@@ -1,0 +1,81 @@
+"""A server's side of administration: answers `status`, and checks orders before its server."""
+
+from __future__ import annotations
+
+from raft_ref import role_name
+from raft_ref.cluster.io.acquaintances import Acquaintances
+from raft_ref.cluster.io.admin_protocol import MemberStatus, ServerStatus
+from raft_ref.cluster.io.settings import Settings, parse_address
+from raft_ref.cluster.server.orders import AddServer, AdminAnswer, AdminOrder, RemoveServer
+from raft_ref.cluster.server.server import Server
+from raft_ref.types import Leader, NodeId
+
+
+def status_of(server: Server, settings: Settings, others: Acquaintances) -> ServerStatus:
+    """The status of a server."""
+    state, download = server.state, server.snapshots.downloads.current
+    is_receiving = download is not None and download.file.index > state.commit_index
+    return ServerStatus(
+        server=server.config.id,
+        role=role_name(state.role),
+        term=state.current_term,
+        leader=server.leader,
+        commit_index=state.commit_index,
+        last_index=state.log.last_index,
+        snapshot_index=state.log.snapshot_index,
+        client=str(settings.client),
+        members=tuple(
+            _member(server, others, each) for each in sorted(server.replica.members.servers)
+        ),
+        outdated=tuple(others.outdated) if others.stage == "basic" else None,
+        receiving=download.stored / download.file.size if download and is_receiving else None,
+    )
+
+
+def _member(server: Server, others: Acquaintances, member: NodeId) -> MemberStatus:
+    replica, leader, address = server.replica, server.state.role, others.address_of(member)
+    about = member, None if address is None else str(address), replica.members.is_voter(member)
+    if not isinstance(leader, Leader) or member == server.config.id:
+        return MemberStatus(*about)
+    heard = replica.heard.get(member)
+    silent_for = None if heard is None else replica.now - heard
+    return MemberStatus(*about, leader.match_index[member], silent_for)
+
+
+def completes_upgrade(order: AdminOrder, server: Server, others: Acquaintances) -> bool:
+    """Whether an order removes the only server for which the upgrade waits, and that is down.
+
+    Otherwise a server that has died for good would keep its cluster from ever being upgraded.
+    """
+    if not isinstance(order, RemoveServer) or others.outdated != [order.server]:
+        return False
+    replica = server.replica
+    since = replica.now - 4 * replica.timing.election_timeout
+    answering = replica.answering(since)
+    rest = replica.members.voters - {order.server}
+    return server.is_leader and replica.elected <= since and answering == rest
+
+
+def refusal_of(order: AdminOrder, settings: Settings, others: Acquaintances) -> AdminAnswer | None:
+    """The answer to an order that the server must not be given; None for any other."""
+    if settings.secret is None and settings.certificates is None:
+        return AdminAnswer(
+            "refused",
+            "administration needs the cluster's secret, and this cluster has none: add the line "
+            'secret = "FILE" to the settings of all servers, and restart them',
+        )
+    if others.stage == "basic":
+        waiting = ", ".join(f"S{each}" for each in others.outdated)
+        return AdminAnswer(
+            "refused",
+            f"the cluster is not upgraded yet: start {waiting} with this release; the last such "
+            "server can also be removed once it is down",
+        )
+    if isinstance(order, AddServer):
+        try:
+            address = parse_address(order.address)
+        except ValueError as error:
+            return AdminAnswer("refused", str(error))
+        if address.is_any:
+            return AdminAnswer("refused", f"{address} is no address that others can connect to")
+    return None

@@ -1,0 +1,142 @@
+"""The start of a live server: joins a cluster if it is new, and restores its state."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from dataclasses import replace
+from random import Random
+
+from raft_ref.cluster.io.acquaintances import REPLACE, Acquaintances
+from raft_ref.cluster.io.admin import Admin, AdminError
+from raft_ref.cluster.io.handshake import UpgradeStage
+from raft_ref.cluster.io.logs import EventLog
+from raft_ref.cluster.io.rows import ServerRun
+from raft_ref.cluster.io.settings import Settings
+from raft_ref.cluster.io.snapshot_files import open_snapshot
+from raft_ref.cluster.io.sqlite import SqliteStorage
+from raft_ref.cluster.io.wire import MAX_NUMBER
+from raft_ref.cluster.server.replication import is_upgraded, replicating, upgraded
+from raft_ref.cluster.server.server import Server
+from raft_ref.cluster.server.storage import StorageError
+from raft_ref.cluster.server.timers import Seconds
+from raft_ref.types import Members
+
+JOIN_PAUSE: Seconds = 0.5
+
+_log = EventLog("node")
+
+
+async def join(settings: Settings, stop: asyncio.Event) -> None:
+    """Create the database of a server that joins, once a member has named the cluster's founders.
+
+    They are the members until the log names others. Returns early if ``stop`` is set.
+
+    Raises:
+        StorageError: if the server is one of them, or the database cannot be created.
+    """
+    _require_database(settings)
+    admin, told = Admin(settings), ""
+    while settings.joins and not settings.database_path.exists() and not stop.is_set():
+        try:
+            founders = await asyncio.to_thread(admin.founders)
+        except AdminError as error:
+            if told != str(error):
+                _log.warning("waiting to join", problem=(told := str(error)))
+            with suppress(TimeoutError):
+                await asyncio.wait_for(stop.wait(), JOIN_PAUSE)
+            continue
+        if settings.config.id in founders:
+            raise StorageError(
+                f"server {settings.config.id} has founded the cluster, so it cannot join it: if it "
+                f"has lost its data, {REPLACE}; if it has never run, leave out join = true"
+            )
+        SqliteStorage(settings.database_path, replace(settings.identity, members=founders)).close()
+
+
+def open_storage(settings: Settings, chance: Random) -> SqliteStorage:
+    """Open the database, and record that a run begins. Raises `StorageError`."""
+    _require_database(settings)
+    storage = SqliteStorage(settings.database_path, settings.identity)
+    try:
+        _require_usable(settings, storage)
+        record = storage.record
+        is_new = storage.persistent.current_term == 0
+        storage.update_record(
+            epoch=record.epoch + 1,
+            directory=chance.getrandbits(52) if record.directory is None else record.directory,
+            is_upgraded=is_new if record.is_upgraded is None else record.is_upgraded,
+        )
+    except BaseException:
+        storage.close()
+        raise
+    return storage
+
+
+def restored(settings: Settings, storage: SqliteStorage, chance: Random) -> Server:
+    """The server with all that was stored. Raises `StorageError`."""
+    record, persistent, own = storage.record, storage.persistent, settings.config.id
+    snapshot = open_snapshot(settings.directory, record.base.file if record.base else None)
+    founders = Members.all_voting(storage.identity.members)
+    config = replicating(own, founders.voters | {own})
+    log = replace(persistent.log, snapshot_members=persistent.log.snapshot_members or founders)
+    server = Server(
+        upgraded(config) if record.is_upgraded else config,
+        replace(persistent, log=log),
+        settings.timing,
+        chance,
+        asyncio.get_running_loop().time(),
+    )
+    addresses = {number: str(each) for number, each in settings.servers.items() if not each.is_any}
+    server.resume(record.epoch, settings.snapshots, addresses, snapshot)
+    members = sorted(server.replica.members.servers)
+    if own in members and members != sorted(settings.servers):
+        _log.info("the members differ from [servers], which only gives addresses", members=members)
+    return server
+
+
+def acquaintances_of(
+    settings: Settings, storage: SqliteStorage, server: Server, chance: Random
+) -> Acquaintances:
+    """What the server knows about itself and the others, at its start."""
+    record = storage.record
+    run = ServerRun(record.directory or 0, record.epoch, chance.getrandbits(52))
+    stage = stage_of(server, storage)
+    return Acquaintances(storage.identity, settings.servers, run, stage, record.peers)
+
+
+def stage_of(server: Server, storage: SqliteStorage) -> UpgradeStage:
+    """The stage of a server; see `acquaintances`."""
+    if not is_upgraded(server.config):
+        return "basic"
+    is_founder = server.config.id in storage.identity.members
+    return "new" if is_founder and server.state.current_term == 0 else "upgraded"
+
+
+def _require_usable(settings: Settings, storage: SqliteStorage) -> None:
+    path, term = settings.database_path, storage.persistent.current_term
+    if storage.record.ended is not None:
+        raise StorageError(f"{path} cannot be used again: {storage.record.ended}")
+    if term > MAX_NUMBER:
+        raise StorageError(
+            f"{path} has term {term}, which elections cannot reach: a message was forged; no "
+            "election can follow, so restore all servers from earlier backups"
+        )
+    if settings.joins and term == 0 and settings.config.id in storage.identity.members:
+        raise StorageError(
+            f"{path} was created without join = true, for a cluster of its own: delete it, and "
+            f"{settings.trace_path.name} if there is one"
+        )
+
+
+def _require_database(settings: Settings) -> None:
+    """Refuse to start without a database beside a trace or a snapshot: then it was lost."""
+    database, trace = settings.database_path, settings.trace_path
+    if database.exists():
+        return
+    others = [trace] if trace.exists() and trace.stat().st_size > 0 else []
+    for other in (*others, *settings.directory.glob("snapshot-*")):
+        raise StorageError(
+            f"{database} is missing, but {other.name} is not: the server has lost its vote and its "
+            f"log, and must not continue; {REPLACE}"
+        )

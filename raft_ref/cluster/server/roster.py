@@ -1,0 +1,80 @@
+"""The replicated facts about servers that Raft's configurations lack: addresses, and the past.
+
+A configuration entry names servers only by number. So the leader appends an `Announcement` directly
+before the entry that adds a server. Whoever has that entry has the address, too, even before either
+is committed.
+
+A number that was removed is never used again: Raft assumes that a server which has lost its state
+does not return under its old name (see `raft_ref.extensions.membership`).
+"""
+
+from __future__ import annotations
+
+import msgspec
+from msgspec import Struct
+
+from raft_ref.cluster.server.indexed_log import IndexedLog
+from raft_ref.types import Command, Index, Members, NodeId
+
+
+class Announcement(Struct, frozen=True, forbid_unknown_fields=True):
+    """The payload of the entry before the one that adds ``server`` as a learner.
+
+    Its text is a JSON object, so no client can send it: commands are arrays.
+    """
+
+    server: NodeId
+    promote: bool
+    """Whether the leader promotes it once it has caught up."""
+    addresses: dict[NodeId, str]
+    """Those of the new server and of the others, which it may not know."""
+
+    @property
+    def text(self) -> Command:
+        """The payload."""
+        return msgspec.json.encode(self).decode()
+
+
+def announced(payload: Command | None) -> Announcement | None:
+    """The announcement in a payload; None if it is something else."""
+    if payload is None or not payload.startswith("{"):
+        return None
+    try:
+        return msgspec.json.decode(payload, type=Announcement)
+    except msgspec.DecodeError:
+        return None
+
+
+class Roster(Struct, frozen=True, forbid_unknown_fields=True):
+    """A part of the state machine, and so of each snapshot."""
+
+    addresses: dict[NodeId, str] = {}
+    to_promote: tuple[NodeId, ...] = ()
+    removed: tuple[NodeId, ...] = ()
+
+    def with_announcement(self, new: Announcement) -> Roster:
+        """The roster once an announcement is applied."""
+        others = tuple(each for each in self.to_promote if each != new.server)
+        to_promote = (*others, new.server) if new.promote else others
+        return Roster(self.addresses | new.addresses, to_promote, self.removed)
+
+    def with_members(self, old: Members, new: Members) -> Roster:
+        """The roster once the configuration ``new`` is applied after ``old``."""
+        gone = old.servers - new.servers
+        return Roster(
+            {server: each for server, each in self.addresses.items() if server not in gone},
+            tuple(each for each in self.to_promote if each in new.learners),
+            (*self.removed, *sorted(gone)),
+        )
+
+    def contacts(self, log: IndexedLog, applied: Index) -> dict[NodeId, str | None]:
+        """The members as of the last applied entry or a later one, each with its address if that
+        was announced."""
+        later = [index for index in log.configurations if index > applied]
+        addresses, servers = dict(self.addresses), set[NodeId]()
+        for index in (applied, *later):
+            members, before = log.members_at(index), log.entry_at(index - 1)
+            servers |= members.servers if members else set()
+            if index > applied and before and (new := announced(before.payload)):
+                addresses |= new.addresses
+        return {server: addresses.get(server) for server in sorted(servers)}

@@ -1,0 +1,133 @@
+"""The content of a snapshot file.
+
+A file is a sequence of *blocks*: four bytes for the length, then MessagePack. The first block is a
+`_Head`. The others hold sessions, the least recently used first, and then keys with their values.
+Blocks are small, so the thread that writes or reads them never keeps others waiting for long.
+
+The file has no checksum of its own. Whoever names it, the database or an offer, gives its size and
+its SHA-256 (`storage.SnapshotFile`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from hashlib import sha256
+from typing import Literal, TypeAlias, TypeVar
+
+import msgspec
+from msgspec import Struct
+
+from raft_ref.cluster.server.replies import Reply, Value
+from raft_ref.cluster.server.roster import Roster
+from raft_ref.cluster.server.state_machine import MachineImage
+from raft_ref.cluster.server.storage import SnapshotFile
+from raft_ref.types import Index
+
+T = TypeVar("T")
+
+BLOCK = 2**17
+"""A block ends with the item that makes it this large, in bytes."""
+
+MAX_BLOCK = 2**22
+"""A larger block is damage, and is not read."""
+
+_ITEM_OVERHEAD = 32
+_LENGTH_SIZE = 4
+
+
+class DamagedSnapshot(Exception):
+    """A file is not the snapshot that it should be."""
+
+
+class _Head(Struct, tag="head", forbid_unknown_fields=True):
+    format: Literal[1]
+    index: Index
+    applied: int
+    digest: int
+    roster: Roster
+
+
+class _SessionsBlock(Struct, tag="sessions", array_like=True):
+    sessions: list[tuple[int, int, Reply]]
+
+
+class _KeysBlock(Struct, tag="keys", array_like=True):
+    store: dict[bytes, bytes]
+
+
+_DataBlock: TypeAlias = _SessionsBlock | _KeysBlock
+
+
+def blocks_of(index: Index, image: MachineImage) -> Iterator[bytes]:
+    """The file for a state machine that has applied the entries up to ``index``."""
+    yield _block(_Head(1, index, image.applied, image.digest, image.roster))
+    for sessions in _grouped(image.sessions, _size_of_session):
+        yield _block(_SessionsBlock(sessions))
+    for pairs in _grouped(image.store.items(), lambda pair: len(pair[0]) + len(pair[1])):
+        yield _block(_KeysBlock(dict(pairs)))
+
+
+def image_in(file: SnapshotFile, read: Callable[[int, int], bytes]) -> MachineImage:
+    """The content of a file, of which ``read`` gives the bytes at an offset, up to a length.
+
+    Raises:
+        DamagedSnapshot: if it is too short or too long, or has another checksum or index.
+    """
+    blocks, decoder = _verified_blocks(file, read), msgspec.msgpack.Decoder(_DataBlock)
+    sessions: list[tuple[int, int, Reply]] = []
+    store: dict[bytes, bytes] = {}
+    try:
+        head = msgspec.msgpack.decode(next(blocks, b""), type=_Head)
+        for block in blocks:
+            found = decoder.decode(block)
+            if isinstance(found, _KeysBlock):
+                store.update(found.store)
+            else:
+                sessions += found.sessions
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+        raise DamagedSnapshot(f"a block cannot be read: {error}") from None
+    if head.index != file.index:
+        raise DamagedSnapshot(f"it ends with entry {head.index}, not {file.index}")
+    return MachineImage(store, sessions, head.applied, head.digest, head.roster)
+
+
+def _verified_blocks(file: SnapshotFile, read: Callable[[int, int], bytes]) -> Iterator[bytes]:
+    checksum, offset = sha256(), 0
+    while prefix := read(offset, _LENGTH_SIZE):
+        length = int.from_bytes(prefix, "big")
+        if length > MAX_BLOCK:
+            raise DamagedSnapshot(f"the block at byte {offset:,} is too long")
+        block = read(offset + _LENGTH_SIZE, length)
+        offset += len(prefix) + len(block)
+        if len(block) < length or offset > file.size:
+            break
+        checksum.update(prefix)
+        checksum.update(block)
+        yield block
+    if offset != file.size:
+        raise DamagedSnapshot(f"it does not have {file.size:,} bytes")
+    if checksum.digest() != file.checksum:
+        raise DamagedSnapshot("its checksum is wrong")
+
+
+def _block(content: Struct) -> bytes:
+    encoded = msgspec.msgpack.encode(content)
+    return len(encoded).to_bytes(_LENGTH_SIZE, "big") + encoded
+
+
+def _size_of_session(session: tuple[int, int, Reply]) -> int:
+    *_, reply = session
+    return len(reply.data or b"") if isinstance(reply, Value) else _ITEM_OVERHEAD
+
+
+def _grouped(items: Iterable[T], size_of: Callable[[T], int]) -> Iterator[list[T]]:
+    group: list[T] = []
+    size = 0
+    for item in items:
+        group.append(item)
+        size += size_of(item) + _ITEM_OVERHEAD
+        if size >= BLOCK:
+            yield group
+            group, size = [], 0
+    if group:
+        yield group

@@ -1,0 +1,163 @@
+"""Servers notice a member that has lost its data, and agree on when to use the new features."""
+
+from dataclasses import replace
+
+import pytest
+
+from raft_ref import Entry
+from raft_ref.cluster.io.acquaintances import Acquaintances
+from raft_ref.cluster.io.admin_protocol import decode_request
+from raft_ref.cluster.io.handshake import Accepting, Connecting, Introduction, Refused, refusal
+from raft_ref.cluster.io.rows import ServerRun
+from raft_ref.cluster.io.settings import Address
+from raft_ref.cluster.server.batch import KeyRequested
+from raft_ref.cluster.server.frames import Malformed, RaftFrame, is_basic
+from raft_ref.cluster.server.replication import is_upgraded
+from raft_ref.cluster.server.server import FrameArrived
+from raft_ref.cluster.server.storage import Identity, Marks
+from tests.cluster.test_handshake import SECRET, certified, meet
+from tests.cluster.test_server import acknowledge, heartbeat, new_follower, new_leader
+
+OWN = Identity(1, "c", (1, 2, 3))
+RUN = ServerRun(directory=7, epoch=5, token=9)
+
+
+def others(stage="upgraded"):
+    announced = {1: None, 2: None, 3: None, 4: "192.0.2.4:4"}
+    return Acquaintances(
+        OWN, {1: Address("::1", 1)}, stage=stage, recorded={2: RUN}, announced=announced
+    )
+
+
+def connect(known, peer=2, run=RUN, stage="upgraded", *, founders=OWN.members, is_connected=False):
+    """A whole handshake; without a ``stage``, that of the earlier release."""
+    said = Introduction(run, stage or "basic", "0.0.0.0:9")
+    identity = Identity(peer, "c", founders)
+
+    def admit(source, said):
+        known.admit(source, said, "192.0.2.9", is_connected)
+
+    accepting = Accepting(OWN, SECRET, certified, known.stage, admit)
+    return meet(Connecting(identity, 1, SECRET, said, is_basic=stage is None), accepting)
+
+
+@pytest.mark.parametrize(
+    ("run", "problem"),
+    [
+        (ServerRun(8, 9, 1), "has run with another data directory"),
+        (ServerRun(7, 4, 1), "an older copy"),
+        (ServerRun(7, 5, 1), "an older copy"),
+    ],
+)
+def test_a_member_that_has_lost_data_must_stop(run, problem):
+    with pytest.raises(Refused, match=problem) as caught:
+        connect(others(), run=run)
+    assert caught.value.verdict == "lost"
+
+
+def test_later_runs_are_recorded_but_only_of_members():
+    known, later = others(), ServerRun(7, 6, 1)
+    assert [connect(known), connect(known, run=later)] == [2, 2]
+    assert [connect(known, 9, run) for run in (RUN, ServerRun(8, 1, 1))] == [9, 9]
+    assert known.to_record() == {2: later}
+
+
+def test_a_second_process_is_refused_while_the_first_is_connected():
+    with pytest.raises(Refused, match="still connected from another process") as caught:
+        connect(others(), run=ServerRun(7, 6, 1), is_connected=True)
+    assert caught.value.verdict is None
+    assert connect(others(), is_connected=True) == 2
+
+
+def test_a_removed_server_and_one_that_did_not_join_must_stop():
+    known = replace(others(), removed={3})
+    for arguments, verdict in (
+        ({"peer": 3}, "removed"),
+        ({"peer": 4, "founders": (1, 4)}, "unjoined"),
+    ):
+        with pytest.raises(Refused) as caught:
+            connect(known, **arguments)
+        assert caught.value.verdict == verdict
+
+
+def test_only_a_peer_with_the_secret_can_stop_a_server():
+    with pytest.raises(Refused) as caught:
+        Connecting(OWN, 2, SECRET).receive(refusal("go", "removed"))
+    assert caught.value.verdict is None
+
+
+def test_an_address_is_that_of_the_settings_or_the_log_or_the_introduction():
+    known = others()
+    for peer in (3, 4):
+        connect(known, peer)
+    assert [str(known.address_of(peer)) for peer in (1, 4, 3, 2)] == [
+        *("[::1]:1", "192.0.2.4:4", "192.0.2.9:9", "None")
+    ]
+
+
+def test_the_upgrade_waits_for_all_members():
+    known = others("basic")
+    connect(known, 2, stage="basic")
+    connect(known, 3, stage=None)
+    assert (known.may_upgrade, known.outdated) == (False, [3])
+    connect(known, 3, stage="basic")
+    assert known.may_upgrade
+
+
+def test_one_upgraded_member_is_enough_and_an_old_one_is_then_refused():
+    known = others("basic")
+    connect(known, 2)
+    assert known.may_upgrade
+    with pytest.raises(Refused, match="server 3 runs an earlier release"):
+        connect(others(), 3, stage=None)
+
+
+@pytest.mark.parametrize("stage", [None, "basic"])
+def test_a_new_server_falls_back_before_it_exchanges_a_frame(stage):
+    known = others("new")
+    with pytest.raises(Refused, match="try again"):
+        connect(known, stage=stage)
+    assert known.must_fall_back
+
+
+def test_before_the_upgrade_a_server_sends_only_what_the_earlier_release_knows():
+    leader = new_leader()
+    batches = [
+        leader.handle(2, [KeyRequested(1, b"k")]),
+        acknowledge(leader, 2),
+        leader.handle(9, []),
+    ]
+    assert all(is_basic(frame) for each in batches for _, frame in each.sends)
+    assert [request for each in batches for request, _ in each.replies] == [1]
+
+
+def test_a_frame_of_an_upgraded_server_upgrades_durably():
+    follower = new_follower()
+    batch = follower.handle(0.2, [FrameArrived(2, RaftFrame(heartbeat(Entry(1, None))))])
+    assert is_upgraded(follower.config)
+    assert batch.change.marks == Marks(is_upgraded=True, epoch=0)
+
+
+def test_an_operator_needs_the_secret():
+    accepting = Accepting(OWN, SECRET, certified)
+    with pytest.raises(Malformed, match="a different secret"):
+        meet(Connecting(OWN, 1, b"another", is_operator=True), accepting)
+    with pytest.raises(Malformed):
+        accepting.receive(b'{"type":"remove","server":2}')
+    assert not accepting.is_operator
+    meet(
+        Connecting(OWN, 1, SECRET, is_operator=True), accepting := Accepting(OWN, SECRET, certified)
+    )
+    assert accepting.is_operator
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        *(b"", b"[" * 1000, b'{"type":"erase"}', b'{"type":"remove","server":-1}'),
+        b'{"type":"add","server":4,"address":"%s"}' % (b"x" * 101),
+    ],
+)
+def test_invalid_orders_are_malformed(content):
+    with pytest.raises(Malformed):
+        decode_request(content)

@@ -1,0 +1,139 @@
+"""A cluster of release 2b9d725 is upgraded one server at a time, while it serves.
+
+The release is taken from the history of this repository.
+"""
+
+import io
+import os
+import subprocess
+import tarfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+
+import pytest
+
+from model_check.cli.main import run
+from raft_ref.cluster.io.admin import AdminError
+from raft_ref.cluster.io.local_cluster import LocalCluster, wait_for
+from raft_ref.cluster.io.session import SessionClient
+from tests.support.paths import ROOT
+
+
+@pytest.fixture(scope="module")
+def release(tmp_path_factory):
+    """Starts a server of that release, as `Member.launch`."""
+    command = ["git", "archive", "2b9d725", "raft_ref"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)  # noqa: S603
+    if done.returncode:
+        pytest.skip("this clone lacks the history")
+    directory = tmp_path_factory.mktemp("release")
+    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+        archive.extractall(directory, filter="data")
+    return partial(subprocess.Popen, cwd=directory, env=os.environ | {"PYTHONPATH": str(directory)})
+
+
+@contextmanager
+def counting(cluster):
+    """A client counts meanwhile, and must get each number once. Gives a wait for its progress."""
+    is_over, counts = threading.Event(), []
+
+    def count():
+        with SessionClient(cluster.addresses) as client:
+            while not is_over.wait(0.02):
+                counts.append(client.incr("n"))
+                assert client.get("n") == b"%d" % len(counts)
+
+    def progress():
+        goal = len(counts) + 10
+        wait_for(lambda: len(counts) >= goal or counted.done(), "the client")
+
+    with ThreadPoolExecutor(1) as pool:
+        counted = pool.submit(count)
+        try:
+            progress()
+            yield progress
+        finally:
+            is_over.set()
+        counted.result()
+    assert counts == list(range(1, len(counts) + 1))
+
+
+def upgrade(member):
+    member.stop()
+    member.launch = subprocess.Popen
+    member.path.write_text(member.path.read_text() + "\n[snapshots]\nentries = 5\n")
+    member.start()
+    wait_for(lambda: (member.info() or {}).get("leader", "none") != "none", "its leader")
+
+
+def has(member, name, value):
+    return (member.info() or {}).get(name) == value
+
+
+def old_cluster(directory, release, old=(1, 2, 3)):
+    cluster = LocalCluster(directory, 3)
+    for number in old:
+        cluster.members[number].launch = release
+    return cluster
+
+
+@pytest.mark.parametrize("leader_first", [True, False])
+def test_the_features_begin_once_all_servers_have_them(tmp_path, release, leader_first, capsys):
+    with old_cluster(tmp_path, release) as cluster, counting(cluster) as progress:
+        leader = cluster.wait_for_leader()
+        *first, last = sorted(
+            cluster.members.values(), key=lambda it: (it is leader) != leader_first
+        )
+        for member in first:
+            upgrade(member)
+            progress()
+        assert all(
+            has(each, "upgraded", "0") and has(each, "snapshot_index", "0") for each in first
+        )
+        with pytest.raises(AdminError):
+            cluster.admin(timeout=1).transfer()
+        upgrade(last)
+        progress()
+        for member in cluster.members.values():
+            wait_for(partial(has, member, "upgraded", "1"), "the upgrade")
+            wait_for(lambda member=member: not has(member, "snapshot_index", "0"), "a snapshot")
+        new = cluster.new_member()
+        new.start()
+        cluster.admin().add(new.number, new.address)
+        wait_for(partial(has, new, "voters", "1 2 3 4"), "the promotion")
+        cluster.admin().remove(1)
+        progress()
+    assert run(["trace", *map(str, cluster.traces)]) == 0, capsys.readouterr()
+
+
+def test_a_server_that_never_returns_can_be_removed(tmp_path, release):
+    with old_cluster(tmp_path, release) as cluster, counting(cluster) as progress:
+        one, two, dead = cluster.members.values()
+        for member in (one, two):
+            upgrade(member)
+        dead.kill()
+
+        def removed():
+            try:
+                return cluster.admin().remove(dead.number)
+            except AdminError:
+                return None
+
+        wait_for(removed, "the removal")
+        progress()
+        assert has(one, "upgraded", "1")
+
+
+def test_new_servers_fall_back_to_found_a_cluster_with_an_old_one(tmp_path, release):
+    cluster = old_cluster(tmp_path, release, old=[1])
+    try:
+        cluster.members[1].start()
+        wait_for(cluster.members[1].info, "the old server")
+        cluster.start()
+        with counting(cluster) as progress:
+            cluster.members[2].kill()
+            progress()
+    finally:
+        cluster.stop()
