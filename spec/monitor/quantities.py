@@ -307,6 +307,9 @@ QUANTITIES: Mapping[str, Quantity] = {
     "sent.ack_answers_request": Quantity(
         "truth", "current_term outputs", _acks_answer_request, "direct_replies"
     ),
+    "sent.round_is_stale": Quantity(
+        "truth", "current_term outputs", read_quantities.rounds_are_stale, "direct_replies"
+    ),
     "sent.grant_is_due": Quantity(
         "truth", "current_term log outputs", _grants_are_due, "direct_replies"
     ),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from raft_ref.messages import ReadIndexReply
+from raft_ref.messages import AppendEntries, AppendEntriesReply, ReadIndexReply
 from raft_ref.types import Index, Members, NodeId
 from spec.observation.observed_step import ObservedStep
 
@@ -32,6 +32,16 @@ def reads_reflect_applied(step: ObservedStep) -> Iterator[bool]:
     """For each answered read, whether it reflects all that the server has applied before."""
     applied = step.before.evidence.highest_applied
     return (answer.index >= applied for answer, _ in step.answered_reads)
+
+
+def rounds_are_stale(step: ObservedStep) -> Iterator[bool]:
+    """For each answer to a round, whether it has an earlier term, and goes to the leader whose
+    request of the current term has just arrived."""
+    request, term = step.received(AppendEntries), step.after.state.current_term
+    leader = request.source if request is not None and request.term == term else None
+    for each in step.sent(AppendEntriesReply):
+        if each.round:
+            yield each.term < term and each.destination == leader
 
 
 def received_read_index(step: ObservedStep) -> Iterator[Index]:

@@ -68,7 +68,7 @@ class AllowedMessages:
         request, peer = arrival.message, arrival.message.source
         is_request = isinstance(request, RequestVote | AppendEntries | InstallSnapshot)
         if self._scope.direct_replies and is_request:
-            replies = self._grants if isinstance(request, RequestVote) else self._acknowledgements
+            replies = self._grants if isinstance(request, RequestVote) else self._answers
             for source in self._sources(after, peer):
                 for each in replies(after, source, peer):
                     if self._is_allowed(after, each, arrival) and not self._is_allowed(after, each):
@@ -126,6 +126,12 @@ class AllowedMessages:
                     last_included_term=last_term,
                     members=after.state.log.members_at(index),
                 )
+
+    def _answers(
+        self, after: MonitorState, source: NodeId, peer: NodeId
+    ) -> Iterator[AppendEntriesReply]:
+        yield from self._acknowledgements(after, source, peer)
+        yield from self._answered_rounds(after, source, peer)
 
     def _answered_rounds(
         self, after: MonitorState, source: NodeId, peer: NodeId

@@ -44,11 +44,8 @@ IS_A_BUG_WITH = {
     "campaign-waits-for-apply": {"snapshots"},
 }
 """The features with which a control is unsafe."""
-IS_ACCUSED_WITH = {
-    "candidate-does-not-step-down": {"lease_reads"},
-    "acknowledges-in-old-term": {"read_index", "lease_reads"},
-}
-"""The known false accusations, which docs/explanation/rules.md lists."""
+IS_ACCUSED_WITH = {"candidate-does-not-step-down": {"lease_reads"}}
+"""A known false accusation, which docs/explanation/rules.md lists."""
 
 
 class WithAllFeatures(CoreSubject):

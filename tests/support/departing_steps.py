@@ -178,6 +178,16 @@ STEPS = {
             replace(pre_vote(3), source=1, destination=2),
         ),
     ],
+    "answers-a-round-in-an-old-term": [
+        step(
+            server(2),
+            replace(append(term=term), round=1),
+            server(2),
+            replace(success(0, term=1, source=1), round=1),
+            evidence=Evidence(reads=ReadEvidence()),
+        )
+        for term in (2, 1)
+    ],
     "hands-over-once-all-is-committed": [
         stays(server(1, 1, LEADER, (A,), commit), HeartbeatTimeout(), hand_over())
         for commit in (1, 0)
