@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from itertools import chain
 from pathlib import Path
-from typing import Literal
 
 import click
 
@@ -13,8 +12,23 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
 from model_check.cli.output import live_status, require_writable, write_json
+from model_check.cli.prove_core import (
+    SolverChoice,
+    core_command,
+    core_option,
+    core_proof,
+    mutant_option,
+    paths_command,
+    require_installed,
+    seed_option,
+    solver_option,
+    solvers_of,
+    subject_of,
+)
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced
+from model_check.proof.core.scope import PROVED_FEATURES
+from model_check.proof.core.text import theorem_lines
 from model_check.proof.execution import EXECUTION, SERVERS
 from model_check.proof.extended_replay import ExtendedReplay, TakenAction
 from model_check.proof.extended_run import sample_run
@@ -22,7 +36,7 @@ from model_check.proof.finite_models import find_counterexample, is_possible
 from model_check.proof.prove import ProofResult, prove
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
-from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
+from model_check.proof.solvers import SolverName, missing
 from model_check.proof.text import describe_end, describe_step, extended_run_lines, proof_lines
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
 from raft_ref.entry.installation import how_to_add
@@ -65,20 +79,10 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
     help="Prove only this property, and what it rests on; may be given several times. By default, "
     "all properties.",
 )
-@click.option(
-    "--solver",
-    type=click.Choice([*SOLVER_NAMES, "both"]),
-    default="z3",
-    help="The solver that must prove each obligation; both: each of the two.",
-)
+@solver_option
 @jobs_option("How many solvers run at once.")
 @max_seconds_option
-@click.option(
-    "--seed",
-    type=click.IntRange(0),
-    default=0,
-    help="Random seed of the first attempt at each obligation; each further one takes the next.",
-)
+@seed_option
 @click.option(
     "--without",
     "rules",
@@ -104,53 +108,78 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
     help="Whether to prove the rules also for asynchronous disks and membership changes. By "
     "default yes, unless all that is left out belongs to the proof without these.",
 )
+@click.option(
+    "--rules-only",
+    is_flag=True,
+    help="Prove only the rules, and not that the core obeys them. So do --property, --without and "
+    "--without-invariant, unless --mutant or --core is given.",
+)
+@mutant_option
+@core_option
 @json_option
 @click.pass_context
 def prove_command(
     context: click.Context,
     *,
     properties: tuple[str, ...],
-    solver: Literal["both"] | SolverName,
+    solver: SolverChoice,
     jobs: int,
     max_seconds: float | None,
     seed: int,
     rules: tuple[str, ...],
     invariants: tuple[str, ...],
     extended: bool | None,
+    rules_only: bool,
+    mutant: str | None,
+    core: str | None,
     json_path: Path | None,
 ) -> int:
-    """Prove that servers which obey the rules keep Raft's properties, without bounds.
+    """Prove that the core's source keeps Raft's properties, without bounds.
 
-    For any number of servers and terms, and any log length: invariants hold initially, every step
-    that obeys the rules preserves them, and they imply the properties. Disks may be synchronous or
-    asynchronous, and members may change, if changes take effect on append. Needs raft-ref[proof].
+    For any number of servers and terms, and any log length. First, every step of the core obeys the
+    rules (raft-ref prove core). Second, invariants hold initially, every step that obeys the rules
+    preserves them, and they imply the properties. The second part also holds for asynchronous disks
+    and for changes of members that take effect on append. Needs raft-ref[proof].
 
-    Exit codes: 0 proved: every obligation is; 2 usage; 4 unknown: some obligation was not proved,
-    which does not mean that it is wrong.
+    Exit codes: 0 proved: every obligation is; 1 violated: a run of the core breaks a rule; 2 usage;
+    4 unknown: some obligation was not proved, which does not mean that it is wrong.
     """
     if subcommand_follows(context):
         return 0
-    solvers: tuple[SolverName, ...] = SOLVER_NAMES if solver == "both" else (solver,)
+    solvers, features = solvers_of(solver), frozenset(PROVED_FEATURES)
     _require_solvers(solvers)
     require_writable(json_path)
+    if rules_only and (mutant or core):
+        raise click.UsageError("--rules-only proves no code: leave it out, or --mutant and --core")
+    subject = subject_of(mutant, core)
     chosen, theory = properties or usual_properties(rules), _theory(rules, invariants)
     further = _extended_theory(rules, invariants, is_wanted=extended)
     deadline = deadline_of(max_seconds)
-    with live_status("generating the obligations") as update:
-        proof = prove(
-            chain(theory.obligations(chosen), further.obligations(chosen) if further else ()),
-            solvers,
-            jobs=jobs,
-            deadline=deadline,
-            seed=seed,
-            on_progress=lambda done, of: update(f"{done} of {of} obligations settled"),
-        )
-    if write_json(prove_report(proof, chosen, theory, solvers, seed, further), json_path):
-        for line in proof_lines(proof, chosen, solvers, theory, further):
-            click.echo(line)
+    of_core = None
+    if mutant or core or not (rules_only or properties or rules or invariants):
+        of_core = core_proof(subject, features, solvers, jobs, deadline, seed)
+    proof = ProofResult((), 0, 0)
+    if of_core is None or (of_core.verdict != "violated" and deadline.ended is None):
+        with live_status("generating the obligations") as update:
+            proof = prove(
+                chain(theory.obligations(chosen), further.obligations(chosen) if further else ()),
+                solvers,
+                jobs=jobs,
+                deadline=deadline,
+                seed=seed,
+                on_progress=lambda done, of: update(f"{done} of {of} obligations settled"),
+            )
+    report = prove_report(proof, chosen, theory, solvers, seed, further, of_core)
+    if write_json(report, json_path):
+        lines = proof_lines(proof, chosen, solvers, theory, further)
+        click.echo("\n".join(lines if of_core is None else theorem_lines(of_core, proof, lines)))
         if rules or invariants:
             _show_counterexample(proof, theory, deadline)
-    return EXIT_CODES[proof.verdict]
+    return EXIT_CODES[report.verdict]
+
+
+prove_command.add_command(core_command)
+prove_command.add_command(paths_command)
 
 
 @prove_command.command("satisfiable")
@@ -172,14 +201,7 @@ def satisfiable_command(*, max_seconds: float | None, json_path: Path | None) ->
 
 
 def _require_solvers(solvers: tuple[SolverName, ...]) -> None:
-    """Require that these solvers are installed.
-
-    Raises:
-        click.ClickException: naming those that are not, and how to install them.
-    """
-    absent = missing(solvers)
-    if absent:
-        raise click.ClickException(f"{' and '.join(absent)} not installed: {how_to_add('proof')}")
+    require_installed(missing(solvers))
 
 
 def usual_properties(rules: tuple[str, ...]) -> tuple[str, ...]:

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Literal
 
-from msgspec import Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.proof.core.prove import CoreProof, CoreVerdict
+from model_check.proof.core.report import CorePart, core_part
 from model_check.proof.execution import SERVERS
 from model_check.proof.extended_replay import TakenAction
-from model_check.proof.prove import ObligationResult, ProofResult, ProofVerdict
+from model_check.proof.prove import ObligationResult, ProofResult
 from model_check.proof.replay import StepResult
 from model_check.proof.solvers import SolverName
 from spec.proof.extended.actions import EXTENDED_ACTIONS
@@ -42,12 +44,16 @@ class ProveReport(Report, frozen=True, kw_only=True):
     """Rules that the proof never assumes, each with the reason."""
     without_invariants: Sequence[str]
     """Invariants that were left out."""
-    verdict: ProofVerdict
+    verdict: CoreVerdict
+    """Of the rules, and of the core if `core` is there. Only the core can be `violated`."""
     properties: Annotated[Sequence[str], Meta(min_length=1)]
     solvers: Annotated[Sequence[SolverName], Meta(min_length=1)]
     seed: Count
     seconds: Duration
     obligations: Sequence[ObligationResult]
+    """Those of the rules."""
+    core: CorePart | UnsetType = UNSET
+    """The proof that the core obeys the rules, with its own features and assumptions."""
 
 
 class StepPart(ReportPart, frozen=True, kw_only=True):
@@ -87,6 +93,7 @@ def prove_report(
     solvers: Sequence[SolverName],
     seed: int,
     extended: ExtendedTheory | None = None,
+    core: CoreProof | None = None,
 ) -> ProveReport:
     """The report of a proof."""
     left_out = {each.name for each in INVARIANTS if each not in theory.invariants}
@@ -96,12 +103,13 @@ def prove_report(
         without=sorted(theory.without),
         not_assumed=dict(WITHOUT_GUARD),
         without_invariants=sorted(left_out.union(extended.left_out if extended else ())),
-        verdict=proof.verdict,
+        verdict=proof.verdict if core is None or core.verdict == "proved" else core.verdict,
         properties=properties,
         solvers=solvers,
         seed=seed,
-        seconds=round(proof.seconds, 3),
+        seconds=round(proof.seconds + (core.seconds if core else 0), 3),
         obligations=proof.findings,
+        core=UNSET if core is None else core_part(core),
     )
 
 

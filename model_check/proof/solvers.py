@@ -6,6 +6,7 @@ solver that finds no proof has not shown that there is none."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any, Literal, TypeAlias
@@ -68,9 +69,69 @@ def loaded_z3(script: str, attempt: Attempt) -> Any:
     return solver
 
 
+class SolverSession:
+    """A solver for integers and functions without quantifiers. It is given commands in SMT-LIB, and
+    remembers them."""
+
+    def __init__(self, solver: SolverName, attempt: Attempt, *, for_models: bool = False) -> None:
+        self._ask = _z3_commands() if solver == "z3" else _cvc5_commands()
+        self._check = "(check-sat-using smt)" if solver == "z3" else "(check-sat)"
+        limit = attempt.milliseconds * UNITS_PER_MILLISECOND[solver]
+        patience, seed = attempt.milliseconds * PATIENCE, attempt.seed
+        options: dict[str, object] = {"rlimit-per": limit, "tlimit-per": patience, "seed": seed}
+        if solver == "z3":  # its older solver for arithmetic is the faster one here
+            options = {"rlimit": limit, "timeout": patience, "random-seed": seed}
+            options["smt.arith.solver"] = 2
+        else:
+            options["incremental"] = "false"
+        if for_models:
+            options |= {"produce-models": "true", "produce-unsat-cores": "true"}
+        self.ask("".join(f"(set-option :{name} {value})" for name, value in options.items()))
+        self.ask("" if solver == "z3" else "(set-logic QF_UFLIA)")
+
+    def check(self, commands: str) -> str:
+        """``sat``, ``unsat`` or ``unknown``, after some more commands."""
+        return self.ask(commands + self._check).split()[0]
+
+    def ask(self, commands: str) -> str:
+        """The output for some commands.
+
+        Raises:
+            RuntimeError: if the solver refuses one. It would go on without it.
+        """
+        output = self._ask(commands).strip()
+        if "(error" in output:
+            raise RuntimeError(f"the solver refuses a command: {output[:200]}")
+        return output
+
+
+def _z3_commands() -> Callable[[str], str]:
+    import z3
+
+    context = z3.Context()
+    return lambda commands: str(z3.Z3_eval_smtlib2_string(context.ref(), commands))
+
+
+def _cvc5_commands() -> Callable[[str], str]:
+    import cvc5  # type: ignore[import-untyped]  # it has no types
+
+    solver = cvc5.Solver()
+    parser = cvc5.InputParser(solver)
+    symbols = parser.getSymbolManager()
+
+    def ask(commands: str) -> str:
+        parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, commands, "query")
+        outputs = []
+        while not (command := parser.nextCommand()).isNull():
+            outputs.append(str(command.invoke(solver, symbols)))
+        return "".join(outputs)
+
+    return ask
+
+
 def cvc5_output(script: str, attempt: Attempt) -> list[str]:
     """All words that cvc5 answers."""
-    import cvc5  # type: ignore[import-untyped]  # it has no types
+    import cvc5
 
     solver = cvc5.Solver()
     solver.setOption("rlimit-per", str(attempt.milliseconds * UNITS_PER_MILLISECOND["cvc5"]))

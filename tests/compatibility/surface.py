@@ -73,6 +73,7 @@ PUBLIC = [
     "model_check.kernel.actions",
     "model_check.kernel.node",
     "model_check.kernel.counterexample:replay,Replay,Moment",
+    "model_check.proof.core.replay:first_breach",
     "model_check.kernel.explore:explore,Budget,Beam,Exploration",
     "model_check.kernel.engine.explorer:explore",
     "model_check.kernel.network:Network",

@@ -74,6 +74,8 @@ from model_check.present.json.schedule import PlayedScheduleReport
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.json.trace import MalformedTraceReport, TraceReport
 from model_check.present.json.vectors import VectorsReport
+from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
+from model_check.proof.core.vectors import PathCaseFile
 from model_check.proof.report import ProveReport, SatisfiableReport
 from model_check.rules.report import (
     DeparturesReport,
@@ -194,8 +196,10 @@ SCHEMAS: Mapping[str, Schema] = {
         "Report of raft-ref mutants, or mutants list", (MutantsReport, MutantListReport)
     ),
     "prove_report": Schema(
-        "Report of raft-ref prove, or prove satisfiable", (ProveReport, SatisfiableReport)
+        "Report of raft-ref prove and its subcommands",
+        (ProveReport, ProveCoreReport, ProvePathsReport, SatisfiableReport),
     ),
+    "path_vectors": Schema("Test vectors for the paths of the core", (PathCaseFile,)),
     "replay_report": Schema("Report of a replay by raft-ref check", (ReplayReport,)),
     "rules_report": Schema(
         "Report of raft-ref rules, or rules profiles", (RulesReport, ProfilesReport)

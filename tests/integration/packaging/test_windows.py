@@ -40,6 +40,8 @@ WORK = {
     "rules profiles": 0,
     "mutants list": 0,
     "prove --budget 0.1": 4,
+    "prove core --budget 0.1": 4,
+    "prove paths --budget 0.1": 4,
 }
 """Command lines and their exit codes. Later ones read the files of earlier ones."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run
+from model_check.proof.core.scope import PROVED_FEATURES
 from model_check.proof.prove import (
     EXTENDED_UNSAT_CORES,
     UNSAT_CORES,
@@ -16,6 +17,7 @@ def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture
     assert run(["prove", "--solver", "both", "--json", "-"]) == 0
     report = validated(capsys.readouterr().out)
     assert len(report["obligations"]) == 2 * (len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES))
+    assert (report["core"]["verdict"], report["core"]["features"]) == ("proved", [*PROVED_FEATURES])
 
 
 @pytest.mark.parametrize("seed", [100, 200])

@@ -1,0 +1,220 @@
+"""``raft-ref prove core`` and ``raft-ref prove paths``, and the options that ``prove`` shares."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+from typing import Literal, TypeAlias
+
+import click
+
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.kernel.deadline import Deadline
+from model_check.proof.core.paths import CasePaths, large_style, paths_of, small_style
+from model_check.proof.core.prove import CoreProof, in_order, prove_core
+from model_check.proof.core.report import ProveCoreReport, core_part, paths_report
+from model_check.proof.core.scope import PROVED_FEATURES, cases_of
+from model_check.proof.core.subject import ProofSubject
+from model_check.proof.core.text import core_lines, paths_lines, pytest_text
+from model_check.proof.core.vectors import vector_text
+from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
+from raft_ref.entry.installation import how_to_add
+
+SolverChoice: TypeAlias = Literal["both"] | SolverName
+
+solver_option = click.option(
+    "--solver",
+    type=click.Choice([*SOLVER_NAMES, "both"]),
+    default="z3",
+    help="The solver that must prove each obligation; both: each of the two.",
+)
+seed_option = click.option(
+    "--seed",
+    type=click.IntRange(0),
+    default=0,
+    help="Random seed of the first attempt at each obligation; each further one takes the next.",
+)
+mutant_option = click.option(
+    "--mutant",
+    metavar="ID|FILE.py:FUNCTION",
+    help="Prove the core with a bug of raft-ref mutants list, or with a function of your own in "
+    "place of the core's function of that name.",
+)
+core_option = click.option(
+    "--core",
+    metavar="MODULE:FUNCTION",
+    help="Prove a core of your own instead: a function with the signature of raft_ref.step. The "
+    "module may be in the current directory.",
+)
+
+
+def subject_of(mutant: str | None, core: str | None) -> ProofSubject:
+    """The code that ``--mutant`` and ``--core`` name.
+
+    Raises:
+        click.UsageError: if it cannot be loaded.
+    """
+    subject = ProofSubject(mutant, core)
+    try:
+        with subject.in_force():
+            return subject
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+
+
+def solvers_of(choice: SolverChoice) -> tuple[SolverName, ...]:
+    """The solvers that ``--solver`` names."""
+    return SOLVER_NAMES if choice == "both" else (choice,)
+
+
+def require_installed(absent: list[SolverName]) -> None:
+    """Refuse to go on without the solvers that are ``absent``.
+
+    Raises:
+        click.ClickException: naming them, and how to install them.
+    """
+    if absent:
+        raise click.ClickException(f"{' and '.join(absent)} not installed: {how_to_add('proof')}")
+
+
+def core_proof(
+    subject: ProofSubject,
+    features: frozenset[str],
+    solvers: tuple[SolverName, ...],
+    jobs: int,
+    deadline: Deadline,
+    seed: int,
+) -> CoreProof:
+    """The proof of the core, with its progress shown."""
+    with live_status("interpreting the core") as update:
+        return prove_core(
+            subject,
+            features,
+            solvers,
+            jobs=jobs,
+            deadline=deadline,
+            seed=seed,
+            on_progress=lambda done, of: update(f"{done} of {of} cases of the core settled"),
+        )
+
+
+@click.command("core")
+@mutant_option
+@core_option
+@click.option(
+    "--feature",
+    "features",
+    type=click.Choice(PROVED_FEATURES),
+    multiple=True,
+    help="Prove it with this feature on or off, and with all that are not named off; may be given "
+    "several times. By default, all of these.",
+)
+@click.option("--figure-2", "is_plain", is_flag=True, help="Prove it with all features off.")
+@click.option(
+    "--show",
+    type=click.Choice(["text", "pytest"]),
+    default="text",
+    help="How to show a violation; pytest: as a test that fails until it is repaired.",
+)
+@solver_option
+@jobs_option("How many cases are proved at once.")
+@max_seconds_option
+@seed_option
+@json_option
+def core_command(
+    *,
+    mutant: str | None,
+    core: str | None,
+    features: tuple[str, ...],
+    is_plain: bool,
+    show: str,
+    solver: SolverChoice,
+    jobs: int,
+    max_seconds: float | None,
+    seed: int,
+    json_path: Path | None,
+) -> int:
+    """Prove that the source of the core obeys the rules of safety, without bounds.
+
+    The Python source is interpreted for any number of servers, any state and any event. If a goal
+    fails, a new server is led to the state that the solver has found, by the real step and under
+    the real monitor. Needs raft-ref[proof].
+
+    Exit codes: 0 proved; 1 violated: a run breaks a rule, or raises an exception; 2 usage;
+    4 unknown: neither, or the source has a construct that the prover cannot read.
+    """
+    if is_plain and features:
+        raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
+    solvers, subject = solvers_of(solver), subject_of(mutant, core)
+    require_installed(missing(solvers))
+    require_writable(json_path)
+    chosen = frozenset(() if is_plain else features or PROVED_FEATURES)
+    proof = core_proof(subject, chosen, solvers, jobs, deadline_of(max_seconds), seed)
+    report = ProveCoreReport(
+        verdict=proof.verdict, solvers=solvers, seed=seed, core=core_part(proof)
+    )
+    if write_json(report, json_path):
+        if show == "pytest" and proof.breach is not None:
+            click.echo(pytest_text(proof, proof.breach))
+        else:
+            click.echo("\n".join(core_lines(proof)), err=show == "pytest")
+    return EXIT_CODES[proof.verdict]
+
+
+@click.command("paths")
+@click.option(
+    "--out",
+    "path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write two test vectors for each path into this file: one with small numbers, and one "
+    "with large ones on the boundaries of its comparisons.",
+)
+@click.option(
+    "--feature",
+    "features",
+    type=click.Choice(PROVED_FEATURES),
+    multiple=True,
+    help="Include the paths with this feature on; may be given several times, and each multiplies "
+    "their number. By default, those of Figure 2.",
+)
+@jobs_option("How many cases are searched at once.")
+@max_seconds_option
+@json_option
+def paths_command(
+    *,
+    path: Path | None,
+    features: tuple[str, ...],
+    jobs: int,
+    max_seconds: float | None,
+    json_path: Path | None,
+) -> int:
+    """Find a witness for every path through the source of the core, and write test vectors.
+
+    A witness is a configuration, a state and an event with which the real step takes the path, and
+    gives the result that the prover's interpreter gives. So no path is proved from a contradiction.
+
+    Exit codes: 0 every path has one; 1 Python and the interpreter disagree; 2 usage; 4 unknown:
+    some path may have none.
+    """
+    require_installed(missing(("z3",)))
+    require_writable(json_path, path)
+    chosen, deadline = frozenset(features), deadline_of(max_seconds)
+    cases, styles = list(cases_of(chosen)), (small_style, large_style) if path else ()
+    found: list[CasePaths] = []
+    try:
+        with live_status("interpreting the core") as update, deadline.phase("listing paths"):
+            for each in in_order(partial(paths_of, styles=styles), cases, jobs, deadline):
+                found.append(each)
+                update(f"{len(found)} of {len(cases)} cases")
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)
+    report = paths_report(found, chosen, deadline.ended)
+    if path is not None and deadline.ended is None:
+        with usable(path):
+            path.write_bytes(vector_text(found))
+    if write_json(report, json_path):
+        click.echo("\n".join(paths_lines(report)))
+    return EXIT_CODES[report.verdict]

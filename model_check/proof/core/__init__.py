@@ -1,0 +1,23 @@
+"""The proof that the source of the core obeys the rules, without bounds: ``raft-ref prove core``.
+
+`model_check.symbolic` runs `raft_ref.step` on any configuration, any state with one role, and any
+event of one kind. That is a *case*. Its *goals* are all that `spec.proof` assumes of a step, with
+the evidence that the proof's own actions give; that a *local invariant* is kept; and that nothing
+but `MalformedEvent` is raised.
+
+- `subject` says which code is proved, and `scope` for which features.
+- `shapes` makes arbitrary inputs from the core's types, and checks results against them.
+- `cases` interprets the step. `views` reads its states, without the core's methods.
+- `translation` gives the formulas of `spec.proof` their meaning in such a step, and `evidence`
+  takes the actions of the proof.
+- `invariant` has the local invariant, and `goals` all goals of a case.
+- `queries` asks a solver, and `prove` goes through the cases.
+
+None of the rest is trusted for a proof:
+
+- `refutation` turns a failed goal into a run: `models` finds a concrete state and event, as usual
+  as `wishes` can make them; `history` leads a new server there; and `replay` runs the real step
+  under the real monitor.
+- `paths` finds a witness for every path, and `vectors` writes them as test vectors.
+- `report` and `text` give the results as JSON, and for a terminal.
+"""

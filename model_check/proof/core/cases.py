@@ -1,0 +1,143 @@
+"""The interpretation of one case: `raft_ref.step` on any configuration, state and event."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from model_check.proof.core.scope import ProofCase
+from model_check.proof.core.shapes import ArbitraryValues, TypeCheck, assign_inputs
+from model_check.proof.core.subject import ProofSubject
+from model_check.proof.core.views import ConfigView, ServerView, items, part, term
+from model_check.symbolic.evaluation import Valuation
+from model_check.symbolic.interpreter import new_machine
+from model_check.symbolic.machine import SymbolicMachine
+from model_check.symbolic.objects import special
+from model_check.symbolic.terms import FALSE, SERVERS, ZERO, Sym, SymFunction, conjunction
+from model_check.symbolic.values import (
+    TEXT_LENGTH,
+    SymObject,
+    SymSequence,
+    SymValue,
+    lifted,
+    number_of,
+    text_of,
+)
+from raft_ref import Config, Event, MalformedEvent, Message, NodeState, Receive, Transition, schema
+from raft_ref.messages import AppendEntries
+from raft_ref.schema import members_of
+
+
+@dataclass(frozen=True, slots=True)
+class InterpretedCase:
+    """All executions of the step in one case."""
+
+    case: ProofCase
+    config: ConfigView
+    before: ServerView
+    event: SymObject
+    is_input: Sym
+    """Whether the unknowns describe a configuration, a state and an event at all."""
+    lengths: tuple[Sym, ...]
+    """Those of the tuples among the inputs."""
+    machine: SymbolicMachine
+    returns: Sym
+    """Whether the step returns, and raises no `MalformedEvent`."""
+    is_typed: Sym
+    """Whether its result is a `Transition` with values that occur with these features."""
+    result: SymValue
+    after: ServerView
+    outputs: SymSequence
+
+    @property
+    def message(self) -> SymObject | None:
+        """The message that is received, if one is."""
+        message = self.event.fields.get("message")
+        return message if isinstance(message, SymObject) else None
+
+    def valuation(
+        self, config: Config, state: NodeState, event: Event, indexes: Iterable[int] = ()
+    ) -> Valuation:
+        """The unknowns as they are in one concrete step. Anything else is 0."""
+        tables: dict[SymFunction, dict[tuple[int, ...], int]] = defaultdict(dict)
+        servers = set(config.servers)
+
+        def put(unknown: Sym, arguments: tuple[int, ...], value: Any) -> None:
+            tables[unknown.data][arguments] = number_of(value) if isinstance(value, str) else value
+            if unknown.data.domains == (SERVERS,):
+                servers.update(arguments)
+
+        def read(function: SymFunction, arguments: tuple[int, ...]) -> int:
+            if function is TEXT_LENGTH:
+                return len(text_of(arguments[0]) or "")
+            return tables[function].get(arguments, 0)
+
+        for value, thing in zip(self.inputs, (config, state, event), strict=True):
+            assign_inputs(value, thing, put)
+        return Valuation(read, sorted(servers), list(indexes))
+
+    @property
+    def inputs(self) -> tuple[SymValue, SymValue, SymValue]:
+        """The arguments of the step."""
+        return self.config.value, self.before.value, self.event
+
+
+def case_of(features: frozenset[str], state: NodeState, event: Event) -> ProofCase:
+    """The case to which a concrete step belongs."""
+    kind = type(event.message if isinstance(event, Receive) else event)
+    return ProofCase(kind, type(state.role), features)
+
+
+def any_config(arbitrary: ArbitraryValues) -> tuple[ConfigView, Sym]:
+    """Any configuration, and whether its constructor accepts it."""
+    config, machine = arbitrary.record(Config, "config"), new_machine(expected=(ValueError,))
+
+    def check(value: SymValue) -> SymValue:
+        is_checked = isinstance(value, SymObject) and hasattr(value.kind, "__post_init__")
+        return special(machine, value, "__post_init__") if is_checked else None
+
+    for value in (config, *config.fields.values()):
+        machine.cases(value, check)
+    # Where the constructor leaves the subset, its later checks are not known.
+    unknown = conjunction(~each.when for each in machine.mishaps if each.is_refusal)
+    return ConfigView(config), unknown.implies(machine.condition)
+
+
+def interpreted(
+    case: ProofCase, subject: ProofSubject, *, aligns: bool = True, traces: bool = False
+) -> InterpretedCase:
+    """Interpret a case. For ``aligns``, see `TypeCheck`. With ``traces``, the machine records its
+    statements."""
+    arbitrary = ArbitraryValues(case.features)
+    config, is_config = any_config(arbitrary)
+    before = ServerView(
+        arbitrary.record(NodeState, "state", role=arbitrary.record(case.role, "role"))
+    )
+    event = arbitrary.record(case.event, "event")
+    # No loop of a step needs to count beyond the end of the log and of the entries received.
+    previous = term(event, "prev_log_index") if case.event is AppendEntries else ZERO
+    horizon = sum(arbitrary.lengths, before.base + previous + 2)
+    if case.event in members_of(Message):
+        event = SymObject(Receive, {"message": event})
+    machine = new_machine((MalformedEvent,), horizon)
+    machine.statements = [] if traces else None
+    with subject.in_force() as step:
+        end = machine.attempt(lambda: machine.call(lifted(step), config.value, before.value, event))
+    result = None if end is None else end.value
+    is_typed, typed = TypeCheck(case.features, aligns=aligns).of(result, schema.Record(Transition))
+    return InterpretedCase(
+        case,
+        config,
+        before,
+        event,
+        conjunction((is_config, *(each >= 0 for each in arbitrary.lengths))),
+        tuple(arbitrary.lengths),
+        machine,
+        FALSE if end is None else end.when,
+        is_typed,
+        result,
+        ServerView(part(typed, "state")),
+        items(typed, "outputs"),
+    )

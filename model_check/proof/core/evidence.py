@@ -1,0 +1,233 @@
+"""The evidence of a server, updated by the actions of `spec.proof` that its step consists of.
+
+Nothing here says how evidence changes. This module only says when each action is taken: as
+`spec.proof.decomposition` does, or whenever the action's side conditions hold.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import cache, partial
+from typing import Any, TypeAlias
+
+from model_check.proof.core.translation import (
+    Meanings,
+    StepTranslation,
+    constants,
+    kinds_of,
+    of_output,
+)
+from model_check.proof.core.views import term
+from model_check.symbolic.terms import (
+    FALSE,
+    SERVERS,
+    TRUE,
+    Sym,
+    SymFunction,
+    SymRecurrence,
+    domain_of,
+    ite,
+    term_of,
+    variable,
+)
+from model_check.symbolic.values import SequencePart, Single, Stretch, SymObject, SymSequence
+from raft_ref.events import ReadLost, ReadReady, ReadRequest
+from spec.proof.actions import ACTIONS
+from spec.proof.actions.action import READ, SERVER, ProofAction
+from spec.proof.decomposition import substeps
+from spec.proof.logic.formulas import And, Expr, constant, is_number, subexpressions
+from spec.proof.state import INITIAL, PRE
+from spec.proof.step import ANY_STEP, SymbolicServer
+
+OwnEvidence: TypeAlias = Mapping[str, Callable[..., Sym]]
+"""The acting server's part of some fields of `ClusterState`, by their names."""
+
+_READS = "read"
+_OF_FIGURE_2 = {
+    "votes_granted": (SERVERS,),
+    "acknowledged_index": (SERVERS,),
+    "confirmed_index": (),
+    "received_leader_commit": (),
+    "ever_applied": (),
+}
+_OF_READS = {
+    **dict.fromkeys(("last_applied", "sent_round", "received_round"), ()),
+    **dict.fromkeys(("led_commit_index", "inherited_index"), ()),
+    "acknowledged_round": (SERVERS,),
+    "was_leader": ("term",),
+    **dict.fromkeys(("read_is_pending", "read_round", "read_commit_index"), (_READS,)),
+    **dict.fromkeys(("read_has_led", "read_inherited_index", "read_is_confirmed"), (_READS,)),
+}
+_DOMAINS: dict[str, tuple[str, ...]] = {**_OF_FIGURE_2, **_OF_READS}
+"""By field: the domains of its arguments after the server."""
+
+_SUBSTEPS = {each.action: each for each in substeps()}
+_BY_OUTPUT = ("send", "apply", "restore", "answer-read", "drop-read")
+_OTHER = constant("other", "Int")
+
+
+def _names(features: frozenset[str]) -> list[str]:
+    return [*_OF_FIGURE_2, *(_OF_READS if "read_index" in features else ())]
+
+
+def any_evidence(features: frozenset[str]) -> OwnEvidence:
+    """Unknown evidence: the fields that the rules for these features depend on."""
+    return {
+        name: SymFunction(name, getattr(PRE, name).sort == "Bool", _DOMAINS[name], is_ghost=True)
+        for name in _names(features)
+    }
+
+
+def initial_evidence(features: frozenset[str], translation: StepTranslation) -> OwnEvidence:
+    """The evidence in the initial state of the cluster."""
+    return {name: translation.function(_own(INITIAL, name)) for name in _names(features)}
+
+
+def _own(state: object, name: str) -> Expr:
+    """A field of the acting server, for the argument `_OTHER` if it has one."""
+    expr: Expr = getattr(state, name)(SERVER, *[_OTHER] * len(_DOMAINS[name]))
+    return expr
+
+
+def as_meanings(evidence: OwnEvidence, server: Sym) -> Meanings:
+    """The meanings of the symbols of `PRE` for the acting ``server``."""
+
+    def own(name: str, node: Sym, *others: Sym) -> Sym:
+        assert node is server, f"{name} of another server"
+        return evidence[name](*others)
+
+    return {**constants({SERVER: server}), **{name: partial(own, name) for name in evidence}}
+
+
+class StepEvidence:
+    """The evidence during and after one step."""
+
+    def __init__(
+        self,
+        step: StepTranslation,
+        before: OwnEvidence,
+        event: SymObject | None,
+        outputs: SymSequence,
+    ) -> None:
+        self._step, self._event = step, event
+        self.definitions: list[Sym] = []
+        """The formulas that define values which the actions choose. Such values always exist."""
+        evidence, server = before, ANY_STEP.before
+        self.for_guards = before
+        """The evidence as `SymbolicEvidence` means it."""
+        for action in ACTIONS:
+            substep = _SUBSTEPS.get(action.name)
+            server = substep.step.before if substep else server
+            if action.name == "answer-read":
+                self.for_guards = {**evidence, "ever_applied": before["ever_applied"]}
+            if _changed(action, evidence):
+                for part in outputs.parts if action.name in _BY_OUTPUT else [None]:
+                    evidence = self._after(action, server, evidence, part)
+            server = substep.step.after if substep else server
+        self.after = evidence
+
+    def _after(
+        self,
+        action: ProofAction,
+        server: SymbolicServer,
+        old: OwnEvidence,
+        part: SequencePart | None,
+    ) -> OwnEvidence:
+        if part is None:
+            return self._taken(action, server, old, TRUE, None)
+        if isinstance(part, Stretch):
+            return self._for_each(action, server, old, part.opened())
+        for when, output in kinds_of(part.value):
+            old = self._taken(action, server, old, part.when & when, output)
+        return old
+
+    def _for_each(
+        self, action: ProofAction, server: SymbolicServer, old: OwnEvidence, part: Stretch
+    ) -> OwnEvidence:
+        """The action is taken for each of any number of outputs, as in a loop."""
+        functions = {}
+        for name in _changed(action, old):
+            domains = ("end", domain_of(part.key), *_DOMAINS[name])
+            is_bool = getattr(PRE, name).sort == "Bool"
+            functions[name] = SymFunction(f"{name} in {action.name}", is_bool, domains, True)
+        current: OwnEvidence = {
+            **old,
+            **{name: partial(each, 0, part.key) for name, each in functions.items()},
+        }
+        following = self._after(action, server, current, Single(TRUE, part.value))
+        new = dict(old)
+        for name, function in functions.items():
+            given = tuple(map(variable, _DOMAINS[name]))
+            initial, result = old[name](*given), following[name](*given)
+            function.recurrence = SymRecurrence(
+                part.key, part.guard, part.rank, given, initial, result
+            )
+            if result is not current[name](*given):
+                new[name] = partial(function, 1, 0)
+        return new
+
+    def _taken(
+        self,
+        action: ProofAction,
+        server: SymbolicServer,
+        old: OwnEvidence,
+        when: Sym,
+        output: SymObject | None,
+    ) -> OwnEvidence:
+        step, substep = self._step.extended(of_output(output)), _SUBSTEPS.get(action.name)
+        when &= step.of(substep.is_taken) if substep else self._is_called_for(action, output)
+        if when is FALSE:
+            return old
+        meanings = {
+            **step.paired(action.step.output, ANY_STEP.output),
+            **step.paired(action.step.after, substep.step.after if substep else server),
+            **step.paired(action.step.before, server),
+            **step.paired(action.step.event, ANY_STEP.event),
+            **as_meanings(old, step.config.id),
+        }
+        own = self._with_definitions(action, step.extended(meanings), when)
+        about = output if output and output.kind in (ReadReady, ReadLost) else self._event
+        has_read = about is not None and "id" in about.fields
+        conditions = None if substep else And(*action.side_conditions(action.step).values())
+
+        def value(name: str, *arguments: Sym) -> Sym:
+            bound = dict(zip([_OTHER.head], arguments, strict=False))
+            if action.name == "check-read":  # it is taken for every read at once
+                bound[READ.head] = arguments[0]
+            elif has_read:
+                bound[READ.head] = term(about, "id")
+            is_taken = when if conditions is None else when & own.of(conditions, bound)
+            if is_taken is FALSE:
+                return old[name](*arguments)
+            return ite(is_taken, own.of(_posts(action.name)[name], bound), old[name](*arguments))
+
+        return {**old, **{name: cache(partial(value, name)) for name in _changed(action, old)}}
+
+    def _is_called_for(self, action: ProofAction, output: SymObject | None) -> Sym:
+        """Whether the step has the event or the output for an action on reads; the side conditions
+        of such an action do not say that."""
+        if action.name == "begin-read":
+            return term_of(self._event is not None and self._event.kind is ReadRequest)
+        return term_of(action.name != "drop-read" or (output and output.kind) is ReadLost)
+
+    def _with_definitions(
+        self, action: ProofAction, own: StepTranslation, when: Sym
+    ) -> StepTranslation:
+        for definition in action.definitions.values():
+            parts = list(subexpressions(definition))
+            known = {*own.meanings, *(each.head for it in parts for each in it.bound)}
+            chosen = (it for it in parts if not (it.arguments or is_number(it) or it.head in known))
+            own = own.extended({it.head: SymFunction(it.head, is_ghost=True) for it in chosen})
+            self.definitions.append(when.implies(own.of(definition)))
+        return own
+
+
+@cache
+def _posts(action: str) -> dict[str, Any]:
+    """By each field of the evidence that an action changes: its new value."""
+    (post,) = (each.post for each in ACTIONS if each.name == action)
+    return {name: _own(post, name) for name in _DOMAINS if _own(post, name) != _own(PRE, name)}
+
+
+def _changed(action: ProofAction, evidence: OwnEvidence) -> list[str]:
+    return [name for name in _posts(action.name) if name in evidence]

@@ -1,0 +1,318 @@
+"""The goals of a case, and what is assumed for them.
+
+Three things are assumed of a step, besides the local invariant:
+
+- A message that arrives was sent to this server by another one, which runs the core. So it has all
+  that is proved of messages that are sent (`_of_every_message`).
+- It has the properties of `spec.proof.received`, which the proof of the rules shows.
+- The id of a new read is not that of a pending one.
+
+None of them is assumed for the goal that nothing but `MalformedEvent` is raised.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import cache
+from typing import Literal, TypeAlias
+
+from model_check.proof.core.cases import InterpretedCase, any_config
+from model_check.proof.core.evidence import (
+    OwnEvidence,
+    StepEvidence,
+    any_evidence,
+    as_meanings,
+    initial_evidence,
+)
+from model_check.proof.core.invariant import local_invariant
+from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
+from model_check.proof.core.translation import (
+    StepTranslation,
+    constants,
+    kinds_of,
+    of_output,
+    of_step,
+)
+from model_check.proof.core.views import ServerView, if_a, is_a, items, optional, part, term
+from model_check.symbolic.binders import exists
+from model_check.symbolic.machine import SourceLine
+from model_check.symbolic.sequences import for_each, has_elements, part_length
+from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction, ite, term_of
+from model_check.symbolic.values import (
+    EMPTY,
+    Stretch,
+    SymObject,
+    SymSequence,
+    SymValue,
+    lifted,
+)
+from raft_ref import events, schema
+from raft_ref.messages import AppendEntries, InstallSnapshot
+from raft_ref.types import Follower, Leader, NodeState
+from spec.proof.actions.action import READ, SERVER
+from spec.proof.decomposition import step_hypotheses
+from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS
+from spec.proof.logic.formulas import Expr, subexpressions
+from spec.proof.received import of_received
+from spec.proof.state import PRE
+from spec.proof.step import ANY_STEP
+from spec.proof.vocabulary import ASSUMPTIONS
+
+GoalKind: TypeAlias = Literal["rule", "invariant", "exception", "subset"]
+
+_DEFINITIONS = ("discarded-are-kept", "definitions")
+"""The hypotheses of a step that only define ghost variables, `first_removed` and `keeps_log`."""
+
+
+@dataclass(frozen=True, eq=False, slots=True)
+class CoreGoal:
+    """A formula that must follow from some others."""
+
+    kind: GoalKind
+    name: str
+    """A rule or another hypothesis of the proof of the rules, a part of the local invariant, an
+    exception that must not be raised, or a construct that must not be reached."""
+    assumed: Sym
+    formula: Sym
+    line: SourceLine | None = None
+
+
+@cache
+def _hypotheses() -> dict[str, tuple[Expr, bool]]:
+    """All that the proof of the rules assumes of a step; each with whether it is on an output."""
+    formulas = {**step_hypotheses(), DERIVED: GUARDS[DERIVED](ANY_STEP)}
+    on_output = of_output(None).keys()
+    return {
+        name: (formula, any(each.head in on_output for each in subexpressions(formula)))
+        for name, formula in formulas.items()
+        if name not in ASSUMPTIONS and name not in _DEFINITIONS
+    }
+
+
+def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
+    """That a new server has the local invariant."""
+    config, is_config = any_config(ArbitraryValues(features))
+    is_typed, state = TypeCheck(features).of(lifted(NodeState()), schema.Record(NodeState))
+    server = ServerView(state)
+    evidence = initial_evidence(features, StepTranslation(config, constants({SERVER: config.id})))
+    is_new = server.term.equals(0) & ~server.has_voted & is_a(server.role, Follower)
+    is_empty = server.last.equals(0) & server.commit.equals(0)
+    parts = {"types": is_typed & is_new & is_empty, **local_invariant(config, server, evidence)}
+    return [CoreGoal("invariant", name, is_config, each) for name, each in parts.items()]
+
+
+class CaseGoals:
+    """The goals of one interpreted case."""
+
+    def __init__(self, step: InterpretedCase) -> None:
+        self.step, self.evidence = step, any_evidence(step.case.features)
+        invariant = local_invariant(step.config, step.before, self.evidence)
+        self.is_state = conjunction((step.is_input, *invariant.values()))
+        """Whether the inputs are a configuration, an event, and a state with the invariant."""
+        self.is_event = self._of_event()
+        """Whether the event is one that may happen in a cluster."""
+        self.is_possible = self.is_state & self.is_event
+        self.of_types = CoreGoal(
+            "invariant", "types", self.is_possible & step.returns, step.is_typed
+        )
+        """All other goals are about the result as `TypeCheck` gives it."""
+
+    def _of_event(self) -> Sym:
+        step, message = self.step, self.step.message
+        if step.event.kind is events.ReadRequest and "read_is_pending" in self.evidence:
+            return ~self.evidence["read_is_pending"](term(step.event, "id"))
+        if message is None:
+            return TRUE
+        own = of_step(step.config, step.before, step.event, step.before)
+        source = term(message, "source")
+        sender = {
+            **constants({ANY_STEP.server: source}),
+            **of_output(SymObject(events.Send, {"message": message})),
+        }
+        return conjunction(
+            (
+                step.config.is_server(source) & term(message, "destination").equals(step.config.id),
+                own.extended(sender).of(_hypotheses()["MESSAGE-WELL-FORMED"][0]),
+                self._of_every_message(message),
+                *map(own.of, of_received(ANY_STEP.before, ANY_STEP.event).values()),
+            )
+        )
+
+    def _of_every_message(self, message: SymObject) -> Sym:
+        """Besides this, it is well-formed, and its types are right."""
+        entries = items(message, "entries") if message.kind is AppendEntries else EMPTY
+        have_terms = for_each(entries, lambda each: term(each, "term") >= 1)
+        return have_terms & self.step.config.is_server(term(message, "destination"))
+
+    def all(self) -> list[CoreGoal]:
+        """All goals, even those that hold as they are written."""
+        step = self.step
+        goals = [
+            CoreGoal(kind, each.what, self.is_state, ~each.when, each.line)
+            for each in step.machine.mishaps
+            for kind in [_kind_of_mishap(each.is_refusal)]
+        ]
+        assumed = self.of_types.assumed
+        goals.append(self.of_types)
+        goals += [CoreGoal(kind, name, assumed, each) for kind, name, each in self._of_results()]
+        # A leader that is elected and appends its no-op takes two steps of the rules.
+        is_elected = is_a(step.after.role, Leader) & ~is_a(step.before.role, Leader)
+        elected = ServerView(_as_elected(step.before, step.after))
+        for when, servers in ((~is_elected, ()), (is_elected, (elected,))):
+            if assumed & when is not FALSE:
+                goals += self._of_steps(assumed & when, step.before, *servers, step.after)
+        return goals
+
+    def _of_steps(self, assumed: Sym, *servers: ServerView) -> Iterator[CoreGoal]:
+        """The goals of steps from each state to the next. The first has the event, the last the
+        outputs."""
+        step, evidence = self.step, self.evidence
+        for number, after in enumerate(servers[1:]):
+            event = step.event if number == 0 else None
+            outputs = step.outputs if after is servers[-1] else EMPTY
+            translation = of_step(step.config, servers[number], event, after)
+            updated = StepEvidence(translation, evidence, event, outputs)
+            assumed, evidence = conjunction((assumed, *updated.definitions)), updated.after
+            for name, formula in _guards(translation, updated.for_guards, outputs):
+                yield CoreGoal("rule", name, assumed, formula)
+        for name, formula in local_invariant(step.config, step.after, evidence).items():
+            yield CoreGoal("invariant", name, assumed, formula)
+
+    def _of_results(self) -> Iterator[tuple[GoalKind, str, Sym]]:
+        step = self.step
+        are_sendable = _for_outputs(
+            step.outputs,
+            lambda it: if_a(it, events.Send, lambda send: self._of_every_message(_message(send))),
+        )
+        yield "invariant", "messages go to servers, and their entries have terms", are_sendable
+        yield "rule", "APPLY-ORDER", _applies_in_order(step)
+        yield "rule", "REDIRECT-LEADER", _redirects_to_leader(step)
+
+
+def _kind_of_mishap(is_refusal: bool) -> GoalKind:
+    return "subset" if is_refusal else "exception"
+
+
+def _message(send: SymObject) -> SymObject:
+    message = part(send, "message")
+    assert isinstance(message, SymObject)
+    return message
+
+
+def _as_elected(before: ServerView, after: ServerView) -> SymValue:
+    persistent = part(after.value, "persistent")
+    assert isinstance(persistent, SymObject)
+    assert isinstance(after.value, SymObject)
+    changes: dict[str, SymValue] = {
+        "persistent": replace(persistent, fields={**persistent.fields, "log": before.log}),
+        "commit_index": before.commit,
+    }
+    return replace(after.value, fields={**after.value.fields, **changes})
+
+
+def _for_outputs(outputs: SymSequence, holds: Callable[[SymObject], Sym]) -> Sym:
+    return for_each(
+        outputs, lambda each: conjunction(when.implies(holds(it)) for when, it in kinds_of(each))
+    )
+
+
+def _guards(
+    step: StepTranslation, evidence: OwnEvidence, outputs: SymSequence
+) -> Iterator[tuple[str, Sym]]:
+    own = step.extended(as_meanings(evidence, step.config.id))
+
+    @cache
+    def with_output(output: SymObject | None) -> StepTranslation:
+        read = output.fields.get("id", ZERO) if output else ZERO
+        shown = own.extended(constants({READ: read}))
+        of_evidence = shown.paired(ANY_STEP.evidence, PRE.evidence(SERVER, READ))
+        return step.extended({**of_evidence, **of_output(output)})
+
+    parts = [each.opened() if isinstance(each, Stretch) else each for each in outputs.parts]
+    kinds = [(each, when, output) for each in parts for when, output in kinds_of(each.value)]
+    for name, (formula, is_on_output) in _hypotheses().items():
+        if name in READ_GUARDS and "read_is_pending" not in evidence:
+            continue
+        holds = [with_output(None).of(formula)]
+        for each, when, output in kinds if is_on_output else ():
+            fails = when & ~with_output(output).of(formula)
+            is_many = isinstance(each, Stretch)
+            holds.append(~(exists(each.key, each.guard & fails) if is_many else each.when & fails))  # type: ignore[union-attr]
+        yield name, conjunction(holds)
+
+
+# --- the rules that the proof of the rules does not need -----------------------------------------
+
+
+def _applies_in_order(step: InterpretedCase) -> Sym:
+    """The outputs take the state machine from ``last_applied`` before the step to that after it,
+    entry by entry, or by the log's snapshot. A read is answered only from what is applied by then.
+    """
+    before, after = step.before, step.after
+    starts_anew = term_of(step.event.kind is events.Restart) & ~after.applied.equals(before.applied)
+    last, checks = ite(starts_anew, before.base, before.applied), []
+    for each in step.outputs.parts:
+        alone = SymSequence((each,))
+        if isinstance(each, Stretch) and _is_run_of_applies(each):
+            assert each.span is not None
+            is_next = term(each.value, "index").equals(last + 1 + each.key - each.span[0])
+            whole = replace(each, when=has_elements(alone), value=each.when & is_next)
+            checks.append(for_each(SymSequence((whole,)), term))
+            last += part_length(whole)
+        elif isinstance(each, Stretch):
+            checks.append(_for_outputs(alone, lambda it, last=last: _is_passive(it, last)))  # type: ignore[misc]
+        else:
+            results = [(when, *_applied(it, last, after)) for when, it in kinds_of(each.value)]
+            for when, is_allowed, following in results:
+                checks.append((each.when & when).implies(is_allowed))
+                last = ite(each.when & when, following, last)
+    return conjunction(checks) & last.equals(after.applied)
+
+
+def _is_run_of_applies(outputs: Stretch) -> bool:
+    is_in_order = outputs.span is not None and outputs.rank is None
+    return is_in_order and getattr(outputs.value, "kind", None) is events.Apply
+
+
+def _is_passive(output: SymObject, last: Sym) -> Sym:
+    if output.kind is events.ReadReady:
+        return term(output, "index") <= last
+    return term_of(output.kind not in (events.Apply, events.Restore))
+
+
+def _applied(output: SymObject, last: Sym, after: ServerView) -> tuple[Sym, Sym]:
+    """Whether an output may follow once ``last`` is applied; and the last index applied then."""
+    if output.kind is events.Apply:
+        return term(output, "index").equals(last + 1), last + 1
+    if output.kind is events.Restore:
+        index = term(output, "index")
+        is_base = index.equals(after.base) & term(output, "term").equals(after.base_term)
+        return is_base & (last <= index), index
+    return _is_passive(output, last), last
+
+
+def _redirects_to_leader(step: InterpretedCase) -> Sym:
+    """A follower keeps the leader that it knows, or learns one from a request of its term. A client
+    is sent to no other server, unless that is a leader naming itself."""
+    message, before, after = step.message, step.before, step.after
+
+    def is_known(named: SymValue) -> Sym:
+        is_some, server = optional(named)
+
+        def knew(follower: SymObject) -> Sym:
+            had_one, earlier = optional(part(follower, "leader"))
+            return had_one & earlier.equals(server) & before.term.equals(after.term)
+
+        is_leader = is_a(before.role, Follower) & if_a(before.role, Follower, knew)
+        is_leader |= is_a(after.role, Leader) & server.equals(step.config.id)
+        if message is not None and message.kind in (AppendEntries, InstallSnapshot):
+            is_current = term(message, "term").equals(after.term)
+            is_leader |= is_current & term(message, "source").equals(server)
+        return is_some.implies(is_leader)
+
+    names = _for_outputs(
+        step.outputs,
+        lambda it: if_a(it, events.NotLeader, lambda each: is_known(part(each, "leader"))),
+    )
+    return names & if_a(after.role, Follower, lambda each: is_known(part(each, "leader")))

@@ -1,0 +1,200 @@
+"""Events that lead a new server to a given state, and from there to a broken rule.
+
+A state with the local invariant need not be reachable. So a failed goal only counts as a violation
+once a server has really got there: its peers send it a log, votes and acknowledgements, as peers
+that obey the rules may. If that fails, the verdict is ``unknown``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from model_check.proof.core.replay import MonitoredServerRun, RuleBreach
+from raft_ref import events, messages
+from raft_ref.events import Event, Receive
+from raft_ref.types import (
+    Candidate,
+    Entry,
+    Follower,
+    Leader,
+    Log,
+    NodeId,
+    NodeState,
+    PreCandidate,
+    Term,
+)
+
+MOST_REPETITIONS = 300
+"""Of rejections, rounds, and the elections of a single server."""
+
+
+def led_to(run: MonitoredServerRun, wanted: NodeState) -> MonitoredServerRun:
+    """The run of a new server, continued to a state that is as close to ``wanted`` as it gets."""
+    driver = _Peers(run, wanted)
+    driver.lead() if run.config.peers else driver.lead_alone()
+    return driver.run
+
+
+def breach_soon_after(run: MonitoredServerRun, depth: int) -> RuleBreach | None:
+    """A broken rule within a few more events. A step that only breaks the local invariant shows
+    its harm later."""
+    frontier, seen = [run], {run.state}
+    for _ in range(depth):
+        later = []
+        for each in (it.after(event) for it in frontier for event in _probes(it)):
+            if each.breach is not None:
+                return each.breach
+            if each.state not in seen:
+                seen.add(each.state)
+                later.append(each)
+        frontier = later
+    return None
+
+
+def _received(
+    run: MonitoredServerRun, kind: Any, source: NodeId, term: Term, **fields: object
+) -> Event:
+    return Receive(kind(source=source, destination=run.config.id, term=term, **fields))
+
+
+def _probes(run: MonitoredServerRun) -> Iterator[Event]:
+    state, log, term = run.state, run.state.log, run.state.current_term
+    yield from (events.HeartbeatTimeout(), events.ClientRequest("x"), events.ElectionTimeout())
+    yield from (events.Restart(), events.Compact(state.last_applied), events.ReadRequest(10**6))
+    position = {"last_log_index": log.last_index, "last_log_term": log.last_term}
+    for peer in run.config.peers if term else ():
+        yield _received(run, messages.RequestVote, peer, term, **position)
+        if isinstance(state.role, Candidate):
+            yield _received(run, messages.RequestVoteReply, peer, term, vote_granted=True)
+        elif isinstance(state.role, Leader):
+            for index, number in ((0, 0), (log.last_index, 0), (0, state.role.reads.round)):
+                answer = {"success": True, "match_index": index, "round": number}
+                yield _received(run, messages.AppendEntriesReply, peer, term, **answer)
+        elif isinstance(state.role, Follower) and state.role.leader == peer:
+            yield _entries(run, peer, term, log, log.last_index)
+            yield _entries(run, peer, term, log.append(Entry(term, "x")), log.last_index + 1)
+
+
+def _entries(run: MonitoredServerRun, leader: NodeId, term: Term, log: Log, commit: int) -> Event:
+    previous = {"prev_log_index": log.snapshot_index, "prev_log_term": log.snapshot_term}
+    request = {**previous, "entries": log.entries, "leader_commit": min(commit, log.last_index)}
+    return _received(run, messages.AppendEntries, leader, term, **request)
+
+
+class _Peers:
+    """The environment of one server, which wants it in a certain state."""
+
+    def __init__(self, run: MonitoredServerRun, wanted: NodeState) -> None:
+        self.run, self._wanted = run, wanted
+        self._term, self._peers = wanted.current_term, run.config.peers
+
+    def _take(self, event: Event) -> None:
+        self.run = self.run.after(event)
+
+    def _send(self, kind: type, source: NodeId, term: Term, **fields: object) -> None:
+        self._take(_received(self.run, kind, source, term, **fields))
+
+    def lead_alone(self) -> None:
+        """A single server wins each election at once, and commits each entry."""
+        for term in range(1, min(self._term, MOST_REPETITIONS) + 1):
+            self._take(events.ElectionTimeout())
+            self._append(self._wanted.log.last_index_of(term))
+            if term < self._term or not isinstance(self._wanted.role, Leader):
+                self._take(events.Restart())
+
+    def lead(self) -> None:
+        wanted, log, role = self._wanted, self._wanted.log, self._wanted.role
+        if log.snapshot_term < self._term:
+            earlier = log.truncate_from(log.last_index_of(self._term - 1) + 1)
+            self._replicate(self._peers[-1], earlier.last_term, earlier)
+        self._enter_and_vote()
+        if isinstance(role, Leader):
+            self._grant(messages.RequestVoteReply, self._peers, Candidate)
+            self._append(log.last_index)
+            self._acknowledge(role)
+        elif isinstance(role, Candidate):
+            self._grant(messages.RequestVoteReply, role.votes_granted, Candidate)
+        else:
+            self._follow(role.leader if isinstance(role, Follower) else None)
+        if isinstance(wanted.role, PreCandidate):
+            self._take(events.ElectionTimeout())
+            self._grant(messages.PreVoteReply, wanted.role.votes_granted, PreCandidate)
+
+    def _replicate(self, leader: NodeId, term: Term, log: Log) -> None:
+        if log.snapshot_index:
+            last = {
+                "last_included_index": log.snapshot_index,
+                "last_included_term": log.snapshot_term,
+            }
+            self._send(messages.InstallSnapshot, leader, term, **last)
+        if term:
+            self._take(_entries(self.run, leader, term, log, self._wanted.commit_index))
+
+    def _enter_and_vote(self) -> None:
+        vote, log = self._wanted.voted_for, self.run.state.log
+        term = self._term - (vote == self.run.config.id)
+        if vote in self._peers:
+            self._lose_contact()
+            position = {"last_log_index": log.last_index, "last_log_term": log.last_term}
+            self._send(messages.RequestVote, vote or 0, term, **position)
+        elif term > self.run.state.current_term:
+            self._send(messages.RequestVoteReply, self._peers[0], term, vote_granted=False)
+        if term < self._term:
+            self._take(events.ElectionTimeout())
+            self._grant(messages.PreVoteReply, self._peers, PreCandidate)
+
+    def _lose_contact(self) -> None:
+        if getattr(self.run.state.role, "in_contact", False):
+            self._take(events.ContactLost())
+
+    def _grant(self, kind: type, voters: Any, role: type) -> None:
+        for voter in sorted(set(voters).intersection(self._peers)):
+            if isinstance(self.run.state.role, role):
+                term = self.run.state.current_term + (role is PreCandidate)
+                self._send(kind, voter, term, vote_granted=True)
+
+    def _follow(self, leader: NodeId | None) -> None:
+        log = self._wanted.log
+        if leader is not None or (log.last_index and log.last_term == self._term):
+            self._replicate(self._peers[-1] if leader is None else leader, self._term, log)
+        role = self._wanted.role
+        if isinstance(role, Follower) and leader is None and self.run.state.role != Follower():
+            self._take(events.Restart())
+        if not getattr(role, "in_contact", False):
+            self._lose_contact()
+
+    def _append(self, last: int) -> None:
+        for index in range(self.run.state.log.last_index + 1, last + 1):
+            entry = self._wanted.log.entry_at(index)
+            self._take(events.ClientRequest((entry and entry.payload) or "x"))
+
+    def _reply(
+        self, peer: NodeId, *, success: bool = True, index: int = 0, number: int = 0
+    ) -> None:
+        answer = {"success": success, "match_index": index, "round": number}
+        self._send(messages.AppendEntriesReply, peer, self._term, **answer)
+
+    def _acknowledge(self, leader: Leader) -> None:
+        for peer in self._peers:
+            if leader.match_index[peer]:
+                self._reply(peer, index=leader.match_index[peer])
+            for _ in range(MOST_REPETITIONS):
+                before = getattr(self.run.state.role, "next_index", {}).get(peer, 0)
+                if before <= leader.next_index[peer] or self.run.breach:
+                    break
+                self._reply(peer, success=False)
+        self._read(leader)
+        for peer in sorted(leader.active.intersection(self._peers)):
+            self._reply(peer)
+        if leader.transferee is not None:
+            self._take(events.TransferRequest(leader.transferee))
+
+    def _read(self, leader: Leader) -> None:
+        reads = leader.reads
+        ids = {each.round: each.id for each in reads.waiting}
+        for number in range(1, min(reads.round, MOST_REPETITIONS) + 1):
+            self._take(events.ReadRequest(ids.get(number, 1_000 + number)))
+        for peer in self._peers:
+            if number := reads.answered.get(peer, reads.confirmed):
+                self._reply(peer, number=number)

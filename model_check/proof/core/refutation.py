@@ -1,0 +1,101 @@
+"""From a goal that is not proved to a run in which the real step breaks a rule."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import NamedTuple
+
+from model_check.proof.core.cases import InterpretedCase, interpreted
+from model_check.proof.core.goals import CaseGoals, CoreGoal
+from model_check.proof.core.history import breach_soon_after, led_to
+from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
+from model_check.proof.core.paths import WitnessWishes, paths_of
+from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, StepGivenUp
+from model_check.proof.core.scope import ProofCase, cases_of
+from model_check.proof.core.subject import ProofSubject
+from model_check.proof.core.wishes import for_readers, have_commands, is_plausible, of_a_run
+from model_check.proof.solvers import missing
+from model_check.symbolic.terms import TRUE, Sym
+
+UNIVERSES = (5, 12)
+"""The most servers in a first search for a model, and in a second one."""
+
+
+class Refutation(NamedTuple):
+    """The result of an attempt to refute a goal."""
+
+    breach: RuleBreach | None
+    example: StepInputs | None
+    """Inputs for which the solver says that the goal fails. No run need lead to them."""
+
+
+def refute(subject: ProofSubject, goals: CaseGoals, goal: CoreGoal) -> Refutation:
+    """Look for inputs for which a goal fails, and for a run that shows the harm."""
+    example = None
+    for inputs in _candidates(goals, goal):
+        example = example or inputs
+        with suppress(StepGivenUp):
+            if (breach := _confirmed(subject, goals, inputs)) is not None:
+                return Refutation(breach, inputs)
+    return Refutation(None, example)
+
+
+def tested(subject: ProofSubject, case: ProofCase) -> RuleBreach | None:
+    """A broken rule on one of the paths that the core itself has in a case of Figure 2. That needs
+    no interpretation of the subject."""
+    plain = case._replace(features=frozenset())
+    if missing(("z3",)) or subject == ProofSubject() or plain not in cases_of(plain.features):
+        return None
+    goals = CaseGoals(interpreted(plain, ProofSubject()))
+    for witnesses in paths_of(plain, (_for_runs,)).witnesses:
+        with suppress(StepGivenUp):
+            if (breach := _confirmed(subject, goals, witnesses[0], depth=0)) is not None:
+                return breach
+    return None
+
+
+def _for_runs(own: WitnessWishes) -> list[Sym]:
+    return [*own.usual, *own.readable[:12]]
+
+
+def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
+    step, harms = goals.step, list(_harms(goals.step))
+    fails = goal.assumed & goals.is_possible & is_plausible(step) & ~goal.formula
+    for size in UNIVERSES:
+        universe = universe_of(size)
+        wishes = [*of_a_run(step), *for_readers(step, universe), have_commands(step)]
+        search = ModelSearch(step, fails, universe, [*wishes, *harms])
+        if search.solve([], []):
+            for harm in harms:
+                if search.solve([harm], [*wishes, *search.small()]):
+                    yield from filter(None, [search.inputs()])
+            return
+
+
+def _harms(step: InterpretedCase) -> Iterator[Sym]:
+    """The smallest example may be one in which a slip does no harm. Others are tried then."""
+    before, reads = step.before, step.config.has("read_index")
+    yield TRUE
+    yield reads
+    yield reads & (before.term > 0) & before.term_at(before.commit).equals(before.term)
+    yield before.commit < before.last
+    yield (before.base < before.commit) & (before.commit + 1 < before.last)
+
+
+def _confirmed(
+    subject: ProofSubject, goals: CaseGoals, inputs: StepInputs, depth: int = 2
+) -> RuleBreach | None:
+    step = goals.step
+    run = led_to(MonitoredServerRun.start(subject, inputs.config), inputs.state)
+    if run.breach is not None or type(run.state.role) is not step.case.role:
+        return run.breach
+    # The state may differ from the one that was wanted, so the event is checked again.
+    try:
+        valuation = step.valuation(inputs.config, run.state, inputs.event)
+    except (AttributeError, TypeError, ValueError):  # the step has made a value of another type
+        return None
+    if not valuation.value(goals.is_event & is_plausible(step)):
+        return None
+    run = run.after(inputs.event)
+    return run.breach or breach_soon_after(run, depth)

@@ -1,0 +1,186 @@
+"""The reports of ``raft-ref prove core`` and ``raft-ref prove paths``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated, Literal
+
+from msgspec import Meta
+
+from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.proof.core.goals import GoalKind
+from model_check.proof.core.paths import CasePaths
+from model_check.proof.core.prove import CaseResult, CoreProof, CoreVerdict
+from model_check.proof.core.replay import RuleBreach, as_python
+from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
+from model_check.proof.prove import ObligationResult
+from model_check.proof.solvers import SolverName
+from model_check.symbolic.machine import SourceLine
+
+
+def place_of(line: SourceLine) -> str:
+    """A line as ``FILE:NUMBER``."""
+    return f"{line.file}:{line.number}"
+
+
+class OpenGoalPart(ReportPart, frozen=True, kw_only=True):
+    """A goal that is not proved."""
+
+    kind: GoalKind
+    """`rule`: a step obeys a rule. `invariant`: it keeps a part of the local invariant.
+    `exception`: it does not raise this one. `subset`: it does not reach a construct that the
+    interpreter refuses."""
+    name: str
+    place: str | None
+    """The file and line of the exception or the construct."""
+    solver: SolverName
+    example: Sequence[str] | None
+    """A configuration, a state and an event for which the solver says that it fails, as Python."""
+
+
+class ProofCasePart(ReportPart, frozen=True, kw_only=True):
+    """The steps of a server with one role, on events of one kind."""
+
+    name: str
+    goals: Count
+    asked: Count
+    """The goals that do not hold as they are written, so that a solver is asked."""
+    queries: Count
+    seconds: Duration
+    open: Sequence[OpenGoalPart]
+
+
+class CoreBreachPart(ReportPart, frozen=True, kw_only=True):
+    """Events that lead a new server to break a rule, by the real step and the real monitor."""
+
+    rule: str | None
+    """Null if the step raises an exception."""
+    diagnosis: str
+    config: str
+    """As Python, like the next three."""
+    events: Sequence[str]
+    state: str
+    """The state before the last event."""
+    result: str
+    lines: Sequence[str]
+    """The files and lines that the last step runs."""
+
+
+class CorePart(ReportPart, frozen=True, kw_only=True):
+    """The proof that the source of the core obeys the rules."""
+
+    verdict: CoreVerdict
+    subject: str
+    features: Sequence[str]
+    """Each of these may be on or off at each server. All others are off."""
+    assumptions: Sequence[str]
+    obstacle: str | None
+    """Why there is no proof, if no goal says so."""
+    seconds: Duration
+    cases: Sequence[ProofCasePart]
+    left_out: Count
+    """The cases that were not tried."""
+    received: Sequence[ObligationResult]
+    """The facts about received messages that the cases assume, proved from the invariants."""
+    functions: Sequence[str]
+    """The functions that were interpreted."""
+    breach: CoreBreachPart | None
+
+
+class ProveCoreReport(Report, frozen=True, kw_only=True):
+    """`proved` only if every solver that was asked proved every goal of every case."""
+
+    command: Literal["prove core"] = "prove core"
+    verdict: CoreVerdict
+    solvers: Annotated[Sequence[SolverName], Meta(min_length=1)]
+    seed: Count
+    core: CorePart
+
+
+class CasePathsPart(ReportPart, frozen=True, kw_only=True):
+    """The paths of a server with one role, on events of one kind."""
+
+    name: str
+    paths: Count
+    """Those that have a witness."""
+    without_witness: Count
+    """Those that the solver has not ruled out, and for which none was found."""
+    disagreements: Sequence[Sequence[str]]
+    """Witnesses, as Python, for which the real step's result is not the interpreter's."""
+
+
+class ProvePathsReport(Report, frozen=True, kw_only=True):
+    """Whether every path of the core has a witness."""
+
+    command: Literal["prove paths"] = "prove paths"
+    verdict: Literal["holds", "unknown", "violated"]
+    features: Sequence[str]
+    stopped_by: str | None
+    cases: Sequence[CasePathsPart]
+
+
+def _case_part(case: CaseResult) -> ProofCasePart:
+    found = [
+        OpenGoalPart(
+            kind=each.kind,
+            name=each.name,
+            place=each.line and place_of(each.line),
+            solver=each.solver,
+            example=each.example and [as_python(it) for it in each.example],
+        )
+        for each in case.open_goals
+    ]
+    counts = {"goals": case.goals, "asked": case.asked, "queries": case.queries}
+    return ProofCasePart(name=case.name, seconds=case.seconds, open=found, **counts)
+
+
+def _breach_part(breach: RuleBreach) -> CoreBreachPart:
+    return CoreBreachPart(
+        rule=breach.rule,
+        diagnosis=breach.diagnosis,
+        config=as_python(breach.config),
+        events=[as_python(each) for each in breach.events],
+        state=as_python(breach.state),
+        result=as_python(breach.result),
+        lines=[place_of(each) for each in breach.lines],
+    )
+
+
+def core_part(proof: CoreProof) -> CorePart:
+    """A proof of the core, as a part of a report."""
+    return CorePart(
+        verdict=proof.verdict,
+        subject=proof.subject.title,
+        features=[name for name in PROVED_FEATURES if name in proof.features],
+        assumptions=assumptions_for(proof.features),
+        obstacle=proof.obstacle,
+        seconds=round(proof.seconds, 3),
+        cases=[_case_part(each) for each in proof.cases],
+        left_out=proof.left_out,
+        received=proof.received,
+        functions=sorted({name for each in proof.cases for name in each.functions}),
+        breach=_breach_part(proof.breach) if proof.breach else None,
+    )
+
+
+def paths_report(
+    cases: Sequence[CasePaths], features: frozenset[str], stopped_by: str | None
+) -> ProvePathsReport:
+    """The report of a search for witnesses."""
+    is_whole = stopped_by is None and all(it.witnesses and not it.without_witness for it in cases)
+    is_wrong = any(each.disagreements for each in cases)
+    parts = [
+        CasePathsPart(
+            name=each.name,
+            paths=len(each.witnesses),
+            without_witness=each.without_witness,
+            disagreements=[[as_python(it) for it in inputs] for inputs in each.disagreements],
+        )
+        for each in cases
+    ]
+    return ProvePathsReport(
+        verdict="violated" if is_wrong else "holds" if is_whole else "unknown",
+        features=[name for name in PROVED_FEATURES if name in features],
+        stopped_by=stopped_by,
+        cases=parts,
+    )

@@ -1,0 +1,105 @@
+"""The features for which the core is proved, and the values that only occur with them.
+
+The switch of each chosen feature is an unknown, at each server: all combinations are proved at
+once. All other features are off. That a cluster then has no other values than those named here is a
+goal of the proof.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from raft_ref import events, messages, types
+from raft_ref.config import Config
+from raft_ref.schema import Field, members_of
+
+PROVED_FEATURES = (
+    "max_size_per_append",
+    "conflict_hints",
+    "pipelining",
+    "noop",
+    "pre_vote",
+    "sticky",
+    "check_quorum",
+    "transfer",
+    "snapshots",
+    "read_index",
+)
+
+FIELD_FEATURES: dict[tuple[type, str], tuple[str, ...]] = {
+    **{(Config, name): (name,) for name in PROVED_FEATURES},
+    (types.Log, "snapshot_index"): ("snapshots",),
+    (types.Log, "snapshot_term"): ("snapshots",),
+    (types.Follower, "in_contact"): ("sticky", "pre_vote"),
+    (types.Leader, "active"): ("check_quorum",),
+    (types.Leader, "transferee"): ("transfer",),
+    (types.Leader, "reads"): ("read_index",),
+    (types.Reads, "expired"): (),
+    (types.Reads, "has_transferred"): (),
+    (messages.RequestVote, "by_transfer"): ("transfer",),
+    (messages.AppendEntries, "round"): ("read_index",),
+    (messages.AppendEntriesReply, "round"): ("read_index",),
+    (messages.AppendEntriesReply, "hint"): ("conflict_hints",),
+    (messages.InstallSnapshot, "members"): ("snapshots",),
+}
+"""By field: the features without which it has its default. A field of an extension that is not
+named here always has it."""
+
+CLASS_FEATURES: dict[type, tuple[str, ...]] = {
+    types.PreCandidate: ("pre_vote",),
+    messages.PreVote: ("pre_vote",),
+    messages.PreVoteReply: ("pre_vote",),
+    messages.TimeoutNow: ("transfer",),
+    messages.InstallSnapshot: ("snapshots",),
+    messages.ReadIndex: (),
+    messages.ReadIndexReply: (),
+    events.Restore: ("snapshots",),
+    events.ReadReady: ("read_index",),
+}
+"""By role, message or output: the features without which it does not occur."""
+
+
+def assumptions_for(features: frozenset[str]) -> list[str]:
+    """All that is assumed of a run, in words."""
+    of_reads = ["the id of a read is not that of one which is pending at the same server"]
+    return [
+        "a fixed membership: all servers run this code, and begin with an empty state",
+        "a synchronous disk: the changes of a step are durable before its outputs are carried out",
+        "messages may be lost, repeated, delayed and reordered, but are neither changed nor forged",
+        *(of_reads if "read_index" in features else ()),
+    ]
+
+
+def has_default(owner: type, field: Field, features: frozenset[str]) -> bool:
+    """Whether a field always has its default with these features."""
+    needed = FIELD_FEATURES.get((owner, field.name))
+    return field.is_extension if needed is None else features.isdisjoint(needed)
+
+
+def occurs(kind: type, features: frozenset[str]) -> bool:
+    """Whether there may be a value of this class with these features."""
+    return kind not in CLASS_FEATURES or not features.isdisjoint(CLASS_FEATURES[kind])
+
+
+class ProofCase(NamedTuple):
+    """The steps of a server with one role, on events of one kind."""
+
+    event: type
+    """The class of the event; for `Receive`, that of the message."""
+    role: type
+    features: frozenset[str]
+
+    @property
+    def name(self) -> str:
+        """Such as ``RequestVote at a Follower``."""
+        return f"{self.event.__name__} at a {self.role.__name__}"
+
+
+def cases_of(features: frozenset[str]) -> Iterator[ProofCase]:
+    """All cases. Every event may happen, even if its feature is off."""
+    others = (each for each in members_of(events.Event) if each is not events.Receive)
+    for event in (*members_of(messages.Message), *others):
+        for role in members_of(types.Role):
+            if occurs(event, features) and occurs(role, features):
+                yield ProofCase(event, role, features)

@@ -1,0 +1,72 @@
+"""The code that is proved: the core, a mutant of it, or a user's function in its place."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import cache
+
+from model_check.raft.mutants import Mutant
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.own_core import core_named, mutant_named
+from model_check.raft.system import StepFunction
+from raft_ref import NodeState, node
+
+
+@dataclass(frozen=True, slots=True)
+class ProofSubject:
+    """By the names that ``--mutant`` and ``--core`` take, so that another process can load it."""
+
+    mutant: str | None = None
+    core: str | None = None
+
+    @property
+    def title(self) -> str:
+        """Its name in a verdict."""
+        name = self.core or "raft_ref.step"
+        return name if self.mutant is None else f"{name} with {self.mutant}"
+
+    @property
+    def replacements(self) -> tuple[object, ...]:
+        """The functions that the mutant puts into the core."""
+        substitutions = _mutant(self.mutant).substitutions if self.mutant else ()
+        return tuple(each.replacement for each in substitutions)
+
+    def obstacle(self, features: frozenset[str]) -> str | None:
+        """Why a proof with these features would say nothing about the mutant; None if it would."""
+        if self.mutant is None:
+            return None
+        mutant = _mutant(self.mutant)
+        if mutant.crash_leaves or mutant.after_write or mutant.is_of_disk:
+            return "its writes reach the disk late, and the core is proved for a synchronous disk"
+        if type(mutant.initial) is not NodeState:
+            return "it has a state of its own, and the proof knows only NodeState"
+        if absent := sorted(mutant.bounds.needed_features - features):
+            return f"it needs {', '.join(absent)}, for which the core is not proved here"
+        return None
+
+    @contextmanager
+    def in_force(self) -> Iterator[StepFunction]:
+        """The step function, which is the subject's while the context lasts.
+
+        Raises:
+            ValueError: if there is no such mutant or function.
+        """
+        own = None if self.core is None else core_named(self.core)
+        if self.mutant is None:
+            yield own or node.step
+            return
+        with _mutant(self.mutant).in_force():
+            yield own or node.step
+
+
+@cache
+def _mutant(name: str) -> Mutant:
+    """A user's function comes in a wrapper that records its calls, which is no part of it."""
+    mutant = mutant_named(name)
+    if name in ALL_MUTANTS:
+        return mutant
+    (only,) = mutant.substitutions
+    own = replace(only, replacement=vars(only.replacement)["__wrapped__"])
+    return replace(mutant, substitutions=(own,))

@@ -1,0 +1,221 @@
+"""The proof of the core as text: ``raft-ref prove core`` and ``raft-ref prove paths``."""
+
+from __future__ import annotations
+
+import linecache
+import os
+import textwrap
+from collections.abc import Iterator
+from pathlib import Path
+
+import raft_ref
+from model_check.present.text.summary import count, statement_of
+from model_check.proof.core.prove import CoreProof, OpenGoal
+from model_check.proof.core.replay import RuleBreach, as_python
+from model_check.proof.core.report import ProvePathsReport
+from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
+from model_check.proof.prove import ProofResult
+from model_check.symbolic.machine import SourceLine
+from raft_ref.features import FEATURES, features_of
+from spec.properties import FIGURE_3
+
+MOST_ELEMENTS, MOST_EVENTS, MOST_OPEN_GOALS = 4, 12, 5
+"""Of those that are shown. The report has all."""
+
+_BOUNDS = "for any number of servers, terms and log length"
+_CORE = Path(raft_ref.__file__).parent
+_OF_VALUES = ("basic_types", "config", "events", "members", "messages", "types", "wellformed")
+"""The modules of the core whose lines are left out of a path: nearly every step runs them."""
+
+
+def _row(label: str, text: str) -> Iterator[str]:
+    lines = textwrap.wrap(text, 105, break_long_words=False, break_on_hyphens=False)
+    for number, line in enumerate(lines):
+        yield f"  {'' if number else label:<12} {line}"
+
+
+def _place(line: SourceLine) -> str:
+    path = Path(line.file)
+    for root in (_CORE.parent, Path.cwd()):
+        if path.is_relative_to(root):
+            return f"{path.relative_to(root).as_posix()}:{line.number}"
+    return f"{line.file}:{line.number}"
+
+
+def _source(line: SourceLine) -> str:
+    return linecache.getline(line.file, line.number).strip()
+
+
+def scope_lines(proof: CoreProof) -> Iterator[str]:
+    """The features for which the core is proved, and all that is assumed."""
+    proved = [name for name in PROVED_FEATURES if name in proof.features]
+    yield from _row(
+        "features",
+        f"each on or off at each server: {', '.join(proved)}" if proved else "none: Figure 2",
+    )
+    yield from _row(
+        "not proved", f"with {', '.join(name for name in FEATURES if name not in proved)}"
+    )
+    for number, each in enumerate(assumptions_for(proof.features)):
+        yield from _row("" if number else "assumed", each)
+
+
+def work_lines(proof: CoreProof) -> Iterator[str]:
+    """What was interpreted and asked."""
+    cases, solvers = proof.cases, " and ".join(proof.solvers)
+    goals, asked = sum(each.goals for each in cases), sum(each.asked for each in cases)
+    functions = len({name for each in cases for name in each.functions})
+    queries = sum(each.queries for each in cases)
+    left_out = f" ({proof.left_out} more not tried)" if proof.left_out else ""
+    yield from _row(
+        "goals",
+        f"{goals:,} in {count(len(cases), 'case')}{left_out}, from {functions} functions; "
+        f"{asked:,} needed {solvers}, in {queries:,} queries; {proof.seconds:.1f} s",
+    )
+
+
+def core_lines(proof: CoreProof) -> Iterator[str]:
+    """The verdict on the core, with its scope or its reason."""
+    if proof.breach is not None:
+        yield from _breach_lines(proof, proof.breach)
+    elif proof.verdict == "proved":
+        yield f"proved: every step of {proof.subject.title} obeys the rules of safety, {_BOUNDS}"
+        yield from scope_lines(proof)
+        yield from work_lines(proof)
+    else:
+        yield from _unknown_lines(proof)
+
+
+def theorem_lines(core: CoreProof, rules: ProofResult, of_rules: Iterator[str]) -> Iterator[str]:
+    """The verdict of both proofs together, and then the lines ``of_rules``."""
+    if core.verdict != "proved":
+        yield from core_lines(core)
+    elif not rules.findings:
+        yield "unknown: the core obeys the rules, but there was no time to prove these"
+    elif rules.verdict != "proved":
+        yield from of_rules
+        yield from _headed("the core alone", core_lines(core))
+        return
+    else:
+        which = "of Figure 3" if {it.about for it in rules.findings} >= {*FIGURE_3} else "below"
+        yield f"proved: {core.subject.title} keeps the properties {which}, {_BOUNDS}"
+        yield from scope_lines(core)
+        yield from work_lines(core)
+    if rules.findings:
+        yield from _headed("all servers that obey the rules", of_rules)
+
+
+def _headed(title: str, lines: Iterator[str]) -> Iterator[str]:
+    yield f"\n{title}: {next(lines)}"
+    yield from lines
+
+
+def _unknown_lines(proof: CoreProof) -> Iterator[str]:
+    found: dict[object, tuple[str, OpenGoal]] = {}
+    for case in proof.cases:
+        for goal in case.open_goals:
+            found.setdefault((goal.name, goal.line), (case.name, goal))
+    shown = sorted(found.values(), key=lambda each: each[1].kind != "subset")
+    reason = proof.obstacle or "no run was found that breaks a rule"
+    if shown and (first := shown[0][1]).kind == "subset" and first.line:
+        reason = f"the prover cannot read {_place(first.line)}"
+    yield f"unknown: {proof.subject.title} is neither proved nor refuted: {reason}"
+    for name, goal in shown[:MOST_OPEN_GOALS]:
+        yield from _open_lines(name, goal)
+    for each in proof.received:
+        if each.verdict != "proved":
+            yield from _row("not proved", f"{each.name}, by {each.solver}")
+    if proof.cases:
+        yield from work_lines(proof)
+    if proof.features and any(goal.kind != "subset" for _, goal in shown):
+        yield from _row("next", "--figure-2 or --feature proves it with fewer features")
+
+
+def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:
+    where = f"{_place(goal.line)}: " if goal.line else ""
+    texts = {
+        "subset": goal.name,
+        "exception": f"that {goal.name} is never raised",
+        "invariant": f"that the local invariant is kept: {goal.name}",
+        "rule": f"that {goal.name} is obeyed",
+    }
+    label = "refused" if goal.kind == "subset" else "not proved"
+    yield from _row(label, f"{where}{texts[goal.kind]} ({case})")
+    if goal.line:
+        yield from _row("", _source(goal.line))
+    if goal.example and goal.kind != "subset":
+        for label, each in zip(("  perhaps if", "", ""), goal.example, strict=True):
+            yield from _row(label, as_python(each, MOST_ELEMENTS))
+
+
+def _breach_lines(proof: CoreProof, breach: RuleBreach) -> Iterator[str]:
+    events, what = breach.events, breach.rule or "a step raises"
+    yield f"violated: {what} after {count(len(events), 'event')}: {breach.diagnosis}"
+    if breach.rule:
+        yield from _row("rule", statement_of(breach.rule))
+    yield from _row("server", as_python(breach.config))
+    for number, event in enumerate(events, start=1):
+        if number == len(events):
+            yield from _row("state", as_python(breach.state, MOST_ELEMENTS))
+        if number <= MOST_EVENTS // 2 or len(events) - number < MOST_EVENTS // 2:
+            yield from _row(f"event {number}", as_python(event, MOST_ELEMENTS))
+        elif number == MOST_EVENTS // 2 + 1:
+            yield from _row("", f"... {len(events) - MOST_EVENTS} more")
+    if breach.result is not None:
+        yield from _row("result", as_python(breach.result, MOST_ELEMENTS))
+    yield f"the lines that {proof.subject.title} runs on the last event:"
+    yield from _path_lines(breach)
+
+
+def _path_lines(breach: RuleBreach) -> Iterator[str]:
+    hidden = [_CORE / "compat", Path(os.__file__).parent]
+    hidden += [] if features_of(breach.config) else [_CORE / "extensions"]
+    for line in breach.lines:
+        path, source = Path(line.file), _source(line)
+        is_hidden = path.parent in hidden or (path.parent == _CORE and path.stem in _OF_VALUES)
+        is_noise = not source or source.startswith("case ") or source.endswith(",")
+        if not (is_hidden or is_noise):
+            yield f"  {_place(line):<42} {source}"
+
+
+def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:
+    """A test that fails as long as the run breaks the rule."""
+    config, events = as_python(breach.config), [as_python(each) for each in breach.events]
+    names = sorted(
+        name for name in raft_ref.__all__ if any(f"{name}(" in it for it in (config, *events))
+    )
+    given = {"mutant": proof.subject.mutant, "core": proof.subject.core}
+    options = "".join(f", {name}={value!r}" for name, value in given.items() if value)
+    title = (breach.rule or "no-exception").lower().replace("-", "_")
+    return "\n".join(
+        [
+            f'"""Found by raft-ref prove: a step breaks {breach.rule or "its contract"}."""\n',
+            "from model_check.proof.core.replay import first_breach",
+            f"from raft_ref import {', '.join(names)}\n\n",
+            f"def test_{title}():",
+            f"    config = {config}",
+            "    events = [",
+            *(f"        {each}," for each in events),
+            "    ]",
+            f"    assert first_breach(config, events{options}) is None",
+        ]
+    )
+
+
+def paths_lines(report: ProvePathsReport) -> Iterator[str]:
+    """The paths that have a witness, and the cases in which some have none."""
+    paths = sum(each.paths for each in report.cases)
+    headlines = {
+        "holds": f"each of the {paths:,} paths has a witness, on which Python agrees",
+        "violated": "for some witnesses, Python does not agree with the interpreter",
+        "unknown": f"{paths:,} paths have a witness, and there may be others",
+    }
+    yield f"{report.verdict}: {headlines[report.verdict]}"
+    yield from _row("features", ", ".join(report.features) or "none: Figure 2")
+    if report.stopped_by:
+        yield from _row("stopped by", report.stopped_by)
+    for each in report.cases:
+        if each.without_witness or not each.paths:
+            yield from _row("no witness", f"{max(each.without_witness, 1)} or more: {each.name}")
+        for inputs in each.disagreements[:1]:
+            yield from _row("differs for", ", ".join(inputs))

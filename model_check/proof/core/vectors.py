@@ -1,0 +1,77 @@
+"""The witnesses of all paths as test vectors; see ``spec/formats/vectors.md``."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from importlib.metadata import version
+from typing import Literal
+
+import msgspec
+
+from model_check.oracle.vectors.format import GeneratorPart, part_of, step_id
+from model_check.oracle.vectors.values import (
+    ConfigPart,
+    EventPart,
+    Natural,
+    NodeStatePart,
+    OutputPart,
+    VectorPart,
+)
+from model_check.proof.core.models import StepInputs
+from model_check.proof.core.paths import CasePaths
+from raft_ref import node
+from raft_ref.codec import encode
+from raft_ref.features import FEATURES, features_of
+
+
+class PathCase(VectorPart, frozen=True, kw_only=True):
+    """The answer of the core to one event at one server."""
+
+    id: str
+    path: Natural
+    """The number of its path through the source. Cases with the same number take the same one."""
+    config: ConfigPart
+    pre: NodeStatePart
+    event: EventPart
+    post: NodeStatePart
+    outputs: list[OutputPart]
+
+
+class PathCaseFile(VectorPart, frozen=True, kw_only=True):
+    """A case with small numbers, and one with large ones, for each path of the core."""
+
+    kind: Literal["path"]
+    schema: Literal["path_vectors.schema.json"]
+    schema_version: Literal[1]
+    features: tuple[str, ...]
+    """The features that some cases use. A case uses a feature if its configuration has the field of
+    that name."""
+    generator: GeneratorPart
+    cases: list[PathCase]
+
+
+def _case(path: int, inputs: StepInputs) -> PathCase:
+    taken, (config, pre, event) = node.step(*inputs), map(encode, inputs)
+    data = {"config": config, "pre": pre, "event": event, "post": encode(taken.state)}
+    outputs = [encode(each) for each in taken.outputs]
+    return part_of(
+        {"id": step_id(config, pre, event), "path": path, **data, "outputs": outputs}, PathCase
+    )
+
+
+def vector_text(cases: Iterable[CasePaths]) -> bytes:
+    """The file of vectors, with one case a line."""
+    paths = [each for case in cases for each in case.witnesses]
+    used = {name for several in paths for each in several for name in features_of(each.config)}
+    head = PathCaseFile(
+        kind="path",
+        schema="path_vectors.schema.json",
+        schema_version=1,
+        features=tuple(name for name in FEATURES if name in used),
+        generator=GeneratorPart(name="raft-ref", version=version("raft-ref")),
+        cases=[],
+    )
+    lines = (msgspec.json.encode(_case(it, each)) for it, path in enumerate(paths) for each in path)
+    start = json.dumps(msgspec.to_builtins(head), indent=2).removesuffix("]\n}").encode()
+    return start + b"\n" + b",\n".join(lines) + b"\n  ]\n}\n"

@@ -1,0 +1,160 @@
+"""The parts of a well-typed state or message. The core's own methods are what is proved, so none
+of them is used here."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cached_property
+
+from model_check.symbolic.binders import total
+from model_check.symbolic.sequences import as_dict, at, length
+from model_check.symbolic.terms import (
+    SERVERS,
+    Sym,
+    conjunction,
+    disjunction,
+    ite,
+    term_of,
+    variable,
+)
+from model_check.symbolic.values import (
+    SymDict,
+    SymObject,
+    SymSequence,
+    SymSet,
+    SymValue,
+    lifted,
+    options_of,
+)
+from raft_ref.types import Entry
+
+NO_ENTRY = lifted(Entry(0, None))
+
+
+def part(value: SymValue, *names: str) -> SymValue:
+    """A field, of a field, and so on."""
+    for name in names:
+        assert isinstance(value, SymObject)
+        value = value.fields[name]
+    return value
+
+
+def term(value: SymValue, *names: str) -> Sym:
+    """A `part` that is a number or a truth value."""
+    found = part(value, *names)
+    assert isinstance(found, Sym)
+    return found
+
+
+def items(value: SymValue, *names: str) -> SymSequence:
+    """A `part` that is a tuple."""
+    found = part(value, *names)
+    assert isinstance(found, SymSequence)
+    return found
+
+
+def members(value: SymValue, *names: str) -> SymSet:
+    """A `part` that is a set."""
+    found = part(value, *names)
+    assert isinstance(found, SymSet)
+    return found
+
+
+def table(value: SymValue, *names: str) -> SymDict:
+    """A `part` that is an `IndexMap`."""
+    found = as_dict(items(value, *names, "pairs"))
+    return found if found.value is not None else SymDict(found.key, found.member, term_of(0))
+
+
+def optional(value: SymValue) -> tuple[Sym, Sym]:
+    """Whether a value is a number and not None; and that number."""
+    numbers = [(when, each) for when, each in options_of(value) if isinstance(each, Sym)]
+    return numbers[0] if numbers else (term_of(False), term_of(0))
+
+
+def is_a(value: SymValue, *kinds: type) -> Sym:
+    """Whether a value is an instance of one of these dataclasses."""
+    return disjunction(when for when, it in options_of(value) if getattr(it, "kind", None) in kinds)
+
+
+def if_a(value: SymValue, kind: type, holds: Callable[[SymObject], Sym]) -> Sym:
+    """Whether ``holds`` for a value, or it is no instance of this dataclass."""
+    return conjunction(
+        when.implies(holds(each))
+        for when, each in options_of(value)
+        if isinstance(each, SymObject) and each.kind is kind
+    )
+
+
+def entry_at(entries: SymSequence, before: Sym, index: Sym) -> SymValue:
+    """The entry for an index, of those that follow the index ``before``; any if there is none."""
+    return at(entries, index - before - 1) or NO_ENTRY
+
+
+@dataclass(frozen=True)
+class ConfigView:
+    """A `Config`."""
+
+    value: SymObject
+
+    @cached_property
+    def id(self) -> Sym:
+        """The server's own."""
+        return term(self.value, "id")
+
+    def is_server(self, server: Sym) -> Sym:
+        """Whether a number is one of the servers."""
+        return members(self.value, "servers").has(server)
+
+    def is_peer(self, server: Sym) -> Sym:
+        """Whether a number is one of the other servers."""
+        return self.is_server(server) & ~server.equals(self.id)
+
+    def count(self, holds: Callable[[Sym], Sym]) -> Sym:
+        """The number of servers for which ``holds``."""
+        server = variable(SERVERS)
+        return total(server, self.is_server(server) & holds(server))
+
+    def is_majority(self, holds: Callable[[Sym], Sym]) -> Sym:
+        """Whether ``holds`` for more than half of the servers."""
+        return self.count(holds) * 2 > self.count(self.is_server)
+
+    def has(self, *features: str) -> Sym:
+        """Whether one of these features is on."""
+        switches = (part(self.value, name) for name in features)
+        return disjunction(
+            each
+            if isinstance(each, Sym)
+            else disjunction(w for w, it in options_of(each) if it is not None)
+            for each in switches
+        )
+
+
+class ServerView:
+    """A `NodeState`."""
+
+    def __init__(self, value: SymValue) -> None:
+        self.value, self.role = value, part(value, "role")
+        self.term = term(value, "persistent", "current_term")
+        self.has_voted, self.vote = optional(part(value, "persistent", "voted_for"))
+        self.log = part(value, "persistent", "log")
+        self.entries = items(self.log, "entries")
+        self.base, self.base_term = (
+            term(self.log, "snapshot_index"),
+            term(self.log, "snapshot_term"),
+        )
+        self.last = self.base + length(self.entries)
+        self.commit, self.applied = term(value, "commit_index"), term(value, "last_applied")
+
+    def covers(self, index: Sym) -> Sym:
+        """Whether the log has an entry at an index."""
+        return (self.base < index) & (index <= self.last)
+
+    def entry(self, index: Sym) -> SymValue:
+        """The entry at an index that the log `covers`."""
+        return entry_at(self.entries, self.base, index)
+
+    def term_at(self, index: Sym) -> Sym:
+        """The term of the base, or of an entry that the log `covers`."""
+        return ite(index.equals(self.base), self.base_term, term(self.entry(index), "term"))

@@ -1,0 +1,154 @@
+"""The inputs that are preferred, of all that satisfy a formula: those that a cluster can have, and
+that are easy to read. No proof depends on this module."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from model_check.proof.core.cases import InterpretedCase
+from model_check.proof.core.scope import FIELD_FEATURES
+from model_check.proof.core.views import (
+    ServerView,
+    if_a,
+    is_a,
+    items,
+    members,
+    optional,
+    part,
+    table,
+    term,
+)
+from model_check.symbolic.binders import exists, for_all
+from model_check.symbolic.comparison import equal
+from model_check.symbolic.sequences import for_each
+from model_check.symbolic.terms import SERVERS, TRUE, Sym, conjunction
+from model_check.symbolic.values import Stretch, SymObject, SymSequence, lifted
+from raft_ref import messages, types
+from raft_ref.schema import fields_of
+
+LONGEST_LOG = 100_000
+
+
+def is_plausible(step: InterpretedCase) -> Sym:
+    """Whether the message is one that servers which obey the rules may send to this one. The proof
+    needs none of this, but a server is not accused by a message that it cannot get."""
+    message, before = step.message, step.before
+    if message is None:
+        return TRUE
+    kind, own = message.kind, term(message, "term")
+    leads = is_a(before.role, types.Leader) & own.equals(before.term)
+    if kind in (messages.AppendEntries, messages.InstallSnapshot):
+        name = "prev_log" if kind is messages.AppendEntries else "last_included"
+        index, its_term = term(message, f"{name}_index"), term(message, f"{name}_term")
+        is_committed = (before.base <= index) & (index <= before.commit)
+        fits = is_committed.implies(before.term_at(index).equals(its_term))
+        fits &= (index < before.base).implies(its_term <= before.base_term)
+        fits &= (before.commit < index).implies(before.term_at(before.commit) <= its_term)
+        return ~leads & (own >= before.term).implies(fits)
+    if kind is messages.AppendEntriesReply:
+        number = term(message, "round")
+        was_sent = if_a(before.role, types.Leader, lambda it: number <= term(it, "reads", "round"))
+        was_sent &= term(message, "match_index") <= before.last
+        return term(message, "success").implies(own <= before.term) & leads.implies(was_sent)
+    if kind is messages.RequestVoteReply:
+        return term(message, "vote_granted").implies(own <= before.term)
+    return TRUE
+
+
+def limits_of(step: InterpretedCase) -> Iterator[Sym]:
+    """The conditions without which a model cannot be made concrete. Between the indexes that a
+    solver knows of, entries are repeated; so terms must be in order across any distance."""
+    yield from (each <= LONGEST_LOG for each in step.lengths)
+    yield _is_sorted(step.before.entries)
+    if step.message is not None and step.message.kind is messages.AppendEntries:
+        yield _is_sorted(items(step.message, "entries"))
+
+
+def _is_sorted(entries: SymSequence) -> Sym:
+    (stretch,) = entries.parts
+    assert isinstance(stretch, Stretch)
+    one, other = stretch.opened(), stretch.opened()
+    falls = (one.key < other.key) & (term(other.value, "term") < term(one.value, "term"))
+    return ~exists(one.key, exists(other.key, one.guard & other.guard & falls))
+
+
+def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
+    """The wishes for a state that `history` can reach, the most important first."""
+    config, before = step.config, step.before
+    for most in (5_000, 200):
+        yield conjunction(each <= most for each in step.lengths)
+    yield config.count(config.is_server) >= 2
+    yield before.has_voted.implies(before.term >= 1)
+    has_own_term = (before.last > 0) & before.term_at(before.last).equals(before.term)
+    if step.case.role is types.Leader:
+        yield before.base_term < before.term
+        yield config.has("noop").implies(has_own_term)
+        yield from _of_leader(step, before)
+    elif step.case.role is types.Follower:
+        knows_one, leader = optional(part(before.role, "leader"))
+        yield knows_one.implies(config.is_peer(leader) & (before.term >= 1))
+        yield (has_own_term | term(before.role, "in_contact")).implies(knows_one)
+    else:
+        votes = members(before.role, "votes_granted")
+        yield ~config.is_majority(votes.has) & votes.has(config.id)
+        yield for_all(SERVERS, lambda it: votes.has(it).implies(config.is_server(it)))
+    for most in (40, 8, 3):
+        yield from (each <= most for each in step.lengths)
+
+
+def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
+    config, reads = step.config, part(before.role, "reads")
+    matches, nexts = table(before.role, "match_index"), table(before.role, "next_index")
+
+    def is_held(index: Sym) -> Sym:
+        return config.is_majority(lambda it: it.equals(config.id) | (term(matches.at(it)) >= index))
+
+    def was_reached(server: Sym) -> Sym:
+        last = term(nexts.at(server)) - 1
+        is_inherited = (last < before.base) | (before.term_at(last) < before.term)
+        return config.is_peer(server).implies(last.equals(term(matches.at(server))) | is_inherited)
+
+    has_committed = before.term_at(before.commit).equals(before.term)
+    yield has_committed.implies(is_held(before.commit))
+    yield (before.commit < before.last).implies(~is_held(before.commit + 1))
+    yield for_all(SERVERS, was_reached)
+    yield term(reads, "round") <= 3
+    confirmed, waiting = term(reads, "confirmed"), items(reads, "waiting")
+    yield for_each(waiting, lambda it: term(it, "round") >= 1)
+    yield for_each(waiting, lambda it: ~has_committed | (term(it, "round") > confirmed))
+    yield ~config.is_majority(lambda it: it.equals(config.id) | table(reads, "answered").has(it))
+
+
+def for_readers(step: InterpretedCase, universe: Sequence[Sym]) -> Iterator[Sym]:
+    """The wishes for an example that is small and usual, the most important first."""
+    config = step.config
+    yield from (_is_default(each, name) for each, name in _optional_fields(step))
+    yield config.count(config.is_server) >= 3
+    yield conjunction(~config.is_server(each) for each in universe[5:])
+    yield conjunction(~config.is_server(each) for each in universe[3:])
+    yield conjunction(each.equals(number) for number, each in enumerate(universe, start=1))
+    yield config.id.equals(1)
+    yield term(config.value, "max_entries_per_append").equals(64)
+    for most in (2, 1, 0):
+        yield from (each <= most for each in step.lengths)
+
+
+def _optional_fields(step: InterpretedCase) -> Iterator[tuple[SymObject, str]]:
+    for owner in (step.config.value, step.message, step.before.log, step.before.role):
+        if isinstance(owner, SymObject):
+            yield from ((owner, it) for it in owner.fields if (owner.kind, it) in FIELD_FEATURES)
+
+
+def _is_default(owner: SymObject, name: str) -> Sym:
+    (default,) = (each.default for each in fields_of(owner.kind) if each.name == name)
+    return equal(owner.fields[name], lifted(default))
+
+
+def have_commands(step: InterpretedCase) -> Sym:
+    """Whether each entry of the inputs has a command, as in Figure 2."""
+    sequences = [step.before.entries]
+    if step.message is not None and step.message.kind is messages.AppendEntries:
+        sequences.append(items(step.message, "entries"))
+    return conjunction(
+        for_each(each, lambda entry: ~equal(part(entry, "payload"), None)) for each in sequences
+    )

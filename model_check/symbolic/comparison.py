@@ -1,0 +1,146 @@
+"""Equality and order of values."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+from enum import Enum
+from inspect import getattr_static
+from types import FunctionType, ModuleType
+from typing import Any
+
+from model_check.symbolic.binders import for_all
+from model_check.symbolic.sequences import (
+    as_number,
+    at,
+    by_cases,
+    described,
+    fixed,
+    has_elements,
+    length,
+)
+from model_check.symbolic.terms import FALSE, INDEXES, SERVERS, TRUE, Sym, conjunction, term_of
+from model_check.symbolic.values import (
+    OutsideSubset,
+    SymChoice,
+    SymConstant,
+    SymDict,
+    SymObject,
+    SymOpaque,
+    SymSequence,
+    SymSet,
+    SymText,
+    SymValue,
+)
+
+
+def is_generated(function: object) -> bool:
+    """Whether `dataclasses` has written a method."""
+    return isinstance(function, FunctionType) and function.__code__.co_filename == "<string>"
+
+
+def _family(value: SymValue) -> object:
+    """Values of different families are never equal."""
+    if isinstance(value, SymObject):
+        if not is_generated(getattr_static(value.kind, "__eq__")):
+            raise OutsideSubset(f"the equality of {described(value)}, which is not a dataclass's")
+        return value.kind
+    if isinstance(value, SymSequence):
+        return value.kind
+    if isinstance(value, SymConstant) and _is_unique(value.thing):
+        return SymConstant
+    if value is None or isinstance(value, Sym | SymText | SymSet | SymDict):
+        return type(value)
+    raise OutsideSubset(f"the equality of {described(value)}")
+
+
+def _is_unique(thing: object) -> bool:
+    """Whether an object equals only itself."""
+    is_member = isinstance(thing, Enum) and type(thing).__eq__ is object.__eq__
+    return is_member or isinstance(thing, type | FunctionType | ModuleType)
+
+
+def equal(one: SymValue, other: SymValue) -> Sym:
+    """``one == other``."""
+    if isinstance(one, SymChoice):
+        return by_cases(one, lambda each: equal(each, other))
+    if isinstance(other, SymChoice):
+        return by_cases(other, lambda each: equal(one, each))
+    if _family(one) is not _family(other):
+        return FALSE
+    return TRUE if one is other else _equal_in_family(one, other)
+
+
+def _equal_in_family(one: SymValue, other: Any) -> Sym:
+    match one:
+        case Sym():
+            is_mixed = one.is_bool != other.is_bool
+            return as_number(one).equals(as_number(other)) if is_mixed else one.equals(other)
+        case SymText():
+            return one.number.equals(other.number)
+        case SymObject():
+            names = (each.name for each in fields(one.kind) if each.compare)
+            return conjunction(equal(one.fields[name], other.fields[name]) for name in names)
+        case SymSequence():
+            return _equal_sequences(one, other)
+        case SymSet():
+            return for_all(SERVERS, lambda key: one.has(key).equals(other.has(key)))
+        case SymDict():
+            return for_all(
+                SERVERS,
+                lambda key: (
+                    one.has(key).equals(other.has(key))
+                    & one.has(key).implies(equal(one.at(key), other.at(key)))
+                ),
+            )
+        case _:
+            return term_of(isinstance(one, SymConstant) and one.thing is other.thing)
+
+
+def _equal_sequences(one: SymSequence, other: SymSequence) -> Sym:
+    if not one.parts or not other.parts:
+        return ~has_elements(one) & ~has_elements(other)
+    first, second = fixed(one.parts), fixed(other.parts)
+    if first is not None and second is not None:
+        return conjunction(map(equal, first, second)) & term_of(len(first) == len(second))
+    size = length(one)
+    return size.equals(length(other)) & for_all(
+        INDEXES, lambda it: ((it >= 0) & (it < size)).implies(equal(at(one, it), at(other, it)))
+    )
+
+
+def identical(one: SymValue, other: SymValue) -> Sym:
+    """``one is other``, if one of them is None, a ``bool``, a class or a function."""
+    for known, unknown in ((one, other), (other, one)):
+        is_bool = isinstance(known, Sym) and known.is_bool
+        if known is None or is_bool or (isinstance(known, SymConstant) and _is_unique(known.thing)):
+            return by_cases(unknown, lambda each, known=known: _is(known, each))  # type: ignore[misc]
+    raise OutsideSubset(f"the identity of {described(one)}")
+
+
+def _is(known: SymValue, other: SymValue) -> Sym:
+    if isinstance(other, SymOpaque) and other.is_unset:
+        raise OutsideSubset(other.what)
+    if isinstance(known, Sym) and isinstance(other, Sym):
+        return known.equals(other) if other.is_bool else FALSE
+    if isinstance(known, SymConstant) and isinstance(other, SymConstant):
+        return term_of(known.thing is other.thing)
+    return term_of(known is other)
+
+
+def is_below(one: SymValue, other: SymValue, *, or_equal: bool) -> Sym:
+    """``one < other``, or ``one <= other``: of numbers, sets, or tuples of known length."""
+    if isinstance(one, SymSet) and isinstance(other, SymSet):
+        is_subset = for_all(SERVERS, lambda key: one.has(key).implies(other.has(key)))
+        return is_subset if or_equal else is_subset & ~equal(one, other)
+    if not (isinstance(one, SymSequence) and isinstance(other, SymSequence)):
+        low, high = as_number(one), as_number(other)
+        return low <= high if or_equal else low < high
+    first, second = fixed(one.parts), fixed(other.parts)
+    if first is None or second is None or one.kind is not other.kind or one.kind is range:
+        raise OutsideSubset("the order of sequences, other than tuples of known length")
+    result = term_of(len(first) <= len(second) if or_equal else len(first) < len(second))
+    for left, right in reversed(list(zip(first, second, strict=False))):
+        if left is None or right is None:  # Python raises only if all before them are equal
+            raise OutsideSubset("the order of tuples with None")
+        result = is_below(left, right, or_equal=False) | (equal(left, right) & result)
+    return result

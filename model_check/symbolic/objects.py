@@ -1,0 +1,307 @@
+"""Objects: their classes, attributes and truth, the making of dataclasses, and iteration."""
+
+from __future__ import annotations
+
+from abc import ABCMeta
+from collections.abc import Callable, Mapping
+from dataclasses import MISSING, fields
+from functools import cache
+from inspect import Signature, getattr_static, signature
+from types import FunctionType, MemberDescriptorType, ModuleType
+from typing import Any
+
+from model_check.symbolic import mixins
+from model_check.symbolic.binders import exists
+from model_check.symbolic.comparison import is_generated
+from model_check.symbolic.machine import SymbolicMachine
+from model_check.symbolic.sequences import (
+    as_dict,
+    as_number,
+    described,
+    fixed,
+    has_elements,
+)
+from model_check.symbolic.terms import FALSE, TRUE, Sym, domain_of, term_of
+from model_check.symbolic.values import (
+    OutsideSubset,
+    PythonRaises,
+    Single,
+    StoreCell,
+    Stretch,
+    SymArguments,
+    SymCallable,
+    SymConstant,
+    SymDict,
+    SymIterator,
+    SymKeywords,
+    SymObject,
+    SymOpaque,
+    SymSequence,
+    SymSet,
+    SymText,
+    SymValue,
+    is_frozen_dataclass,
+    lifted,
+    sequence,
+    text_length,
+    tuple_of,
+)
+
+_INHERITED: dict[object, Callable[..., object]] = {
+    vars(Mapping)["get"]: mixins.get,
+    vars(Mapping)["__contains__"]: mixins.contains,
+}
+_VIEWS: dict[object, Callable[..., object]] = {
+    vars(Mapping)[each.__name__]: each for each in (mixins.keys, mixins.values, mixins.items)
+}
+
+
+def class_of(value: SymValue) -> type:
+    """``type(value)``, for the contents of a collection, too."""
+    if isinstance(value, Sym):
+        return bool if value.is_bool else int
+    if isinstance(value, SymObject | SymSequence | SymSet):
+        return value.kind
+    if isinstance(value, SymConstant):
+        return type(value.thing)
+    if isinstance(value, SymOpaque) and value.error is not None:
+        return value.error
+    known: dict[type, type] = {
+        SymText: str,
+        SymDict: dict,
+        SymKeywords: dict,
+        type(None): type(None),
+    }
+    if type(value) not in known:
+        raise OutsideSubset(f"the class of {described(value)}")
+    return known[type(value)]
+
+
+def is_instance(value: SymValue, classes: SymValue) -> Sym:
+    """``isinstance(value, classes)``."""
+    return term_of(issubclass(class_of(value), _classes(classes)))
+
+
+def _classes(value: SymValue) -> tuple[type, ...]:
+    if isinstance(value, SymSequence) and (several := fixed(value.parts)) is not None:
+        return tuple(kind for each in several for kind in _classes(each))
+    thing = value.thing if isinstance(value, SymConstant) else None
+    kinds: Any = getattr(thing, "__args__", ()) if "Union" in type(thing).__name__ else (thing,)
+    if not all(type(each) in (type, ABCMeta) for each in kinds):
+        raise OutsideSubset("isinstance with anything but plain classes")
+    return tuple(kinds)
+
+
+# --- attributes ----------------------------------------------------------------------------------
+
+
+def bound_to(machine: SymbolicMachine, function: object, first: SymValue) -> SymCallable:
+    """A function with its first argument."""
+
+    def call(arguments: SymArguments) -> SymValue:
+        positional = (Single(TRUE, first), *arguments.positional)
+        return machine.apply(SymConstant(function), arguments._replace(positional=positional))
+
+    return SymCallable(call)
+
+
+def member_of(machine: SymbolicMachine, owner: SymObject, name: str) -> SymValue:
+    """An attribute of an instance."""
+    member = _declared(owner.kind, name)
+    if name in owner.fields and (
+        isinstance(member, MemberDescriptorType) or not hasattr(type(member), "__set__")
+    ):
+        return owner.fields[name]
+    if member is MISSING:
+        raise PythonRaises(AttributeError)
+    if type(member) is property:
+        return machine.call(lifted(member.fget), owner)
+    if not isinstance(member, FunctionType):
+        return _of_class(machine, owner.kind, name)
+    if member in _VIEWS:
+        view = SymConstant(_VIEWS[member])
+        elements = SymIterator(lambda: elements_of(machine, machine.call(view, owner)), None)
+        return SymCallable(lambda arguments: _without_arguments(arguments, elements))
+    return bound_to(machine, _INHERITED.get(member, member), owner)
+
+
+def _without_arguments(arguments: SymArguments, result: SymValue) -> SymValue:
+    if arguments.positional or arguments.keywords:
+        raise PythonRaises(TypeError)
+    return result
+
+
+def overrides(kind: type, name: str) -> bool:
+    """Whether a class has another special method than ``object``."""
+    return any(name in vars(each) for each in kind.__mro__[:-1])
+
+
+def _declared(kind: type, name: str) -> Any:
+    """A member of a class, as it is now: a mutant may have replaced it."""
+    if overrides(kind, "__getattribute__") or hasattr(kind, "__getattr__"):
+        raise OutsideSubset(f"an attribute of {kind.__name__}, which computes its attributes")
+    return next((vars(each)[name] for each in kind.__mro__ if name in vars(each)), MISSING)
+
+
+def _of_class(machine: SymbolicMachine, kind: type, name: str) -> SymValue:
+    member = _declared(kind, name)
+    if isinstance(member, classmethod):
+        return bound_to(machine, member.__func__, SymConstant(kind))
+    if isinstance(member, staticmethod | FunctionType):
+        return SymConstant(getattr(member, "__func__", member))
+    if member is MISSING or hasattr(type(member), "__get__"):
+        raise OutsideSubset(f"the attribute {kind.__name__}.{name}")
+    return lifted(member)
+
+
+def constant_member(machine: SymbolicMachine, thing: object, name: str) -> SymValue:
+    """An attribute of a module or a class."""
+    if isinstance(thing, ModuleType) and hasattr(thing, name):
+        return lifted(getattr(thing, name))
+    if isinstance(thing, type):
+        return lifted(thing.__name__) if name == "__name__" else _of_class(machine, thing, name)
+    if type(thing) is dict and name in ("keys", "values", "items"):
+        elements = tuple_of(map(lifted, getattr(thing, name)()))
+        return SymCallable(lambda it: _without_arguments(it, SymIterator(lambda: elements, None)))
+    raise OutsideSubset(f"the attribute {name} of {described(SymConstant(thing))}")
+
+
+def special(machine: SymbolicMachine, owner: SymValue, name: str, *values: SymValue) -> SymValue:
+    """Call a special method, such as ``__len__``."""
+    if owner is None or isinstance(owner, Sym):
+        raise PythonRaises(TypeError)
+    if not isinstance(owner, SymObject) or _declared(owner.kind, name) is MISSING:
+        raise OutsideSubset(f"{name} of {described(owner)}")
+    return machine.call(member_of(machine, owner, name), *values)
+
+
+# --- dataclasses ---------------------------------------------------------------------------------
+
+
+@cache
+def _constructor(kind: type) -> Signature:
+    init = getattr_static(kind, "__init__")
+    if hasattr(init, "earlier_signatures"):  # it only accepts old keywords, which are refused here
+        init = init.__wrapped__
+    is_usual = type(kind) in (type, ABCMeta) and not overrides(kind, "__new__")
+    if not (is_usual and is_frozen_dataclass(kind) and is_generated(init)):
+        raise OutsideSubset(f"an instance of {kind.__name__}, which is no plain frozen dataclass")
+    declared = signature(init)
+    if {each.name for each in fields(kind)} != set(list(declared.parameters)[1:]):
+        raise OutsideSubset(f"an instance of {kind.__name__}, whose fields are not its arguments")
+    return declared
+
+
+def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> SymObject:
+    """An instance of a dataclass."""
+    declared, positional = _constructor(kind), fixed(arguments.positional)
+    try:
+        given = declared.bind(None, *positional, **arguments.keywords).arguments  # type: ignore[misc]
+    except TypeError:
+        raise OutsideSubset(f"{kind.__name__} with other arguments than its fields") from None
+    values = {}
+    for each in fields(kind):
+        if each.name in given:
+            values[each.name] = given[each.name]
+        elif each.default_factory is not MISSING:
+            values[each.name] = machine.call(SymConstant(each.default_factory))
+        else:
+            values[each.name] = lifted(each.default)
+    made = SymObject(kind, values)
+    if _declared(kind, "__post_init__") is not MISSING:
+        special(machine, made, "__post_init__")
+    return made
+
+
+# --- truth ---------------------------------------------------------------------------------------
+
+
+def truth(machine: SymbolicMachine, value: SymValue) -> Sym:
+    """``bool(value)``."""
+    return formula(machine.contents([value], lambda each: _truth(machine, each)))
+
+
+def formula(value: SymValue) -> Sym:
+    """The merged result of branches that each give a truth value."""
+    assert isinstance(value, Sym)
+    assert value.is_bool
+    return value
+
+
+def _truth(machine: SymbolicMachine, value: SymValue) -> Sym:
+    match value:
+        case None:
+            return FALSE
+        case Sym():
+            return value if value.is_bool else ~value.equals(0)
+        case SymText():
+            return text_length(value) > 0
+        case SymSequence():
+            return has_elements(value)
+        case SymSet() | SymDict():
+            return exists(value.key, value.member)
+        case SymObject() if _declared(value.kind, "__bool__") is MISSING:
+            has_length = _declared(value.kind, "__len__") is not MISSING
+            return as_number(special(machine, value, "__len__")) > 0 if has_length else TRUE
+        case SymKeywords():
+            return term_of(bool(value.values))
+        case SymCallable() | SymConstant(FunctionType()):
+            return TRUE
+        case _:
+            raise OutsideSubset(f"the truth of {described(value)}")
+
+
+# --- iteration -----------------------------------------------------------------------------------
+
+
+def lazily(machine: SymbolicMachine, elements: Callable[[], SymSequence]) -> SymIterator:
+    """An iterator that can be used once."""
+    machine.put(is_used := StoreCell(), FALSE)
+    return SymIterator(elements, is_used)
+
+
+def in_any_order(machine: SymbolicMachine, key: Sym, member: Sym, value: SymValue) -> SymSequence:
+    """The elements of a set or a dict, in an order of which nothing is known."""
+    machine.loops += 1
+    given = (key, *machine.keys)
+    rank = machine.function(machine.loops, "order", [*map(domain_of, given)], is_bool=False)
+    return sequence([Stretch(key, member, value, rank=rank(*given))])
+
+
+def elements_of(machine: SymbolicMachine, value: SymValue) -> SymSequence:
+    """``tuple(value)``."""
+    result = machine.contents([value], lambda each: _elements(machine, each))
+    assert isinstance(result, SymSequence)
+    return result
+
+
+def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
+    match value:
+        case SymSequence():
+            return value if value.kind is tuple else SymSequence(value.parts)
+        case SymSet() | SymDict():
+            return in_any_order(machine, value.key, value.member, value.key)
+        case SymIterator():
+            if value.is_used is not None:
+                machine.refuse_if(formula(machine.get(value.is_used)), "an iterator used twice")
+                machine.put(value.is_used, TRUE)
+            return value.elements()
+        case SymOpaque() | SymText():
+            raise OutsideSubset(f"the elements of {described(value)}")
+        case _:
+            return elements_of(machine, special(machine, value, "__iter__"))
+
+
+def table_of(machine: SymbolicMachine, value: SymValue) -> SymDict:
+    """``dict(value)``."""
+
+    def converted(each: SymValue) -> SymDict:
+        if isinstance(each, SymObject) and _declared(each.kind, "keys") is not MISSING:
+            if _declared(each.kind, "keys") not in _VIEWS:
+                raise OutsideSubset(f"the keys of {described(each)}")
+            each = machine.call(SymConstant(mixins.items), each)
+        return each if isinstance(each, SymDict) else as_dict(elements_of(machine, each))
+
+    result = machine.contents([value], converted)
+    assert isinstance(result, SymDict)
+    return result

@@ -1,0 +1,75 @@
+"""The facts about a received message that the proof of the core assumes, as obligations.
+
+A server cannot check them: they hold because of what all other servers have done. They follow from
+the invariants in the state before the step. So the two proofs form one induction over steps: the
+invariants give these facts, with them the core's step obeys every rule, and such a step preserves
+the invariants.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from spec.proof.actions.action import DELIVERY, EVENT, SERVER
+from spec.proof.invariants import INVARIANTS
+from spec.proof.invariants.consequences import CONSEQUENCES
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, subgoals
+from spec.proof.obligations import Obligation
+from spec.proof.state import PRE
+from spec.proof.step import SymbolicEvent, SymbolicServer
+from spec.proof.vocabulary import (
+    APPEND_ENTRIES,
+    entry_term,
+    has_entry_for,
+    kind,
+    message_term,
+    sent_entry,
+)
+
+_OF_REQUESTS = (
+    "append-entries-are-from-leaders",
+    "append-entries-match-leader-log",
+    "leaders-have-reached-term",
+    "bases-are-in-whole-log",
+)
+_NEEDED = {
+    "request-matches-log": ("logs-have-leader-prefixes", "leader-logs-have-leader-prefixes"),
+    "request-has-committed-entries": (
+        "commit-index-is-known",
+        "known-index-is-committed",
+        "later-leaders-have-committed-entries",
+    ),
+}
+"""By fact: the invariants and consequences from which it follows, besides `_OF_REQUESTS`."""
+
+
+def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
+    """The facts, by name, for a server in this state that has this event."""
+    request, log = event.message, server.log
+    is_request = And(event.is_receipt, Equal(kind(request), APPEND_ENTRIES))
+
+    def matches(i: Expr) -> Expr:
+        """Log Matching: an entry with the index and term of one in the log is that entry."""
+        own, sent = log.at(i), sent_entry(request, i)
+        is_alike = And(log.covers(i), Equal(entry_term(own), entry_term(sent)))
+        return Implies(And(has_entry_for(request, i), is_alike), Equal(own, sent))
+
+    def has_committed(i: Expr) -> Expr:
+        """Leader Completeness: no entry conflicts with a committed one."""
+        is_committed = And(has_entry_for(request, i), log.base <= i, i <= server.commit_index)
+        return Implies(is_committed, log.has_term(i, entry_term(sent_entry(request, i))))
+
+    is_not_stale = And(is_request, server.current_term <= message_term(request))
+    return {
+        "request-matches-log": Implies(is_request, ForAll(("Int",), matches)),
+        "request-has-committed-entries": Implies(is_not_stale, ForAll(("Int",), has_committed)),
+    }
+
+
+def received_obligations() -> Iterator[Obligation]:
+    """That the facts hold in every state in which the invariants do."""
+    invariants = {each.name: each for each in (*INVARIANTS, *CONSEQUENCES)}
+    for name, fact in of_received(PRE.server(SERVER), EVENT).items():
+        known = {each: invariants[each].formula(PRE) for each in (*_OF_REQUESTS, *_NEEDED[name])}
+        for number, goal in enumerate(subgoals(fact)):
+            yield Obligation("lemma", name, "", number, {"delivery": DELIVERY, **known}, goal)

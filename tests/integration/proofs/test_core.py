@@ -1,0 +1,73 @@
+"""The core obeys the rules of Figure 2, so that an unsafe change of it fails here; and the prover
+tells bugs from rewrites."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from jsonschema import Draft202012Validator
+
+import raft_ref
+from model_check.cli import prove_core
+from model_check.cli.main import run
+from model_check.proof.core.prove import prove_case
+from model_check.proof.core.scope import cases_of
+from raft_ref import codec
+from spec import formats
+from tests.spec.test_proof_core import ALL, CORE, case_named, reported, result_of
+from tests.support.core_steps import compared
+from tests.support.rewrites import HARMFUL, HARMLESS, VOTE
+
+
+def test_the_core_is_proved_for_figure_2(capsys):
+    code = run(["prove", "core", "--figure-2", "--json", "-"])
+    core = reported(capsys)["core"]
+    assert (core["breach"], [it["open"] for it in core["cases"] if it["open"]], code) == (
+        None,
+        [],
+        0,
+    )
+    assert len(core["cases"]) == 1 + len(list(cases_of(frozenset())))
+
+
+@pytest.mark.parametrize("name", ["InstallSnapshot at a Follower", "ReadRequest at a Leader"])
+def test_some_cases_are_proved_with_all_features(name):
+    assert prove_case(case_named(name, ALL), CORE).open_goals == ()
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+def test_a_harmless_rewrite_is_proved(name, tmp_path):
+    assert result_of(HARMLESS[name], tmp_path, only_if_mutated=True).open_goals == ()
+
+
+@pytest.mark.parametrize("name", HARMFUL)
+def test_a_bug_beyond_all_bounds_is_refuted(name, tmp_path):
+    assert result_of(HARMFUL[name], tmp_path).breach.rule == HARMFUL[name].breaks
+
+
+def test_the_interpreter_agrees_with_python_on_random_steps():
+    cases = compared(seed=0, count=400)
+    assert cases["MalformedEvent"] > 0
+    assert len(cases) > 30
+
+
+def test_each_path_gives_vectors_with_small_and_large_numbers(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(prove_core, "cases_of", lambda _: [case_named(VOTE, ["snapshots"])])
+    assert run(["prove", "paths", "--jobs", "1", "--out", str(tmp_path / "paths.json")]) == 0
+    assert_are_vectors(tmp_path / "paths.json", capsys.readouterr().out)
+    cases = json.loads((tmp_path / "paths.json").read_text("utf-8"))["cases"]
+    logs = [each["pre"]["persistent"]["log"] for each in cases]
+    assert any(each.get("snapshot_index", 0) > 2**32 for each in logs)
+
+
+def assert_are_vectors(path, out):
+    vectors = json.loads(path.read_text("utf-8"))
+    Draft202012Validator(formats.schema("path_vectors")).validate(vectors)
+    assert f"each of the {len({each['path'] for each in vectors['cases']}):,} paths" in out
+    terms = [each["pre"]["persistent"]["current_term"] for each in vectors["cases"]]
+    assert sum(each > 2**32 for each in terms) > len(terms) / 3 < sum(each < 9 for each in terms)
+    for case in vectors["cases"]:
+        config, state = codec.decode_config(case["config"]), codec.decode_state(case["pre"])
+        taken = raft_ref.step(config, state, codec.decode_event(case["event"]))
+        assert taken == codec.decode_transition({"state": case["post"], "outputs": case["outputs"]})

@@ -1,0 +1,434 @@
+"""Functions within the interpreter's subset, and outside it. Each takes a number, a tuple of
+numbers and a set of numbers."""
+
+# ruff: noqa: B006, B007, E712, PERF401, RUF005
+
+from bisect import bisect_left, bisect_right
+from dataclasses import dataclass, field, replace
+from functools import cache, partial, reduce
+from itertools import chain, pairwise
+
+SEEN = []
+NAMES = {1: "one", 2: "two"}
+WITHIN, OUTSIDE = [], []
+
+
+def within(function):
+    WITHIN.append(function)
+    return function
+
+
+def outside(what):
+    """The function is refused in the line that is marked ``here``, with this in the reason."""
+    return lambda function: OUTSIDE.append((function, what)) or function
+
+
+@dataclass(frozen=True)
+class Pair:
+    left: int
+    right: int | None = None
+    note: tuple = field(default_factory=tuple, compare=False)
+
+    def __post_init__(self):
+        if self.left == 3:
+            raise ValueError(f"{self.left} is refused")
+
+    @property
+    def total(self):
+        return self.left + (self.right or 0)
+
+    @classmethod
+    def twice(cls, value):
+        return cls(value, value)
+
+
+@dataclass
+class Box:
+    value: int
+
+
+# --- numbers and truth ---------------------------------------------------------------------------
+
+
+@within
+def division_rounds_down(n, xs, ids):
+    return n // 2, n % 3, -n // 4, n >> 1, n << 2, n & 3, ~n, abs(n), 2**5 * n
+
+
+@within
+def truth_values_are_numbers(n, xs, ids):
+    return (n > 0) + (n > 1), max(n > 0, 0), n == True, n is True, (n > 0) & (n < 3), int(n < 0)
+
+
+@within
+def and_and_or_give_an_operand(n, xs, ids):
+    return n or None, n and xs, xs or ids or 7, not xs, (n or None) and 5
+
+
+@within
+def short_circuits_skip_an_error(n, xs, ids):
+    return bool(xs) and xs[0] > 0, 0 <= n < len(xs) > xs[n], xs[-1] if xs else None
+
+
+@within
+def none_is_no_number(n, xs, ids):
+    return (n or None) + 1
+
+
+@within
+def tuples_are_ordered_by_their_elements(n, xs, ids):
+    return (n, len(xs)) >= (1, 2), (n,) < (n, 0), max((n, 1), (1, n)), (n, 1) == [n, 1]
+
+
+@within
+def texts_are_compared(n, xs, ids):
+    return NAMES[n] == "one", len(NAMES[n]), bool("" if n == 1 else "x")
+
+
+# --- sequences -----------------------------------------------------------------------------------
+
+
+@within
+def an_index_may_be_negative(n, xs, ids):
+    return xs[n], (5, *xs, 6)[n]
+
+
+@within
+def slices_are_clamped(n, xs, ids):
+    both = (9, *xs, *xs[1:])
+    return xs[n:], xs[:n], xs[-2:n], both[n : n + 2], both[:1], both[1:], xs[::-1], both[:-n]
+
+
+@within
+def unpacking_counts(n, xs, ids):
+    first, *middle, last = xs
+    return first, tuple(middle), last
+
+
+@within
+def iterators_combine(n, xs, ids):
+    pairs = tuple(zip(xs, range(n, 4), strict=False))
+    return pairs, tuple(enumerate(chain((1,), xs), n)), tuple(pairwise((n, *xs, 0)))
+
+
+@within
+def ranges_may_be_empty(n, xs, ids):
+    return tuple(range(n)), tuple(range(n, -1, -1)), tuple(reversed(range(1, n))), len(range(2, n))
+
+
+@within
+def filters_keep_the_order(n, xs, ids):
+    kept = [x for x in xs if x > n]
+    return tuple(kept), len(kept), kept[-1], tuple(filter(None, xs)), tuple(pairwise(kept))
+
+
+@within
+def reductions(n, xs, ids):
+    return sum(xs), sum(x > n for x in xs), any(xs), all(xs), n in xs, max(n, 0, *xs), min(xs)
+
+
+@within
+def defaults_of_reductions(n, xs, ids):
+    return max(xs, default=None), next((x for x in xs if x > n), None), xs == (1, 2), xs == xs[:n]
+
+
+@within
+def bisection_needs_no_order(n, xs, ids):
+    return bisect_left(xs, n), bisect_right(xs, n), bisect_left(xs, True, key=lambda x: x > n)
+
+
+@within
+def sorting(n, xs, ids):
+    return tuple(sorted(xs)), tuple(sorted(ids, reverse=True)), tuple(sorted(ids))[:1]
+
+
+# --- sets and mappings ---------------------------------------------------------------------------
+
+
+@within
+def set_algebra(n, xs, ids):
+    other = frozenset(x for x in ids if x > n)
+    return ids - {2}, ids ^ other, len(ids & other), other < ids, ids.isdisjoint(other), n in ids
+
+
+@within
+def a_dict_is_updated(n, xs, ids):
+    table = {each: each * 2 for each in ids}
+    copy = {**table, 1: n}
+    table[2] = 0
+    return tuple(sorted(copy.items())), table.get(n), sum(table.values()), copy[n]
+
+
+# --- aliases and closures ------------------------------------------------------------------------
+
+
+@within
+def a_list_has_aliases(n, xs, ids):
+    one, two = [1], [2]
+    alias = one if n > 0 else two
+    alias.append(n)
+    alias += xs
+    copy = one + []
+    one.append(0)
+    return tuple(one), tuple(two), tuple(copy)
+
+
+@within
+def a_callee_changes_its_argument(n, xs, ids):
+    def add(to, value=n):
+        if value:
+            to.add(3)
+
+    own = set(ids)
+    same = own
+    n = 0
+    add(own)
+    own -= {1}
+    return frozenset(same)
+
+
+@within
+def a_generator_sees_later_values(n, xs, ids):
+    later = (x + n for x in xs)
+    shifted = lambda x: x - n  # noqa: E731
+    n += 1
+    xs = ()
+    return tuple(map(shifted, later)), partial(max, n)(0)
+
+
+@within
+def a_generator_function(n, xs, ids):
+    def above(least):
+        yield least
+        for x in xs:
+            if x > least:
+                yield x
+
+    return tuple(above(n))
+
+
+# --- loops ---------------------------------------------------------------------------------------
+
+
+@within
+def a_search_ends_at_the_first(n, xs, ids):
+    for place, x in enumerate(xs):
+        if x == n:
+            return place
+        if x < 0:
+            break
+    else:
+        return "none"
+    return None, x
+
+
+@within
+def a_loop_carries_values(n, xs, ids):
+    count, best, found, previous = 0, 0, None, n
+    kept = []
+    for x in xs:
+        if x == 1:
+            continue
+        count += x > previous
+        best = max(best, x)
+        if x < n:
+            found = x
+            kept.append(count)
+        previous = x
+    return count, best, found, tuple(kept)
+
+
+@within
+def a_loop_carries_a_record_and_a_set(n, xs, ids):
+    pair, seen = Pair(0), set()
+    for each in sorted(ids):
+        pair = replace(pair, left=pair.left - each, right=pair.left)
+        if each > n:
+            seen.add(each)
+    return pair, frozenset(seen)
+
+
+@within
+def an_error_after_the_exit_does_not_happen(n, xs, ids):
+    total = 0
+    for x in xs:
+        if total > 1:
+            break
+        total += xs[x]
+    return total
+
+
+@within
+def loops_nest(n, xs, ids):
+    total = 0
+    for x in xs:
+        for y in xs:
+            if y > x:
+                break
+            total = max(total, y) + 1
+    return total
+
+
+@within
+def a_while_counts(n, xs, ids):
+    place, seen = 0, ()
+    while place < len(xs) and xs[place] != n:
+        seen += (xs[place],)
+        place += 1
+    return place, seen
+
+
+# --- classes, patterns and exceptions ------------------------------------------------------------
+
+
+@within
+def dataclasses(n, xs, ids):
+    pair = Pair.twice(n) if xs else Pair(n, note=(1,))
+    return pair.total, pair == Pair(n), isinstance(pair, Pair | int), type(pair) is Pair
+
+
+@within
+def patterns(n, xs, ids):
+    found = None
+    match xs, Pair(1, n or None):
+        case (), Pair(right=None):
+            return "empty"
+        case (found, 2), _ if found > n:
+            return found
+        case (0 | 1, *rest), Pair(1, int(right)):
+            return tuple(rest), right
+        case _:
+            return found
+
+
+@within
+def exceptions_are_caught(n, xs, ids):
+    stage = 0
+    try:
+        Pair(n)
+        stage = 1
+        xs[n]
+    except LookupError:
+        return "index", stage
+    except (TypeError, ValueError):
+        stage += 10
+    else:
+        assert n != 1, "one"
+    return stage
+
+
+# --- refused -------------------------------------------------------------------------------------
+
+
+@outside("outlives the call")
+def changes_a_global(n, xs, ids):
+    SEEN.append(n)  # here
+
+
+@outside("outlives the call")
+def changes_a_default(n, xs, ids, seen=[]):
+    seen += [n]  # here
+
+
+@outside("no plain frozen dataclass")
+def makes_a_mutable_object(n, xs, ids):
+    return Box(n)  # here
+
+
+@outside("not linear")
+def multiplies(n, xs, ids):
+    return n * len(xs)  # here
+
+
+@outside("not linear")
+def divides_exactly(n, xs, ids):
+    return n / 2  # here
+
+
+@outside("not linear")
+def divides_by_a_negative_number(n, xs, ids):
+    return n // -2  # here
+
+
+@outside("identity")
+def compares_identities(n, xs, ids):
+    return xs[:] is xs  # here
+
+
+@outside("a call of reduce")
+def calls_the_library(n, xs, ids):
+    return reduce(max, xs, 0)  # here
+
+
+@outside("a call of")
+def calls_a_cache(n, xs, ids):
+    return _cached(n)  # here
+
+
+@cache
+def _cached(n):
+    return n
+
+
+@outside("used twice")
+def uses_a_generator_twice(n, xs, ids):
+    doubled = (2 * x for x in xs)
+    return sum(doubled), sum(doubled)  # here
+
+
+@outside("changes what it iterates over")
+def grows_its_list(n, xs, ids):
+    own = [1]
+    for x in own:  # here
+        if x < 2:
+            own.append(2)
+
+
+@outside("changes what it iterates over")
+def feeds_its_generator(n, xs, ids):
+    for x in (y for y in xs if y > n):  # here
+        n = x
+    return n
+
+
+@outside("changes something")
+def has_an_effect_in_a_generator(n, xs, ids):
+    own = []
+    return any(own.append(x) or x for x in xs), len(own)  # here
+
+
+@outside("may be unset")
+def reads_the_variable_of_a_loop(n, xs, ids):
+    for x in xs:
+        pass
+    return x  # here
+
+
+@outside("not seen to end")
+def loops_for_ever(n, xs, ids):
+    while n != 0:  # here
+        n += 2
+
+
+@outside("shape changes")
+def builds_a_tuple_from_the_front(n, xs, ids):
+    own = ()
+    for x in xs:
+        own = (x, 0, *own)  # here
+    return own
+
+
+@outside("a position in a sequence")
+def indexes_a_set(n, xs, ids):
+    return tuple(ids)[1]  # here
+
+
+@outside("recursion")
+def recurs(n, xs, ids):
+    return n and recurs(n - 1, xs, ids)  # here
+
+
+@outside("the statement with")
+def opens_a_file(n, xs, ids):
+    with open("never") as file:  # here
+        return file
