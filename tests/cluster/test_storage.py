@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import shutil
 import sqlite3
@@ -88,8 +87,8 @@ def test_saved_changes_are_restored(path: Path) -> None:
 
 def test_the_last_note_is_kept(path: Path) -> None:
     storage = SqliteStorage(path, OWN)
-    asyncio.run(storage.save(CHANGES[0], b"one"))
-    asyncio.run(storage.save(CHANGES[1], b"other"))
+    storage.save_now(CHANGES[0], b"one")
+    storage.save_now(CHANGES[1], b"other")
     storage.close()
     assert SqliteStorage(path, OWN).note == b"other"
 

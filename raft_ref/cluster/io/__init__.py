@@ -3,7 +3,7 @@
 **Who calls whom.** `server_process.serve` runs one server as a process: it configures logs and
 signals, and runs a `LiveNode` in an event loop. The node runs the loop that
 `raft_ref.cluster.server` describes. Only the disk is waited for outside the event loop, in
-threads: by `SqliteStorage.save`, and by the jobs of `snapshot_files`.
+threads: by `storage_thread`, and by the jobs of `snapshot_files`.
 
 **The way of a command.** `client_connection` parses it and hands it to the node, which queues it.
 If the server forwards it to the leader, the frame leaves through `peer_sender`. The leader's

@@ -32,7 +32,6 @@ from raft_ref.cluster.io.resp import (
     RespConnection,
     SendAndClose,
     SendInfo,
-    SendReply,
     encode_info,
 )
 from raft_ref.cluster.io.sockets import keep_alive
@@ -227,24 +226,27 @@ class ClientConnection(BufferedProtocol):
         return len(self._replies) >= MAX_PIPELINED or self._unsent >= MAX_UNSENT
 
     def _carry_out(self, instruction: Instruction) -> None:
-        match instruction:
-            case Replicate() if self._reads:
+        if isinstance(instruction, Replicate):
+            if self._reads:
                 self._held = instruction
-            case Replicate(command):
-                self._write(command)
-            case ReadKey(key) if self._writes:
-                self._write(as_text((b"GET", key)))
-            case ReadKey(key):
-                self._reads += 1
-                self._replies.append(pending := _PendingReply())
-                self._port.read(key, partial(self._replied, pending, 1, 0))
-            case SendReply(content):
-                self._reply(content)
-            case SendAndClose(content):
-                self._reply(content)
+            else:
+                self._write(instruction.command)
+        elif isinstance(instruction, ReadKey):
+            self._read(instruction.key)
+        elif isinstance(instruction, SendInfo):
+            self._reply(encode_info(self._port.facts()))
+        else:
+            self._reply(instruction.content)
+            if isinstance(instruction, SendAndClose):
                 self._end()
-            case SendInfo():
-                self._reply(encode_info(self._port.facts()))
+
+    def _read(self, key: bytes) -> None:
+        if self._writes:
+            self._write(as_text((b"GET", key)))
+            return
+        self._reads += 1
+        self._replies.append(pending := _PendingReply())
+        self._port.read(key, partial(self._replied, pending, 1, 0))
 
     def _write(self, command: Command) -> None:
         self._writes += 1

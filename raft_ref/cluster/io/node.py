@@ -26,7 +26,7 @@ from raft_ref.cluster.io.reporting import report_batch, report_job
 from raft_ref.cluster.io.secret import read_password
 from raft_ref.cluster.io.settings import Settings
 from raft_ref.cluster.io.snapshot_files import JobThreads
-from raft_ref.cluster.io.sqlite import SqliteStorage
+from raft_ref.cluster.io.storage_thread import StorageThread
 from raft_ref.cluster.io.tls import require_valid
 from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.io.transport import Transport
@@ -39,7 +39,7 @@ from raft_ref.cluster.server.orders import AdminAnswer
 from raft_ref.cluster.server.replication import is_upgraded
 from raft_ref.cluster.server.replies import Reply, not_done
 from raft_ref.cluster.server.requests import RequestId
-from raft_ref.cluster.server.storage import Change, StorageError
+from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import NodeId
 
@@ -92,10 +92,11 @@ class LiveNode:
             self._requests.execute, self._info, settings.limits, password, self._requests.read
         )
         self._jobs = JobThreads(settings.directory, self._job_done)
-        self._measured = MeasuredStorage(self._storage, self._metrics)
-        self._driver = Driver(self._measured, trace or NoTrace(), self)
+        self._saving = StorageThread(self._storage, self._metrics)
+        self._driver = Driver(self._saving, trace or NoTrace(), self)
         self._orders: dict[RequestId, asyncio.Future[AdminAnswer]] = {}
         self._order_numbers = count(1)
+        self._timer: asyncio.TimerHandle | None = None
         self._has_news = True
         self._members_seen: tuple[object, object] = None, None
 
@@ -108,7 +109,7 @@ class LiveNode:
         """
         metrics: asyncio.Server | None = None
         timeout = self._settings.timing.request_timeout
-        watch = self._requests.watch(timeout, lambda: self._measured.has_waited(timeout))
+        watch = self._requests.watch(timeout, lambda: self._saving.has_waited(timeout))
         watching = asyncio.create_task(watch, name="timeouts of requests")
         watching.add_done_callback(log_failure)
         try:
@@ -129,6 +130,7 @@ class LiveNode:
             self._clients.stop()
             await self._transport.stop()
             self._jobs.stop()
+            self._saving.stop()
             self._files.close()
             _log.info(
                 "stopped",
@@ -222,10 +224,16 @@ class LiveNode:
         if self._inbox or self._has_news:
             return
         self._has_inputs.clear()
-        seconds = min(max(0.0, self.server.deadline - self._loop.time()), MAX_WAIT)
-        timer = self._loop.call_later(seconds, self._has_inputs.set)
+        due, timer = min(self.server.deadline, self._loop.time() + MAX_WAIT), self._timer
+        if timer is None or timer.when() > due:  # one that comes early does no harm
+            if timer is not None:
+                timer.cancel()
+            self._timer = self._loop.call_at(due, self._time_out)
         await self._has_inputs.wait()
-        timer.cancel()
+
+    def _time_out(self) -> None:
+        self._timer = None
+        self._has_inputs.set()
 
     async def _act_on_news(self) -> bool:
         """Act on what handshakes have shown. True if the server must be started again."""
@@ -302,23 +310,3 @@ class LiveNode:
         stored, path = self._storage, self._settings.trace_path
         founders = stored.identity.members
         return TraceFile(path, self.server.config, stored.persistent, stored.note, founders)
-
-
-class MeasuredStorage:
-    """A storage that measures the time of each change."""
-
-    def __init__(self, storage: SqliteStorage, metrics: ServerMetrics) -> None:
-        self._storage = storage
-        self._metrics = metrics
-        self._since: Seconds | None = None
-
-    def has_waited(self, seconds: Seconds) -> bool:
-        """Whether a change is being saved, and has been for this long."""
-        return self._since is not None and perf_counter() - self._since >= seconds
-
-    async def save(self, change: Change, note: bytes) -> None:
-        """Make a change durable; see `storage.Storage`."""
-        self._since = start = perf_counter()
-        await self._storage.save(change, note)
-        self._since = None
-        self._metrics.save_seconds.observe(perf_counter() - start)

@@ -12,6 +12,7 @@ import ssl
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from itertools import count
+from time import perf_counter
 from typing import TypeAlias, cast
 
 import msgspec
@@ -194,6 +195,7 @@ class PeerListener:
             if number % FRAMES_PER_TURN == 0:
                 await asyncio.sleep(0)  # reading data that has already arrived does not yield
             content = await wire.read_frame(reader)
-            with self.metrics.decode_seconds.time():
-                frame = wire.decode_frame(content, config, source, self.current_term())
+            start = perf_counter()
+            frame = wire.decode_frame(content, config, source, self.current_term())
+            self.metrics.decode_seconds.observe(perf_counter() - start)
             self.deliver(source, frame)

@@ -3,7 +3,7 @@
 Frames that cannot be sent yet wait in an `outbox`, where Raft messages have priority. Only there
 can a frame overtake others. So little is taken from the outbox at a time: the next frames only when
 the previous ones have been sent. Large frames are written in pieces, and other tasks have their
-turn after each.
+turn after each. A small Raft message that would not have to wait is written at once.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import ssl
 from contextlib import suppress
 from dataclasses import dataclass, field
 from random import Random
+from time import perf_counter
 
 from raft_ref.cluster.io import wire
 from raft_ref.cluster.io.acquaintances import Acquaintances
@@ -22,7 +23,7 @@ from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.sockets import KEEP_ALIVE, keep_alive, limit_unsent
 from raft_ref.cluster.io.tls import is_refusal, name_of, problem_of
-from raft_ref.cluster.server.frames import Frame, Malformed
+from raft_ref.cluster.server.frames import Frame, Malformed, RaftFrame, size_of
 from raft_ref.cluster.server.outbox import Outbox
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import NodeId
@@ -65,13 +66,23 @@ class PeerSender:
     """There are frames to send, or the connection was closed."""
     _connect_now: asyncio.Event = field(default_factory=asyncio.Event)
 
+    _idle: asyncio.WriteTransport | None = None
+    """The connection, while it has nothing to send."""
+
     def connect_now(self) -> None:
         """End the pause between attempts to connect, since the other server is running."""
         self._connect_now.set()
 
     def put(self, frame: Frame) -> None:
         """Queue a frame. Others are dropped if there are too many (see `outbox`)."""
-        self.metrics.dropped.inc(self._outbox.put(frame))
+        idle = self._idle
+        is_small = isinstance(frame, RaftFrame) and size_of(frame) < PIECE
+        if is_small and idle and not (idle.is_closing() or idle.get_write_buffer_size()):
+            idle.write(self._encoded(frame))
+            return
+        self._idle = None
+        if dropped := self._outbox.put(frame):
+            self.metrics.dropped.inc(dropped)
         self._wake_up.set()
 
     async def run(self) -> None:
@@ -183,9 +194,11 @@ class PeerSender:
                     await _write(writer, content)
                 else:
                     self._wake_up.clear()
+                    self._idle = writer.transport
                     await self._wake_up.wait()
             closed.result()
         finally:
+            self._idle = None
             closed.cancel()
 
     def _next_content(self) -> bytes:
@@ -193,11 +206,16 @@ class PeerSender:
         contents: list[bytes] = []
         size = 0
         while size < PIECE and (frame := self._outbox.take()) is not None:
-            with self.metrics.encode_seconds.time():
-                contents.append(wire.encode_frame(frame))
+            contents.append(self._encoded(frame))
             size += len(contents[-1])
-            self.metrics.sent.inc()
         return b"".join(contents)
+
+    def _encoded(self, frame: Frame) -> bytes:
+        start = perf_counter()
+        content = wire.encode_frame(frame)
+        self.metrics.encode_seconds.observe(perf_counter() - start)
+        self.metrics.sent.inc()
+        return content
 
 
 async def _write(writer: asyncio.StreamWriter, content: bytes) -> None:

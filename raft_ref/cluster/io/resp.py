@@ -17,7 +17,7 @@ from typing import TypeAlias
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
 from raft_ref.cluster.io.resp_parser import CommandParser, ProtocolError
 from raft_ref.cluster.server.commands import MAX_TEXT, Words, as_text
-from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
+from raft_ref.cluster.server.replies import Count, Done, Reply, Value
 from raft_ref.cluster.server.state_machine import refusal
 from raft_ref.types import Command
 
@@ -102,15 +102,13 @@ class RespConnection:
 
     def encode(self, reply: Reply) -> bytes:
         """Encode a reply for this client."""
-        match reply:
-            case Done():
-                return b"+OK\r\n"
-            case Count(number):
-                return b":%d\r\n" % number
-            case Value(data):
-                return self._null if data is None else _bulk(data)
-            case Failed(code, reason):
-                return _error(code, reason)
+        if isinstance(reply, Done):
+            return b"+OK\r\n"
+        if isinstance(reply, Value):
+            return self._null if reply.data is None else _bulk(reply.data)
+        if isinstance(reply, Count):
+            return b":%d\r\n" % reply.number
+        return _error(reply.code, reply.reason)
 
     @property
     def _null(self) -> bytes:

@@ -28,6 +28,7 @@ MAX_INLINE: Bytes = 64 * 2**10
 MAX_UNAUTHENTICATED = 10, 16 * 2**10
 """The most words, and the longest one, of a client that has yet to give the password."""
 
+_SHORT_COUNTS = {b"*%d\r\n" % count: count for count in range(1, 10)}
 _INLINE_START = re.compile(rb"""[A-Za-z\s"']""")
 _BLANK = re.compile(rb"\s*\n")
 _INLINE_WORD = re.compile(
@@ -51,6 +52,7 @@ class CommandParser:
     def __init__(self, limits: ClientLimits) -> None:
         self._max_bulk: Bytes = limits.proto_max_bulk_len
         self._max_query: Bytes = limits.client_query_buffer_limit
+        self._short: Bytes = min(512, self._max_bulk, self._max_query)
         self.is_trusted = True
         """False while the client has yet to give the password."""
         self._unread = bytearray()
@@ -83,6 +85,10 @@ class CommandParser:
         Raises:
             ProtocolError: if the input is not a command, or exceeds a limit.
         """
+        if self._at == len(self._unread):
+            return None
+        if self._missing == 0 and (short := self._short_command()) is not None:
+            return short
         while self._missing == 0:  # neither an empty array nor an empty line is a command
             if _INLINE_START.match(self._unread, self._at):
                 words = self._inline()
@@ -105,6 +111,18 @@ class CommandParser:
         command, self._words = tuple(self._words), []
         self._parsed = 0
         return command
+
+    def _short_command(self) -> tuple[bytes, ...] | None:
+        """The next command, if it is complete and as most are: within all limits, by far."""
+        start = self._at
+        window = bytes(self._unread[start : start + self._short])
+        count = _SHORT_COUNTS.get(window[:4], 0)
+        lines = window.split(b"\r\n", 2 * count + 1)
+        words = lines[2:-1:2]
+        if not 0 < count == len(words) or lines[1:-1:2] != [b"$%d" % len(each) for each in words]:
+            return None
+        self._at = start + len(window) - len(lines[-1])
+        return tuple(words)
 
     def _inline(self) -> tuple[bytes, ...] | None:
         """The words of the next line that has any; None if it is incomplete."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import signal
 import sys
 from collections.abc import Mapping
@@ -18,6 +19,9 @@ from raft_ref.cluster.server.storage import StorageError
 
 RESERVED = 400
 """File descriptors reserved for other servers, files, and clients that are refused."""
+
+COLLECT_AFTER = 20_000
+"""New objects between two garbage collections: more than the requests of one batch make."""
 
 _log = EventLog("service")
 
@@ -73,6 +77,8 @@ async def _serve(settings: Settings) -> None:
     await asyncio.to_thread(lambda: None)  # imports modules now, while there are file descriptors
     maxclients = _affordable_clients(settings.limits.maxclients)
     limits = replace(settings.limits, maxclients=maxclients)
+    gc.freeze()  # a collection that visits all modules would delay requests
+    gc.set_threshold(COLLECT_AFTER)
     await join(settings, stop)
     while not stop.is_set() and await LiveNode(replace(settings, limits=limits)).run(stop):
         pass

@@ -1,7 +1,7 @@
 """The persistent state of one server in an SQLite database.
 
 Each change is a transaction that writes the term, the vote, and the new entries, but never the
-whole log. With ``synchronous=FULL`` it is on the disk before `SqliteStorage.save` returns. SQLite
+whole log. With ``synchronous=FULL`` it is on the disk before `save_now` returns. SQLite
 uses a write-ahead log: then a transaction waits for the disk once, and up to four times with a
 rollback journal.
 
@@ -27,7 +27,6 @@ format is verified, and then migrated in one transaction (see `raft_ref.compat.s
 
 from __future__ import annotations
 
-import asyncio
 import json
 import sqlite3
 from collections.abc import Iterator
@@ -109,12 +108,8 @@ class SqliteStorage:
                 self._database.close()
                 raise
 
-    async def save(self, change: Change, note: bytes) -> None:
-        """Make a change durable; see `storage.Storage`. The event loop goes on meanwhile."""
-        await asyncio.to_thread(self.save_now, change, note)
-
     def save_now(self, change: Change, note: bytes) -> None:
-        """Make a change durable before returning; see `save`."""
+        """Make a change durable before returning; see `storage.Storage`."""
         with self._storage_errors("write"):
             execute = self._database.execute
             execute("BEGIN IMMEDIATE")
@@ -139,7 +134,7 @@ class SqliteStorage:
             execute("COMMIT")
 
     def update_record(self, **fields: Any) -> None:
-        """Change fields of `record`, durably. It must not be called during a `save`."""
+        """Change fields of `record`, durably. It must not be called during a `save_now`."""
         with self._storage_errors("write"):
             self._write_record(replace(self.record, **fields))
 

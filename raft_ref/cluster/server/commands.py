@@ -22,7 +22,7 @@ from __future__ import annotations
 
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 import msgspec
 
@@ -43,6 +43,7 @@ class _Binary(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     base64: str
 
 
+_encoder = msgspec.json.Encoder()
 _TEXT = msgspec.json.Decoder(tuple[str | _Binary, ...])
 _ENTRY = msgspec.json.Decoder(tuple[tuple[str | _Binary, ...], ...])
 
@@ -53,7 +54,10 @@ class InvalidCommand(ValueError):
 
 def as_text(words: Words) -> str:
     """The text of a command."""
-    return msgspec.json.encode([_encoded(word) for word in words]).decode()
+    try:
+        return _encoder.encode([word.decode() for word in words]).decode()
+    except UnicodeDecodeError:
+        return _encoder.encode([_encoded(word) for word in words]).decode()
 
 
 def as_words(text: str) -> Words:
@@ -72,7 +76,9 @@ def as_entry(texts: Iterable[str]) -> Command:
 def as_commands(entry: Command) -> tuple[Words, ...]:
     """The commands in the payload of an entry. Raises `InvalidCommand`."""
     try:
-        return tuple(tuple(map(_decoded, command)) for command in _ENTRY.decode(entry))
+        commands = _ENTRY.decode(entry)
+        decode: Callable[[Any], bytes] = _decoded if "{" in entry else str.encode
+        return tuple([tuple(map(decode, command)) for command in commands])
     except (msgspec.DecodeError, ValueError) as error:
         raise InvalidCommand(f"not a list of commands: {error}") from None
 

@@ -244,7 +244,8 @@ class Server:
             return
         if isinstance(message, InstallSnapshot):  # only a `SnapshotOffer` leads to its content
             return
-        self.replica.step(Receive(message))
+        if not _is_redundant(self.state, message):
+            self.replica.step(Receive(message))
         leader = self.state.role
         if not isinstance(message, AppendEntriesReply) or not isinstance(leader, Leader):
             return
@@ -364,6 +365,17 @@ class Server:
 
 def _messages(steps: Sequence[ServerStep]) -> list[Message]:
     return [output.message for each in steps for output in each.outputs if isinstance(output, Send)]
+
+
+def _is_redundant(state: NodeState, message: Message) -> bool:
+    """Whether a message only answers a round that is confirmed. It may be dropped, as any may."""
+    leader = state.role
+    if not isinstance(message, AppendEntriesReply) or not isinstance(leader, Leader):
+        return False
+    is_late = 0 < message.round <= leader.reads.confirmed and message.term == state.current_term
+    return (
+        is_late and message.success and not message.match_index and message.source in leader.active
+    )
 
 
 def _only_adds_entries(before: NodeState, after: NodeState, change: Change) -> bool:

@@ -50,6 +50,8 @@ CALL = b"RAFT.CALL"
 _LARGEST = 2**63 - 1
 """Numbers are signed 64-bit integers."""
 
+_DONE = Done()
+
 Store = MutableMapping[bytes, bytes]
 
 
@@ -68,7 +70,7 @@ def _get(store: Store, words: Words) -> Reply:
 
 def _set(store: Store, words: Words) -> Reply:
     store[words[1]] = words[2]
-    return Done()
+    return _DONE
 
 
 def _delete(store: Store, words: Words) -> Reply:
@@ -208,6 +210,9 @@ class StateMachine:
 
     def _apply(self, words: Words) -> Reply:
         self._applied += 1
+        operation = OPERATIONS.get(words[0]) if words else None
+        if operation is not None and operation.min_words <= len(words) <= operation.max_words:
+            return operation.apply(self.store, words)
         refused = refusal(words)
         if refused is not None:
             return refused
@@ -245,11 +250,11 @@ class StateMachine:
 
 def _checksum(reply: Reply, before: int) -> int:
     """Without a copy of the value: one entry may hold thousands of GETs of a large one."""
-    match reply:
-        case Value(bytes() as data):
-            return crc32(data, before)
-        case _:
-            return crc32(repr(reply).encode(), before)
+    if reply is _DONE:
+        return crc32(b"Done()", before)
+    if isinstance(reply, Value) and reply.data is not None:
+        return crc32(reply.data, before)
+    return crc32(repr(reply).encode(), before)
 
 
 def _number(word: bytes) -> int | None:
