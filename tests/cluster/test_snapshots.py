@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as some
 
 from raft_ref import Entry, Log, Members
+from raft_ref.cluster.io import snapshot_files
 from raft_ref.cluster.server import jobs, snapshot_format
 from raft_ref.cluster.server.commands import as_entry, as_text
 from raft_ref.cluster.server.compaction import Compaction, SnapshotPolicy
@@ -73,6 +74,16 @@ def test_any_damage_to_a_file_is_detected(monkeypatch):
         files.contents[file.name] = content
         with pytest.raises(DamagedSnapshot):
             jobs.load(file, files)
+
+
+def test_a_large_file_is_deleted_piece_by_piece(tmp_path, monkeypatch):
+    sizes = []
+    monkeypatch.setattr(snapshot_files, "SYNC_EVERY", 4)
+    monkeypatch.setattr(snapshot_files, "sync", lambda path: sizes.append(path.stat().st_size))
+    files = snapshot_files.DirectoryFiles(tmp_path)
+    files.append("name", bytes(10))
+    files.remove("name")
+    assert (sizes, files.names()) == ([6, 2], [])
 
 
 ENTRIES = some.lists(

@@ -32,7 +32,9 @@ def watch(cluster: LocalCluster, max_seconds: float | None) -> None:
     with cluster:
         for member in cluster.members.values():
             click.echo(f"{member} serves clients at {member.settings.client}")
-        port = first.settings.client.port
+        port = cluster.members[
+            max(cluster.members)
+        ].settings.client.port  # the first may be removed
         click.echo(f"try: redis-cli -p {port} set color blue; Ctrl-C stops the cluster")
         try:
             _show(cluster, end)

@@ -29,6 +29,7 @@ the others from making progress.
 `server_process`  runs one server as a process
 `settings`        its settings, a TOML file; `limits`: those for clients
 `node`            the loop of a live server; `startup`: its start; `reporting`: what it logs
+`slow_disk`       keeps a leader in office while a write is slow
 `open_requests`   the requests of clients that wait, with their limits
 `acquaintances`   notices members that have lost data, and decides on the upgrade
 `admin`           an operator's client; `admin_protocol`; `operator_desk`: the server's side

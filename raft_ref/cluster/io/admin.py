@@ -133,7 +133,9 @@ class Admin:
             problems: dict[NodeId, _NoAnswer] = {}
             for server in list(self.addresses):
                 try:
-                    leader = self._status_of(server).leader
+                    status = self._status_of(server)
+                    # A leader of an earlier release takes no orders. This server says so.
+                    leader = server if status.leader in (status.outdated or ()) else status.leader
                     if leader is None or leader not in self.addresses:
                         continue
                     was_sent, before = True, was_sent

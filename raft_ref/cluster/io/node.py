@@ -25,6 +25,7 @@ from raft_ref.cluster.io.open_requests import OpenRequests
 from raft_ref.cluster.io.reporting import report_batch, report_job
 from raft_ref.cluster.io.secret import read_password
 from raft_ref.cluster.io.settings import Settings
+from raft_ref.cluster.io.slow_disk import HeartbeatRepeater
 from raft_ref.cluster.io.snapshot_files import JobThreads
 from raft_ref.cluster.io.storage_thread import StorageThread
 from raft_ref.cluster.io.tls import require_valid
@@ -93,6 +94,7 @@ class LiveNode:
         )
         self._jobs = JobThreads(settings.directory, self._job_done)
         self._saving = StorageThread(self._storage, self._metrics)
+        self._repeater = HeartbeatRepeater(self._transport.send)
         self._driver = Driver(self._saving, trace or NoTrace(), self)
         self._orders: dict[RequestId, asyncio.Future[AdminAnswer]] = {}
         self._order_numbers = count(1)
@@ -108,20 +110,18 @@ class LiveNode:
             StorageError: if a change may not have become durable, or the server has lost data.
         """
         metrics: asyncio.Server | None = None
-        timeout = self._settings.timing.request_timeout
-        watch = self._requests.watch(timeout, lambda: self._saving.has_waited(timeout))
-        watching = asyncio.create_task(watch, name="timeouts of requests")
-        watching.add_done_callback(log_failure)
+        tasks = self._start_tasks()
         try:
             self._follow_members()
             if self._settings.metrics is not None:
                 metrics = await self._metrics.serve(self._settings.metrics)
-            await self._transport.start()
             await self._clients.start(self._settings.client)
+            await self._transport.start()  # last, since the others then record this directory
             _log.info("started", client=str(self._settings.client), **self._state())
             return await self._serve(stop)
         finally:
-            watching.cancel()
+            for task in tasks:
+                task.cancel()
             self._requests.refusal = not_done("the server is stopping")
             self._requests.give_up("the server has stopped")
             await asyncio.sleep(LAST_WORDS)
@@ -137,11 +137,26 @@ class LiveNode:
                 **({"problem": str(self._others.verdict)} if self._others.verdict else {}),
             )
 
+    def _start_tasks(self) -> list[asyncio.Task[None]]:
+        """Start the tasks that stand in for the server while it waits for its disk."""
+        timing, saving = self._settings.timing, self._saving
+        timeout = timing.request_timeout
+        work = {
+            "timeouts of requests": self._requests.watch(
+                timeout, lambda: saving.has_waited(timeout)
+            ),
+            "repeated heartbeats": self._repeater.run(self.server, saving, timing),
+        }
+        tasks = [asyncio.create_task(each, name=name) for name, each in work.items()]
+        for task in tasks:
+            task.add_done_callback(log_failure)
+        return tasks
+
     # --- effects, as `driver.Sender` -------------------------------------------------------------
 
     def send(self, destination: NodeId, frame: Frame) -> None:
         """Send a frame to another server."""
-        self._transport.send(destination, frame)
+        self._repeater.send(destination, frame)
 
     def reply(self, request: RequestId, reply: Reply) -> None:
         """Reply to a client, if it is still connected."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import os
 import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -11,7 +12,15 @@ from pathlib import Path
 
 from raft_ref.cluster.io.durable import sync
 from raft_ref.cluster.io.logs import log_failure
-from raft_ref.cluster.server.jobs import FileJob, JobDone, WriteSnapshot, load, run_job, tidy
+from raft_ref.cluster.server.jobs import (
+    SYNC_EVERY,
+    FileJob,
+    JobDone,
+    WriteSnapshot,
+    load,
+    run_job,
+    tidy,
+)
 from raft_ref.cluster.server.snapshot_format import DamagedSnapshot
 from raft_ref.cluster.server.state_machine import MachineImage
 from raft_ref.cluster.server.storage import SnapshotFile, StorageError
@@ -57,9 +66,14 @@ class DirectoryFiles:
         sync(self._directory)
 
     def remove(self, name: str) -> None:
-        """Delete a file."""
+        """Delete a file, a large one piece by piece: while a file system frees hundreds of
+        megabytes, no write of the log completes."""
+        path = self._directory / name
+        for size in range(self.size(name) - SYNC_EVERY, 0, -SYNC_EVERY):
+            os.truncate(self._path(name), size)
+            sync(path)
         if not self.is_closed:  # a transfer that the stop has cut short is resumed
-            (self._directory / name).unlink(missing_ok=True)
+            path.unlink(missing_ok=True)
 
     def _path(self, name: str) -> Path:
         if self.is_closed:

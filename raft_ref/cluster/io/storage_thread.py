@@ -7,10 +7,16 @@ from queue import SimpleQueue
 from threading import Thread
 from time import perf_counter
 
+from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.server.storage import Change
 from raft_ref.cluster.server.timers import Seconds
+
+SLOW: Seconds = 0.5
+"""A save that takes this long is logged."""
+
+_log = EventLog("storage")
 
 
 class StorageThread:
@@ -37,7 +43,9 @@ class StorageThread:
         self._work.put((change, note, saved))
         await saved
         self._since = None
-        self._metrics.save_seconds.observe(perf_counter() - start)
+        self._metrics.save_seconds.observe(seconds := perf_counter() - start)
+        if seconds >= SLOW:
+            _log.warning("slow disk", problem=f"a write has taken {seconds:.1f} s")
 
     def stop(self) -> None:
         """End the thread, after the change that it is saving."""

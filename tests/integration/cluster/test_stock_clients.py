@@ -4,6 +4,7 @@ import json
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 import redis
@@ -91,3 +92,36 @@ def test_a_task_that_dies_stops_the_server_with_one_line(tmp_path):
     assert done.returncode == 2
     problem = json.loads(done.stderr.splitlines()[-1])["problem"]
     assert "the task 'limits of clients' has failed: TypeError: " in problem
+
+
+SLOW = """
+import time
+from raft_ref.cluster.__main__ import main
+from raft_ref.cluster.io.sqlite import SqliteStorage
+save = SqliteStorage.save_now
+def slowly(self, change, note):
+    if any(f"slow at {self.identity.server}" in (each.payload or "") for each in change.entries):
+        time.sleep(1.5)
+    save(self, change, note)
+SqliteStorage.save_now = slowly
+main()
+"""
+
+
+def test_a_leader_outlasts_one_slow_write(tmp_path):
+    cluster = LocalCluster(tmp_path, 2)
+    for member in cluster.members.values():
+        member.launch = (
+            lambda command, **options: subprocess.Popen(  # noqa: S603
+                [sys.executable, "-c", SLOW, *command[3:]], **options
+            )
+        )
+    with cluster, SessionClient(cluster.addresses) as client:
+        client.set("k", "first")
+        leader = cluster.wait_for_leader()
+        (follower,) = (each for each in cluster.members.values() if each is not leader)
+        with leader.connect() as writer, ThreadPoolExecutor(1) as pool:
+            written, seen = pool.submit(writer.call, "SET", "k", f"slow at {leader.number}"), set()
+            while not wait([written], 0.1).done:
+                seen.add((follower.info() or {"role": "follower"})["role"])
+        assert seen == {"follower"}

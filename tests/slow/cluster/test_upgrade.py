@@ -92,7 +92,7 @@ def test_the_features_begin_once_all_servers_have_them(tmp_path, release, leader
         assert all(
             has(each, "upgraded", "0") and has(each, "snapshot_index", "0") for each in first
         )
-        with pytest.raises(AdminError):
+        with pytest.raises(AdminError, match="is not upgraded yet"):
             cluster.admin(timeout=1).transfer()
         upgrade(last)
         progress()
