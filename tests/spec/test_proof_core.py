@@ -176,6 +176,15 @@ def test_a_function_that_is_never_called_is_not_proved(tmp_path, capsys):
 
 
 @pytest.mark.usefixtures("one_case")
+def test_a_function_of_a_feature_that_is_off_is_not_proved(tmp_path, capsys):
+    mutant = Rewrite("protects_lease", "def protects_lease(*_): return False", VOTE).mutant(
+        tmp_path
+    )
+    assert run(["prove", "core", "--figure-2", "--mutant", mutant, "--jobs", "1"]) == 4
+    assert "a feature that is not proved" in capsys.readouterr().out
+
+
+@pytest.mark.usefixtures("one_case")
 def test_a_construct_outside_the_subset_is_refused_with_its_line(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(prove, "tested", lambda *_: None)
     source = "def is_up_to_date(log, index, term):\n    return term / 1 > log.last_term\n"

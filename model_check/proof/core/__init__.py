@@ -10,7 +10,8 @@ but `MalformedEvent` is raised.
 - `cases` interprets the step. `views` reads its states, without the core's methods.
 - `translation` gives the formulas of `spec.proof` their meaning in such a step, and `evidence`
   takes the actions of the proof.
-- `invariant` has the local invariant, and `goals` all goals of a case.
+- `invariant` has the local invariant, `further_rules` the rules without a formula, and `goals`
+  all goals of a case.
 - `queries` asks a solver, and `prove` goes through the cases.
 
 None of the rest is trusted for a proof:

@@ -12,7 +12,7 @@ None of them is assumed for the goal that nothing but `MalformedEvent` is raised
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import Literal, TypeAlias
@@ -25,6 +25,12 @@ from model_check.proof.core.evidence import (
     as_meanings,
     initial_evidence,
 )
+from model_check.proof.core.further_rules import (
+    applies_in_order,
+    for_outputs,
+    has_well_formed_hint,
+    redirects_to_leader,
+)
 from model_check.proof.core.invariant import local_invariant
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.translation import (
@@ -34,11 +40,11 @@ from model_check.proof.core.translation import (
     of_output,
     of_step,
 )
-from model_check.proof.core.views import ServerView, if_a, is_a, items, optional, part, term
+from model_check.proof.core.views import ServerView, if_a, is_a, items, part, term
 from model_check.symbolic.binders import exists
 from model_check.symbolic.machine import SourceLine
-from model_check.symbolic.sequences import for_each, has_elements, part_length
-from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction, ite, term_of
+from model_check.symbolic.sequences import for_each
+from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction
 from model_check.symbolic.values import (
     EMPTY,
     Stretch,
@@ -48,7 +54,7 @@ from model_check.symbolic.values import (
     lifted,
 )
 from raft_ref import events, schema
-from raft_ref.messages import AppendEntries, InstallSnapshot
+from raft_ref.messages import AppendEntries
 from raft_ref.types import Follower, Leader, NodeState
 from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
@@ -181,13 +187,14 @@ class CaseGoals:
 
     def _of_results(self) -> Iterator[tuple[GoalKind, str, Sym]]:
         step = self.step
-        are_sendable = _for_outputs(
+        are_sendable = for_outputs(
             step.outputs,
             lambda it: if_a(it, events.Send, lambda send: self._of_every_message(_message(send))),
         )
         yield "invariant", "messages go to servers, and their entries have terms", are_sendable
-        yield "rule", "APPLY-ORDER", _applies_in_order(step)
-        yield "rule", "REDIRECT-LEADER", _redirects_to_leader(step)
+        yield "rule", "MESSAGE-WELL-FORMED", for_outputs(step.outputs, has_well_formed_hint)
+        yield "rule", "APPLY-ORDER", applies_in_order(step)
+        yield "rule", "REDIRECT-LEADER", redirects_to_leader(step)
 
 
 def _kind_of_mishap(is_refusal: bool) -> GoalKind:
@@ -209,12 +216,6 @@ def _as_elected(before: ServerView, after: ServerView) -> SymValue:
         "commit_index": before.commit,
     }
     return replace(after.value, fields={**after.value.fields, **changes})
-
-
-def _for_outputs(outputs: SymSequence, holds: Callable[[SymObject], Sym]) -> Sym:
-    return for_each(
-        outputs, lambda each: conjunction(when.implies(holds(it)) for when, it in kinds_of(each))
-    )
 
 
 def _guards(
@@ -240,79 +241,3 @@ def _guards(
             is_many = isinstance(each, Stretch)
             holds.append(~(exists(each.key, each.guard & fails) if is_many else each.when & fails))  # type: ignore[union-attr]
         yield name, conjunction(holds)
-
-
-# --- the rules that the proof of the rules does not need -----------------------------------------
-
-
-def _applies_in_order(step: InterpretedCase) -> Sym:
-    """The outputs take the state machine from ``last_applied`` before the step to that after it,
-    entry by entry, or by the log's snapshot. A read is answered only from what is applied by then.
-    """
-    before, after = step.before, step.after
-    starts_anew = term_of(step.event.kind is events.Restart) & ~after.applied.equals(before.applied)
-    last, checks = ite(starts_anew, before.base, before.applied), []
-    for each in step.outputs.parts:
-        alone = SymSequence((each,))
-        if isinstance(each, Stretch) and _is_run_of_applies(each):
-            assert each.span is not None
-            is_next = term(each.value, "index").equals(last + 1 + each.key - each.span[0])
-            whole = replace(each, when=has_elements(alone), value=each.when & is_next)
-            checks.append(for_each(SymSequence((whole,)), term))
-            last += part_length(whole)
-        elif isinstance(each, Stretch):
-            checks.append(_for_outputs(alone, lambda it, last=last: _is_passive(it, last)))  # type: ignore[misc]
-        else:
-            results = [(when, *_applied(it, last, after)) for when, it in kinds_of(each.value)]
-            for when, is_allowed, following in results:
-                checks.append((each.when & when).implies(is_allowed))
-                last = ite(each.when & when, following, last)
-    return conjunction(checks) & last.equals(after.applied)
-
-
-def _is_run_of_applies(outputs: Stretch) -> bool:
-    is_in_order = outputs.span is not None and outputs.rank is None
-    return is_in_order and getattr(outputs.value, "kind", None) is events.Apply
-
-
-def _is_passive(output: SymObject, last: Sym) -> Sym:
-    if output.kind is events.ReadReady:
-        return term(output, "index") <= last
-    return term_of(output.kind not in (events.Apply, events.Restore))
-
-
-def _applied(output: SymObject, last: Sym, after: ServerView) -> tuple[Sym, Sym]:
-    """Whether an output may follow once ``last`` is applied; and the last index applied then."""
-    if output.kind is events.Apply:
-        return term(output, "index").equals(last + 1), last + 1
-    if output.kind is events.Restore:
-        index = term(output, "index")
-        is_base = index.equals(after.base) & term(output, "term").equals(after.base_term)
-        return is_base & (last <= index), index
-    return _is_passive(output, last), last
-
-
-def _redirects_to_leader(step: InterpretedCase) -> Sym:
-    """A follower keeps the leader that it knows, or learns one from a request of its term. A client
-    is sent to no other server, unless that is a leader naming itself."""
-    message, before, after = step.message, step.before, step.after
-
-    def is_known(named: SymValue) -> Sym:
-        is_some, server = optional(named)
-
-        def knew(follower: SymObject) -> Sym:
-            had_one, earlier = optional(part(follower, "leader"))
-            return had_one & earlier.equals(server) & before.term.equals(after.term)
-
-        is_leader = is_a(before.role, Follower) & if_a(before.role, Follower, knew)
-        is_leader |= is_a(after.role, Leader) & server.equals(step.config.id)
-        if message is not None and message.kind in (AppendEntries, InstallSnapshot):
-            is_current = term(message, "term").equals(after.term)
-            is_leader |= is_current & term(message, "source").equals(server)
-        return is_some.implies(is_leader)
-
-    names = _for_outputs(
-        step.outputs,
-        lambda it: if_a(it, events.NotLeader, lambda each: is_known(part(each, "leader"))),
-    )
-    return names & if_a(after.role, Follower, lambda each: is_known(part(each, "leader")))

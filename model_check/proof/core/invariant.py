@@ -63,6 +63,7 @@ class _LocalInvariant:
         is_committed = (server.base <= server.commit) & (server.commit <= server.last)
         yield "the commit index is in the log", is_committed
         yield "all that is committed is applied", server.applied.equals(server.commit)
+        yield "no negative index was confirmed", self.evidence["confirmed_index"]() >= 0
         yield "terms are in order", self._terms_are_in_order()
         yield "the vote is for a server", server.has_voted.implies(config.is_server(server.vote))
         has_stood = server.has_voted & server.vote.equals(config.id) & (server.term >= 1)

@@ -235,6 +235,8 @@ def prove_core(
             if goes_on and subject.mutant and not results:
                 unused = f"with these features, the core never calls {subject.mutant}"
                 proof = replace(proof, obstacle=unused)
+            elif goes_on and subject.is_of_other_features:
+                proof = replace(proof, obstacle="it is about a feature that is not proved")
             elif goes_on and settle(only_if_mutated=False):
                 proof = _begun(proof, seed)
     except KeyboardInterrupt as interrupt:

@@ -11,7 +11,10 @@ from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import StepFunction
-from raft_ref import NodeState, node
+from raft_ref import NodeState, node, reconfiguration
+from raft_ref.extensions import follower_reads, leases, membership
+
+_OF_OTHER_FEATURES = {it.__name__ for it in (follower_reads, leases, membership, reconfiguration)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +48,13 @@ class ProofSubject:
         if absent := sorted(mutant.bounds.needed_features - features):
             return f"it needs {', '.join(absent)}, for which the core is not proved here"
         return None
+
+    @property
+    def is_of_other_features(self) -> bool:
+        """Whether the mutant replaces a function that is there for a feature which is not proved.
+        The core may call it, but only to learn that the feature is off."""
+        substitutions = _mutant(self.mutant).substitutions if self.mutant else ()
+        return any(each.original.__module__ in _OF_OTHER_FEATURES for each in substitutions)
 
     @contextmanager
     def in_force(self) -> Iterator[StepFunction]:

@@ -56,6 +56,7 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
     yield from _row(
         "not proved", f"with {', '.join(name for name in FEATURES if name not in proved)}"
     )
+    yield from _row("", "liveness, and the rules that only serve it: raft-ref check explores those")
     for number, each in enumerate(assumptions_for(proof.features)):
         yield from _row("" if number else "assumed", each)
 
