@@ -19,7 +19,7 @@ from model_check.proof.core.report import ProveCoreReport, core_part, paths_repo
 from model_check.proof.core.scope import PROVED_FEATURES, cases_of
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.text import core_lines, paths_lines, pytest_text
-from model_check.proof.core.vectors import vector_text
+from model_check.proof.core.vectors import has_effect, vector_text
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
 from raft_ref.entry.installation import how_to_add
 
@@ -202,7 +202,8 @@ def paths_command(
     require_installed(missing(("z3",)))
     require_writable(json_path, path)
     chosen, deadline = frozenset(features), deadline_of(max_seconds)
-    cases, styles = list(cases_of(chosen)), (small_style, large_style) if path else ()
+    cases = [each for each in cases_of(chosen) if path is None or has_effect(each)]
+    styles = (small_style, large_style) if path else ()
     found: list[CasePaths] = []
     try:
         with live_status("interpreting the core") as update, deadline.phase("listing paths"):

@@ -42,6 +42,8 @@ class InterpretedCase:
     """Whether the unknowns describe a configuration, a state and an event at all."""
     lengths: tuple[Sym, ...]
     """Those of the tuples among the inputs."""
+    ids: tuple[Sym, ...]
+    """The inputs that name a server."""
     machine: SymbolicMachine
     returns: Sym
     """Whether the step returns, and raises no `MalformedEvent`."""
@@ -134,6 +136,7 @@ def interpreted(
         event,
         conjunction((is_config, *(each >= 0 for each in arbitrary.lengths))),
         tuple(arbitrary.lengths),
+        tuple(arbitrary.ids),
         machine,
         FALSE if end is None else end.when,
         is_typed,

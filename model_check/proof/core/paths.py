@@ -79,7 +79,8 @@ def paths_of(case: ProofCase, styles: Sequence[WitnessStyle] = ()) -> CasePaths:
     usual = [is_plausible(step), *of_a_run(step), have_commands(step)] if styles else []
     readable = list(for_readers(step, universe)) if styles else []
     search = ModelSearch(step, assumed, universe, [*turns, *are_short, *usual, *readable])
-    fits = conjunction((it >= 0) & (it <= LARGEST) for it in search.numbers) & (universe[0] >= 1)
+    fits = conjunction((it >= 0) & (it <= LARGEST) for it in search.numbers)
+    fits &= conjunction(each >= 1 for each in (universe[0], *step.ids))
     large = [step.before.term > LARGE, step.before.base > LARGE, *_are_tight(turns)]
     wishes = WitnessWishes(usual, readable, list(search.small()), large)
     paths, witnesses = [], []

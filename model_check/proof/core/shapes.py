@@ -54,6 +54,8 @@ class ArbitraryValues:
         self._features = features
         self.lengths: list[Sym] = []
         """The lengths of all tuples, which a caller must assume to be at least 0."""
+        self.ids: list[Sym] = []
+        """The unknowns that name a server."""
 
     def record(self, kind: type, name: str, *keys: Sym, **given: SymValue) -> SymObject:
         """Any instance of a dataclass, with the ``given`` fields, for each value of ``keys``."""
@@ -76,6 +78,7 @@ class ArbitraryValues:
         match shape:
             case schema.Scalar():
                 unknown = _unknown(name, shape.type is bool, *keys)
+                self.ids += [unknown] if shape.kind is schema.Kind.SERVER and not keys else []
                 return SymText(unknown) if shape.type is str else unknown
             case schema.Nullable():
                 is_none = _unknown(f"{name} is None", True, *keys)

@@ -20,9 +20,13 @@ from model_check.oracle.vectors.values import (
 )
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.paths import CasePaths
+from model_check.proof.core.scope import ProofCase
 from raft_ref import node
 from raft_ref.codec import encode
-from raft_ref.features import FEATURES, features_of
+from raft_ref.event_kinds import KINDS_BY_TYPE
+from raft_ref.events import ExtensionEvent
+from raft_ref.features import FEATURES, features_of, features_with
+from raft_ref.schema import members_of
 
 
 class PathCase(VectorPart, frozen=True, kw_only=True):
@@ -49,6 +53,14 @@ class PathCaseFile(VectorPart, frozen=True, kw_only=True):
     that name."""
     generator: GeneratorPart
     cases: list[PathCase]
+
+
+def has_effect(case: ProofCase) -> bool:
+    """Whether the event of a case is one of Figure 2, or of one of its features. Another
+    implementation need not have the others."""
+    if case.event not in members_of(ExtensionEvent):
+        return True
+    return not case.features.isdisjoint(features_with(KINDS_BY_TYPE[case.event].name))
 
 
 def _case(path: int, inputs: StepInputs) -> PathCase:
