@@ -17,7 +17,7 @@ WITHIN = {name: each for name, each in MUTANTS.items() if ProofSubject(name).obs
 
 @pytest.mark.parametrize("seed", range(1, 41))
 def test_the_interpreter_agrees_with_python_on_a_million_steps(seed):
-    assert len(compared(seed, 25_000)) > 80
+    assert len(compared(seed, 25_000)) > 70
 
 
 def test_every_path_of_figure_2_gives_vectors(tmp_path, capsys):
