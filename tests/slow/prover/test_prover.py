@@ -5,7 +5,12 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run
+from model_check.proof.core.cases import interpreted
+from model_check.proof.core.goals import CaseGoals
+from model_check.proof.core.models import ModelSearch, universe_of
+from model_check.proof.core.paths import agrees
 from model_check.proof.core.prove import prove_core
+from model_check.proof.core.scope import cases_of
 from model_check.proof.core.subject import ProofSubject
 from model_check.raft.mutants import MUTANTS
 from tests.integration.proofs.test_core import assert_are_vectors
@@ -18,6 +23,15 @@ WITHIN = {name: each for name, each in MUTANTS.items() if ProofSubject(name).obs
 @pytest.mark.parametrize("seed", range(1, 41))
 def test_the_interpreter_agrees_with_python_on_a_million_steps(seed):
     assert len(compared(seed, 25_000)) > 70
+
+
+def test_with_all_features_every_case_has_a_witness():
+    for case in cases_of(ALL):
+        step = interpreted(case, ProofSubject())
+        are_held = [each.equals(1) for each in step.lengths]
+        search = ModelSearch(step, CaseGoals(step).of_types.assumed, universe_of(3), are_held)
+        assert search.solve([], [*are_held, search.has_short_texts]), case.name
+        assert agrees(step, search.inputs()), case.name
 
 
 def test_every_path_of_figure_2_gives_vectors(tmp_path, capsys):
