@@ -67,10 +67,20 @@ class LeaderProgress:
 
 
 class CommitChecks:
-    """Checks commit indexes and applied commands."""
+    """Checks commit indexes and applied commands.
+
+    If the wire ``has_read_indexes``, any server may know what any leader may commit: such an index
+    is committed, and some followers adopt it.
+    """
 
     def __init__(
-        self, servers: int, origins: WireOrigins, tree: EntryTree, breaches: FirstBreaches
+        self,
+        servers: int,
+        origins: WireOrigins,
+        tree: EntryTree,
+        breaches: FirstBreaches,
+        *,
+        has_read_indexes: bool = False,
     ) -> None:
         self._servers, self._origins, self._tree, self._breaches = servers, origins, tree, breaches
         # Half of an even number of servers suffices: it meets every majority of voters.
@@ -79,6 +89,7 @@ class CommitChecks:
         self.known: dict[ServerLabel, CommitKnowledge] = defaultdict(
             lambda: CommitKnowledge(empty, empty, empty)
         )
+        self._has_read_indexes, self._known_to_all = has_read_indexes, empty
         self.progress: dict[tuple[ServerLabel, int], LeaderProgress] = defaultdict(LeaderProgress)
         self._applied: PackedTable[tuple[Any, int]] = PackedTable(tuple[Any, int])
         self.highest, self.highest_line = empty, 0
@@ -162,6 +173,8 @@ class CommitChecks:
                 index = self._held_by(progress, self._servers)
             if index > own.justified:
                 own.justified = index
+            if self._has_read_indexes and index > self._known_to_all:
+                self._known_to_all = index
             if term > own.led:
                 own.led = term
 
@@ -182,7 +195,9 @@ class CommitChecks:
         own, index = self.known[server], applied.index + self._origins.apply.least
         if index > own.told and own.led >= terms.shown[0] > NO_TERM:
             self._commits(server, own.led, index, line, "applies")
-        elif index > own.confirmed and index > own.justified and index > self._confirmed(own):
+        elif own.confirmed < index > own.justified and (
+            self._known_to_all < index > self._confirmed(own)
+        ):
             self._applied_early(own, applied, index, terms.started)
 
     def finish(self) -> None:
@@ -238,7 +253,7 @@ class CommitChecks:
         progress.announced, found = index, self._tree.term_at(term, index)
         if index > self.highest:
             self.highest, self.highest_line = index, line
-        if index > own.justified and index > own.told and self._quorum > 1:
+        if own.justified < index > own.told and index > self._known_to_all and self._quorum > 1:
             self._unjustified(server, term, index, (line, f"{verb} index {index}"))
             own.justified = index  # one fault, one finding
         elif found and found[0] == term and self._held_by(progress, self._quorum + 1) < index:

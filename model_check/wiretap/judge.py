@@ -21,6 +21,7 @@ from model_check.wiretap.elections import ElectionChecks
 from model_check.wiretap.format import NumberedRecords
 from model_check.wiretap.hints import StallSigns
 from model_check.wiretap.logs import EntryTree
+from model_check.wiretap.names import READ_INDEX
 from model_check.wiretap.origins import WireOrigins
 from model_check.wiretap.promises import PromiseChecks
 from model_check.wiretap.recording import WireRecording
@@ -91,7 +92,9 @@ class _AllChecks:
     def __init__(self, wire: WireRecording, origins: WireOrigins) -> None:
         self.breaches = breaches = FirstBreaches()
         self.tree = tree = EntryTree(wire, origins, breaches)
-        self.commits = commits = CommitChecks(len(wire.servers), origins, tree, breaches)
+        reads = any(READ_INDEX.search(method) for method, _ in wire.shapes.reading)
+        commits = CommitChecks(len(wire.servers), origins, tree, breaches, has_read_indexes=reads)
+        self.commits = commits
         self.signs = StallSigns(tree, commits)
         elections = ElectionChecks(len(wire.servers), breaches)
         self._promises = promises = PromiseChecks(origins, tree, commits, breaches)

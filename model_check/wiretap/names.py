@@ -35,6 +35,8 @@ METHODS: tuple[tuple[MethodKind, str], ...] = (
 )
 """By a part of the method's name. With another name, the fields decide."""
 
+READ_INDEX = re.compile(r"read[\W_]*index", re.IGNORECASE)
+"""Is found in the name of a method by which a follower asks for a read index, or is given one."""
 OF_RAFT = re.compile(r"term|epoch|commit|entries|(log|prev|last)(index|idx)")
 """Is found in the name of some field of any message that may be one of Raft."""
 OF_MEMBERSHIP = re.compile(r"(new|old)?(members(hip)?|config(uration)?|voters|peers|servers)")

@@ -26,6 +26,7 @@ from tests.support.wire_steps import RememberedNode
 BATCH = 5000
 CONTROLS = tuple(name for name, each in MUTANTS.items() if each.kind != "bug")
 BUGS = tuple(name for name, each in MUTANTS.items() if each.kind == "bug")
+CHANGE_THEIR_VOTE = "candidate-clears-its-vote", "leader-recorded-as-vote"
 
 
 def judged(records, corrections=None):
@@ -104,13 +105,13 @@ def verdict_on(subject, seed, steps=150, start=None):
 
 def accusations(subject, verdict):
     """The findings, but for those that rest on a RequestVote which breaks an assumption of the
-    format. Only two subjects send such a one."""
+    format. Only three subjects send such a one."""
 
     def is_assumed(finding):
         remarks = " ".join(each.remark for each in finding.messages)
         if subject == "general-free":
             return re.search(r"votes for itself|begins term \d+ again|it stands with", remarks)
-        return subject == "candidate-clears-its-vote" and "votes for itself" in remarks
+        return subject in CHANGE_THEIR_VOTE and "votes for itself" in remarks
 
     return [each for each in verdict.findings if not is_assumed(each)]
 

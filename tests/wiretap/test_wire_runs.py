@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from itertools import islice
 from random import Random
 
@@ -63,3 +64,12 @@ def test_a_proof_may_lie_in_parts_that_have_left_the_memory(monkeypatch):
     records.append({**first, "v": {"Command": "other", "CommandIndex": 1}})
     (finding,) = judged(records).findings
     assert [each.fields["Command"] for each in finding.messages] == [[1 << 80, "\ud800"], "other"]
+
+
+def test_a_follower_may_commit_up_to_a_read_index(monkeypatch):
+    def judge():
+        return verdict_on("read-index-committed", 865021, steps=50)
+
+    assert judge().verdict == "conforms"
+    monkeypatch.setattr("model_check.wiretap.judge.READ_INDEX", re.compile("no such method"))
+    assert [each.rule for each in judge().findings] == ["APPLY-COMMITTED"]
