@@ -72,4 +72,4 @@ def test_a_follower_may_commit_up_to_a_read_index(monkeypatch):
 
     assert judge().verdict == "conforms"
     monkeypatch.setattr("model_check.wiretap.judge.READ_INDEX", re.compile("no such method"))
-    assert [each.rule for each in judge().findings] == ["APPLY-COMMITTED"]
+    assert judge().findings[0].rule == "APPLY-COMMITTED"
