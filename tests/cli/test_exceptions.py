@@ -22,6 +22,8 @@ SAMPLES: dict[str, object] = {
     "str | None": "a reason",
     "ScheduleVerdict": "unexpected",
     "NodeId": 2,
+    "FinalVerdict | None": "removed",
+    "Literal['refused', 'unknown']": "unknown",
     "bool": True,
     "tuple[str, ...]": ("a line", "another"),
 }

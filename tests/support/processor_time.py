@@ -2,11 +2,13 @@
 
 If `LIMIT` is set in the environment, a test fails whose call, or whose fixtures, take more seconds
 of processor time than that, with the processes that it has waited for. ``.ci/run`` sets it. Without
-it nothing is timed. On a slow machine, the limit grows in proportion.
+it nothing is timed. On a slow machine, the limit grows in proportion. Full garbage collections
+do not count.
 """
 
 from __future__ import annotations
 
+import gc
 import os
 import time
 import timeit
@@ -28,9 +30,20 @@ def _slowness() -> float:
 @contextmanager
 def _limited() -> Generator[None]:
     limit = float(os.environ.get(LIMIT, "inf"))
+    pauses = [0.0]
+
+    def time_pause(phase: str, info: dict[str, int]) -> None:
+        """A full collection takes as long as the earlier tests have made it."""
+        if info["generation"] == 2:
+            pauses.append(time.process_time() - (pauses.pop() if phase == "stop" else 0))
+
     before = sum(os.times()[:4])
-    yield
-    seconds = sum(os.times()[:4]) - before
+    gc.callbacks.append(time_pause)
+    try:
+        yield
+    finally:
+        gc.callbacks.remove(time_pause)
+    seconds = sum(os.times()[:4]) - before - sum(pauses)
     if seconds > limit and seconds > limit * _slowness():
         words = f"took {seconds:.1f} s of processor time, over {limit:g}; make the test smaller"
         pytest.fail(words, pytrace=False)

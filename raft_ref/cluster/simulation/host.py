@@ -239,11 +239,11 @@ class Host:
             inputs, self._inputs = self._inputs, []
             try:
                 batch = self.server.handle(now, inputs)
-                assert not self.server.has_lost_entries, (
-                    "its disk has lost nothing that it promised"
-                )
             except Exception as error:  # any error here is a bug of the server
                 self._fail(error)
+                return
+            if self.server.has_lost_entries:  # no simulated disk loses what was synced
+                self._fail(RuntimeError("it is taken to have lost entries that it promised"))
                 return
             self._count(self.server, batch)
             self._work = self._driver.carry_out(batch)
