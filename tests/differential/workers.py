@@ -5,6 +5,7 @@ from __future__ import annotations
 import multiprocessing
 import os
 import signal
+import sys
 from collections.abc import Sequence
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
@@ -25,7 +26,7 @@ def in_parallel(
     running: dict[Connection, BaseProcess] = {}
 
     def work(first: int, results: Connection) -> None:
-        rounds = Rounds(seed, deadline)
+        rounds, sys.unraisablehook = Rounds(seed, deadline), _unless_interrupt
         with until(deadline):
             signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
             rounds.share_time(comparisons, first, workers)
@@ -61,6 +62,12 @@ def in_parallel(
         stop_all()
         signal.signal(signal.SIGINT, handler)
     return findings
+
+
+def _unless_interrupt(error: sys.UnraisableHookArgs) -> None:
+    """An interrupt may arrive in a callback of the garbage collector. The deadline has noted it."""
+    if not issubclass(error.exc_type, KeyboardInterrupt):
+        sys.__unraisablehook__(error)
 
 
 def _next_result(running: dict[Connection, BaseProcess]) -> Findings:

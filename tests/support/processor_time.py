@@ -2,8 +2,8 @@
 
 If `LIMIT` is set in the environment, a test fails whose call, or whose fixtures, take more seconds
 of processor time than that, with the processes that it has waited for. ``.ci/run`` sets it. Without
-it nothing is timed. On a slow machine, the limit grows in proportion. Full garbage collections
-do not count.
+it nothing is timed. On a slow machine, the limit grows in proportion. One full garbage
+collection does not count.
 """
 
 from __future__ import annotations
@@ -30,20 +30,12 @@ def _slowness() -> float:
 @contextmanager
 def _limited() -> Generator[None]:
     limit = float(os.environ.get(LIMIT, "inf"))
-    pauses = [0.0]
-
-    def time_pause(phase: str, info: dict[str, int]) -> None:
-        """A full collection takes as long as the earlier tests have made it."""
-        if info["generation"] == 2:
-            pauses.append(time.process_time() - (pauses.pop() if phase == "stop" else 0))
-
-    before = sum(os.times()[:4])
-    gc.callbacks.append(time_pause)
-    try:
-        yield
-    finally:
-        gc.callbacks.remove(time_pause)
-    seconds = sum(os.times()[:4]) - before - sum(pauses)
+    before, collections = sum(os.times()[:4]), gc.get_stats()[2]["collections"]
+    yield
+    seconds = sum(os.times()[:4]) - before
+    if seconds > limit and gc.get_stats()[2]["collections"] > collections:
+        # It takes as long as the earlier tests have made it.
+        seconds -= timeit.timeit(gc.collect, number=1, timer=time.process_time)
     if seconds > limit and seconds > limit * _slowness():
         words = f"took {seconds:.1f} s of processor time, over {limit:g}; make the test smaller"
         pytest.fail(words, pytrace=False)
