@@ -11,12 +11,14 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.ladder.subject import RungFault, RungResult
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import rule_violations
 from tests.ladder.test_ladder import PLAIN, Prepared
+from tests.support import in_process
 from tests.support.paths import TESTS
 
 ROLLED_BACK = TESTS / "traces/departures/rolls_back_joint.ndjson.gz"
@@ -93,6 +95,7 @@ def test_the_unsafe_neighbour_of_a_control_still_breaks_its_rule(bug: str, depar
         ),
     ],
 )
+@pytest.mark.usefixtures("adapter_in_process")
 def test_a_schedule_on_a_control(
     control: str, script: str, departure: str, tmp_path: Path, capsys
 ) -> None:
@@ -113,3 +116,8 @@ def test_a_ladder_combines_what_its_workers_have_cleared() -> None:
         assert copy.clears(fault)
         faults += subject.adopted(RungResult(rung=PLAIN[0]), copy).faults
     assert (subject.profile.name, faults) == (f"{ACKS}+removed-leader-stays", [half])
+
+
+@pytest.fixture
+def adapter_in_process(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)

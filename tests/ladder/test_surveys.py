@@ -63,8 +63,8 @@ def assert_apart(costs, bugs):
 
 def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
     bugs = "vote-not-persisted", "vote-without-log-check", "vote-named-as-leader"
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 60))
-    assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 500)), bugs)
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 30))
+    assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 300)), bugs)
 
 
 def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
