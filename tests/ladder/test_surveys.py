@@ -61,8 +61,9 @@ def assert_apart(costs, bugs):
     assert sorted(own) == [[each.cause] for each in costs]
 
 
-def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
-    bugs = "vote-not-persisted", "vote-without-log-check", "vote-named-as-leader"
+@pytest.mark.parametrize("other", ["vote-without-log-check", "vote-named-as-leader"])
+def test_bugs_that_are_planted_together_stay_apart(other, monkeypatch):
+    bugs = "vote-not-persisted", other
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 30))
     assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 300)), bugs)
 
