@@ -74,7 +74,7 @@ class _Guess:
     current: SymValue
     final: SymValue
     step: Hashable = None
-    """What an iteration adds."""
+    """The part that one iteration adds."""
 
 
 class CarriedValues:

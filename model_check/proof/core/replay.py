@@ -42,7 +42,7 @@ class RuleBreach:
     state: NodeState
     """The state before the last event."""
     result: Transition | None
-    """Of the last step; None if it raises."""
+    """The result of the last step; None if it raises."""
     rule: str | None
     """None for an exception."""
     diagnosis: str

@@ -62,7 +62,7 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
 
 
 def work_lines(proof: CoreProof) -> Iterator[str]:
-    """What was interpreted and asked."""
+    """A summary of the interpreted source, and of the questions to the solvers."""
     cases, solvers = proof.cases, " and ".join(proof.solvers)
     goals, asked = sum(each.goals for each in cases), sum(each.asked for each in cases)
     functions = len({name for each in cases for name in each.functions})

@@ -109,7 +109,7 @@ class StepTranslation:
 
 
 def _of_all_members(expr: Expr) -> Expr | None:
-    """What a formula says of each member of a majority, if it is of that form."""
+    """The statement of a formula about each member of a majority, if it is of that form."""
     match expr:
         case Expr(
             head="forall", bound=(own,), arguments=(Expr(head="=>", arguments=(one, holds)),)

@@ -1,4 +1,4 @@
-"""What a server learns about the others from their handshakes, and what follows from it.
+"""A server's knowledge of the others, from their handshakes, and the decisions that follow.
 
 **Lost data.** Raft is safe only if a server never forgets a vote or an entry. A server that starts
 with an empty directory, or with an older copy of its own, cannot know that it has. But the others
@@ -55,7 +55,7 @@ class Acquaintances:
 
     @property
     def introduction(self) -> Introduction:
-        """What this server says about itself."""
+        """This server's description of itself."""
         return Introduction(self.run, self.stage, str(self.configured[self.identity.server]))
 
     @property

@@ -218,7 +218,7 @@ class Admin:
 
 
 def leader_status(found: dict[NodeId, ServerStatus | str]) -> ServerStatus:
-    """Of the result of `Admin.status`: that of the leader, or else the most recent one."""
+    """The leader's status in the result of `Admin.status`, or else the most recent one."""
     statuses = (each for each in found.values() if isinstance(each, ServerStatus))
     return max(statuses, key=lambda each: (each.term, each.role == "leader", each.commit_index))
 

@@ -1,4 +1,4 @@
-"""What an operator and a server exchange after the `handshake`: one request, and one answer."""
+"""The exchange of an operator and a server after the `handshake`: one request, one answer."""
 
 from __future__ import annotations
 

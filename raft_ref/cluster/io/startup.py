@@ -98,7 +98,7 @@ def restored(settings: Settings, storage: SqliteStorage, chance: Random) -> Serv
 def acquaintances_of(
     settings: Settings, storage: SqliteStorage, server: Server, chance: Random
 ) -> Acquaintances:
-    """What the server knows about itself and the others, at its start."""
+    """The server's knowledge of itself and of the others, at its start."""
     record = storage.record
     run = ServerRun(record.directory or 0, record.epoch, chance.getrandbits(52))
     stage = stage_of(server, storage)

@@ -155,7 +155,7 @@ class Replica:
         return frozenset((self.config.id, *followers))
 
     def successor(self, since: Seconds) -> NodeId | None:
-        """Of the other voters that have answered since some time, the one with the longest log."""
+        """The voter with the longest log, among the others that have answered since a time."""
         leader = self.state.role
         assert isinstance(leader, Leader)
         able = sorted((self.answering(since) & self.members.voters) - {self.config.id})

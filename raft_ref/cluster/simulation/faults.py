@@ -82,7 +82,7 @@ class Faults:
         self._target().crash()
 
     def _cut_power(self) -> None:
-        """Of one server, or of all at once."""
+        """The fault strikes one server, or all at once."""
         for host in self.hosts.values() if self.chance.random() < 0.3 else [self._target()]:
             host.crash(is_power_cut=True)
 
