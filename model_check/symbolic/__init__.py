@@ -15,14 +15,15 @@ Terms, and what solvers are told about them:
 Values, and pure operations on them:
 
 - `values` has the values of Python, and `merging` joins two of them. `sequences` has the operations
-  on tuples, and `comparison` equality and order. `concrete` turns a value back into Python's.
+  on tuples, `comparison` equality and order, and `classes` the classes that need not be read.
+  `concrete` turns a value back into Python's.
 
 The interpreter, from the bottom up:
 
 - `machine` has the path condition and the variables; it forks and joins.
 - `carried` and `loops` summarize loops and comprehensions.
 - `source` finds the syntax tree of a function, and `scopes` binds its names.
-- `objects`, `operators` and `library` have classes, operators and built-in functions; `mixins` has
-  the methods that a `Mapping` inherits.
+- `objects`, `operators`, `library` and `reductions` have instances, operators and built-in
+  functions; `mixins` has those that are written in the subset.
 - `expressions`, `patterns` and `statements` follow the grammar. `interpreter` is the way in.
 """

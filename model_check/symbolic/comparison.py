@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import fields
-from enum import Enum
-from inspect import getattr_static
-from types import FunctionType, ModuleType
 from typing import Any
 
 from model_check.symbolic.binders import for_all
+from model_check.symbolic.classes import (
+    ORDER_METHODS,
+    is_generated,
+    is_named_tuple,
+    is_unique,
+    overrides,
+)
 from model_check.symbolic.sequences import (
     as_number,
     at,
@@ -30,33 +34,33 @@ from model_check.symbolic.values import (
     SymSet,
     SymText,
     SymValue,
+    tuple_of,
 )
 
 
-def is_generated(function: object) -> bool:
-    """Whether `dataclasses` has written a method."""
-    return isinstance(function, FunctionType) and function.__code__.co_filename == "<string>"
+def as_tuple(value: SymValue) -> SymValue:
+    """A named tuple as a plain one; any other value as it is."""
+    is_named = isinstance(value, SymObject) and is_named_tuple(value.kind)
+    return tuple_of(value.fields.values()) if is_named else value  # type: ignore[union-attr]
+
+
+def _compared_fields(value: SymObject) -> SymSequence:
+    return tuple_of(value.fields[each.name] for each in fields(value.kind) if each.compare)
 
 
 def _family(value: SymValue) -> object:
     """Values of different families are never equal."""
     if isinstance(value, SymObject):
-        if not is_generated(getattr_static(value.kind, "__eq__")):
+        if not is_generated(value.kind, "__eq__") or overrides(value.kind, "__ne__"):
             raise OutsideSubset(f"the equality of {described(value)}, which is not a dataclass's")
         return value.kind
     if isinstance(value, SymSequence):
         return value.kind
-    if isinstance(value, SymConstant) and _is_unique(value.thing):
+    if isinstance(value, SymConstant) and is_unique(value.thing):
         return SymConstant
     if value is None or isinstance(value, Sym | SymText | SymSet | SymDict):
         return type(value)
     raise OutsideSubset(f"the equality of {described(value)}")
-
-
-def _is_unique(thing: object) -> bool:
-    """Whether an object equals only itself."""
-    is_member = isinstance(thing, Enum) and type(thing).__eq__ is object.__eq__
-    return is_member or isinstance(thing, type | FunctionType | ModuleType)
 
 
 def equal(one: SymValue, other: SymValue) -> Sym:
@@ -65,6 +69,7 @@ def equal(one: SymValue, other: SymValue) -> Sym:
         return by_cases(one, lambda each: equal(each, other))
     if isinstance(other, SymChoice):
         return by_cases(other, lambda each: equal(one, each))
+    one, other = as_tuple(one), as_tuple(other)
     if _family(one) is not _family(other):
         return FALSE
     return TRUE if one is other else _equal_in_family(one, other)
@@ -78,8 +83,7 @@ def _equal_in_family(one: SymValue, other: Any) -> Sym:
         case SymText():
             return one.number.equals(other.number)
         case SymObject():
-            names = (each.name for each in fields(one.kind) if each.compare)
-            return conjunction(equal(one.fields[name], other.fields[name]) for name in names)
+            return _equal_sequences(_compared_fields(one), _compared_fields(other))
         case SymSequence():
             return _equal_sequences(one, other)
         case SymSet():
@@ -112,7 +116,7 @@ def identical(one: SymValue, other: SymValue) -> Sym:
     """``one is other``, if one of them is None, a ``bool``, a class or a function."""
     for known, unknown in ((one, other), (other, one)):
         is_bool = isinstance(known, Sym) and known.is_bool
-        if known is None or is_bool or (isinstance(known, SymConstant) and _is_unique(known.thing)):
+        if known is None or is_bool or (isinstance(known, SymConstant) and is_unique(known.thing)):
             return by_cases(unknown, lambda each, known=known: _is(known, each))  # type: ignore[misc]
     raise OutsideSubset(f"the identity of {described(one)}")
 
@@ -128,7 +132,15 @@ def _is(known: SymValue, other: SymValue) -> Sym:
 
 
 def is_below(one: SymValue, other: SymValue, *, or_equal: bool) -> Sym:
-    """``one < other``, or ``one <= other``: of numbers, sets, or tuples of known length."""
+    """``one < other``, or ``one <= other``: of numbers, sets, tuples of known length, or
+    instances of a dataclass with an order."""
+    one, other = as_tuple(one), as_tuple(other)
+    if isinstance(one, SymObject) and isinstance(other, SymObject):
+        if one.kind is not other.kind or not all(
+            is_generated(one.kind, it) for it in ORDER_METHODS
+        ):
+            raise OutsideSubset(f"the order of {described(one)}, which is not a dataclass's")
+        one, other = _compared_fields(one), _compared_fields(other)
     if isinstance(one, SymSet) and isinstance(other, SymSet):
         is_subset = for_all(SERVERS, lambda key: one.has(key).implies(other.has(key)))
         return is_subset if or_equal else is_subset & ~equal(one, other)

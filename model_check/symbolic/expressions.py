@@ -5,13 +5,16 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Sequence
 from functools import partial
+from inspect import getattr_static
+from types import FunctionType
 from typing import Any
 
 from model_check.symbolic import operators, sequences
+from model_check.symbolic.classes import is_generated
 from model_check.symbolic.comparison import equal, identical, is_below
 from model_check.symbolic.library import TEXT, formatted
 from model_check.symbolic.loops import flat_map
-from model_check.symbolic.objects import elements_of, formula, lazily, table_of, truth
+from model_check.symbolic.objects import answer_of, elements_of, formula, lazily, table_of, truth
 from model_check.symbolic.scopes import NameScope, bind
 from model_check.symbolic.sequences import NO_KEYS, as_number, described
 from model_check.symbolic.source import FunctionNode, facts_of
@@ -24,6 +27,7 @@ from model_check.symbolic.values import (
     SymArguments,
     SymCallable,
     SymKeywords,
+    SymObject,
     SymSequence,
     SymValue,
     lifted,
@@ -32,6 +36,16 @@ from model_check.symbolic.values import (
 
 YIELDED = "<yielded>"
 """The variable in which a generator function collects its elements."""
+
+_OPPOSITES: dict[type, type] = {ast.NotEq: ast.Eq, ast.IsNot: ast.Is, ast.NotIn: ast.In}
+_COMPARISONS: dict[type, str] = {
+    ast.Eq: "__eq__",
+    ast.NotEq: "__ne__",
+    ast.Lt: "__lt__",
+    ast.LtE: "__le__",
+    ast.Gt: "__gt__",
+    ast.GtE: "__ge__",
+}
 
 
 def evaluate(scope: NameScope, node: ast.expr) -> SymValue:
@@ -173,7 +187,7 @@ def _conditional(scope: NameScope, node: ast.IfExp) -> SymValue:
 def _comparison(scope: NameScope, node: ast.Compare) -> SymValue:
     def rest(left: SymValue, number: int) -> SymValue:
         right = evaluate(scope, node.comparators[number])
-        holds = _compared(scope, type(node.ops[number]), left, right)
+        holds = compared(scope, type(node.ops[number]), left, right)
         if number == len(node.ops) - 1:
             return holds
         return scope.machine.branch(holds, partial(rest, right, number + 1), lambda: FALSE)
@@ -181,21 +195,26 @@ def _comparison(scope: NameScope, node: ast.Compare) -> SymValue:
     return rest(evaluate(scope, node.left), 0)
 
 
+def compared(scope: NameScope, operator: type, left: SymValue, right: SymValue) -> Sym:
+    """``left == right``, and the like."""
+    return formula(scope.machine.contents([left, right], partial(_compared, scope, operator)))
+
+
 def _compared(scope: NameScope, operator: type, left: SymValue, right: SymValue) -> Sym:
     machine = scope.machine
-    if operator in (ast.Gt, ast.GtE, ast.In, ast.NotIn):
-        left, right = right, left
-    compare: Callable[..., SymValue]
-    if operator in (ast.Is, ast.IsNot):
-        compare = identical
-    elif operator in (ast.Eq, ast.NotEq):
-        compare = equal
-    elif operator in (ast.In, ast.NotIn):
-        compare = partial(operators.contains, machine)
-    else:
-        compare = partial(is_below, or_equal=operator in (ast.LtE, ast.GtE))
-    holds = formula(machine.contents([left, right], compare))
-    return ~holds if operator in (ast.IsNot, ast.NotEq, ast.NotIn) else holds
+    if isinstance(left, SymObject) and isinstance(right, SymObject) and left.kind is right.kind:
+        name = _COMPARISONS.get(operator, "")
+        method = getattr_static(left.kind, name, None)
+        if isinstance(method, FunctionType) and not is_generated(left.kind, name):
+            return formula(answer_of(machine, left, name, right))
+    if operator in _OPPOSITES:
+        return ~_compared(scope, _OPPOSITES[operator], left, right)
+    if operator is ast.In:
+        return formula(operators.contains(machine, right, left))
+    if operator in (ast.Is, ast.Eq):
+        return identical(left, right) if operator is ast.Is else equal(left, right)
+    low, high = (right, left) if operator in (ast.Gt, ast.GtE) else (left, right)
+    return is_below(low, high, or_equal=operator in (ast.LtE, ast.GtE))
 
 
 def _attribute(scope: NameScope, node: ast.Attribute) -> SymValue:
@@ -265,6 +284,10 @@ def _display(scope: NameScope, node: ast.Tuple | ast.List | ast.Set) -> SymValue
 
 
 def _dict(scope: NameScope, node: ast.Dict) -> SymValue:
+    names = [each.value if isinstance(each, ast.Constant) else None for each in node.keys]
+    if names and all(isinstance(each, str) for each in names):
+        pairs = zip(names, node.values, strict=True)
+        return SymKeywords({str(name): evaluate(scope, each) for name, each in pairs})
     table = NO_KEYS
     for key, value in zip(node.keys, node.values, strict=True):
         if key is None:

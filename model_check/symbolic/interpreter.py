@@ -9,12 +9,14 @@ True
 
 from __future__ import annotations
 
+import ast
 import sys
 from collections.abc import Callable
 from functools import cache, partial
 from inspect import Signature, signature
-from types import FunctionType
+from types import BuiltinFunctionType, FunctionType
 
+from model_check.symbolic.classes import has_plain_metaclass, is_unique
 from model_check.symbolic.expressions import YIELDED, called
 from model_check.symbolic.library import LIBRARY, with_arguments
 from model_check.symbolic.machine import SymbolicMachine
@@ -44,20 +46,23 @@ def new_machine(expected: tuple[type, ...] = (), horizon: Sym = ZERO) -> Symboli
 
 
 def _call_constant(machine: SymbolicMachine, thing: object, arguments: SymArguments) -> SymValue:
-    if callable(thing) and type(thing).__hash__ is not None and thing in LIBRARY:
+    if (is_unique(thing) or type(thing) is BuiltinFunctionType) and thing in LIBRARY:
         return _call_library(machine, thing, arguments)
     if isinstance(thing, type) and issubclass(thing, BaseException):
         return _exception(thing, arguments)
-    if isinstance(thing, type):
+    if isinstance(thing, type) and not _is_standard(thing):
         return construct(machine, thing, arguments)
     if type(thing) is partial:
         named = {name: lifted(each) for name, each in thing.keywords.items()}
         function = with_arguments(machine, lifted(thing.func), *map(lifted, thing.args), **named)
         return machine.apply(function, arguments)
-    home = str(getattr(thing, "__module__", "")).partition(".")[0]
-    if not isinstance(thing, FunctionType) or home in sys.stdlib_module_names:
+    if not isinstance(thing, FunctionType) or _is_standard(thing):
         raise OutsideSubset(f"a call of {getattr(thing, '__qualname__', type(thing).__name__)}")
     return _call_function(machine, thing, arguments)
+
+
+def _is_standard(thing: object) -> bool:
+    return str(getattr(thing, "__module__", "")).partition(".")[0] in sys.stdlib_module_names
 
 
 def _call_function(
@@ -98,6 +103,10 @@ def _call_library(machine: SymbolicMachine, thing: object, arguments: SymArgumen
 
 def _exception(kind: type[BaseException], arguments: SymArguments) -> SymValue:
     """The constructor of an exception is not interpreted: only its class matters."""
+    if not _only_stores_arguments(kind):
+        raise OutsideSubset(
+            f"{kind.__name__}, whose constructor does more than store its arguments"
+        )
     given, init = fixed(arguments.positional), kind.__init__
     if given is None or not (
         _accepts(init, given, arguments)
@@ -106,3 +115,31 @@ def _exception(kind: type[BaseException], arguments: SymArguments) -> SymValue:
     ):
         raise OutsideSubset(f"{kind.__name__} with these arguments")
     return SymOpaque("an exception", error=kind)
+
+
+def _only_stores_arguments(kind: type) -> bool:
+    own = [vars(each) for each in kind.__mro__ if each.__module__ != "builtins"]
+    inits = [each["__init__"] for each in own if "__init__" in each]
+    is_special = issubclass(kind, OSError | SyntaxError | UnicodeError | BaseExceptionGroup)
+    is_special |= any(it in each for each in own for it in ("__new__", "__setattr__", "__del__"))
+    if is_special or len(inits) > 1 or not has_plain_metaclass(kind):
+        return False
+    return all(isinstance(it, FunctionType) and _is_plain_init(kind, it) for it in inits)
+
+
+def _is_plain_init(kind: type, init: FunctionType) -> bool:
+    node, own = definition_of(init.__code__), init.__code__.co_varnames[0]
+
+    def is_given(value: ast.expr) -> bool:
+        return isinstance(value, ast.Constant) or getattr(value, "id", "") in facts_of(node).names
+
+    def is_plain(statement: ast.stmt) -> bool:
+        match statement:
+            case ast.Assign([ast.Attribute(ast.Name(owner), name)], value):
+                return owner == own and not hasattr(kind, name) and is_given(value)
+            case ast.Expr(ast.Call(function, given, [])):
+                return ast.unparse(function) == "super().__init__" and all(map(is_given, given))
+            case _:
+                return isinstance(statement, ast.Expr) and is_given(statement.value)
+
+    return isinstance(node, ast.FunctionDef) and all(map(is_plain, node.body))

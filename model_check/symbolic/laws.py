@@ -26,6 +26,7 @@ from model_check.symbolic.binders import (
     solved_for,
     substitute,
     subterms,
+    total,
 )
 from model_check.symbolic.terms import (
     BINDERS,
@@ -172,11 +173,22 @@ class Laws:
             members = ((indicator(_instance(key, holds, each)), 1) for each in self._universe)
             self._add(term.equals(weighted_sum(0, members)), age)
         elif self._is_young(age):
+            if self._effort > 0:
+                self._of_complement(term, age)
             for other, other_age in self._counts:
                 older = Age(max(age.generation, other_age.generation), age.depth + 1)
                 self._of_counts(term, other, older)
                 self._of_counts(other, term, older)
             self._counts.append((term, age))
+
+    def _of_complement(self, term: Sym, age: Age) -> None:
+        """The members of a set of the inputs, which is finite, have a property or lack it."""
+        key, parts = term.args[0], conjuncts(term.args[1])
+        sets = [it for it in parts if it.op == "apply" and it.args == (key,)]
+        if len(parts) == 2 and sets and not (sets[0].data.is_ghost or sets[0].data.recurrence):
+            (other,) = (each for each in parts if each is not sets[0])
+            whole, rest = total(key, sets[0]), total(key, sets[0] & ~other)
+            self._add(whole.equals(term + rest), Age(age.generation, age.depth + 2))
 
     def _others(self, counted: Sym) -> Sym:
         """A count without the pivot."""

@@ -15,36 +15,28 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, TypeVar
 
-from model_check.symbolic import sequences
-from model_check.symbolic.binders import boundary, earliest, substitute, total
-from model_check.symbolic.comparison import is_below, is_generated
-from model_check.symbolic.loops import flat_map, for_any_key
+from model_check.symbolic import mixins, reductions, sequences
+from model_check.symbolic.classes import is_frozen_dataclass, is_generated, is_unique, overrides
+from model_check.symbolic.loops import flat_map
 from model_check.symbolic.machine import SymbolicMachine
-from model_check.symbolic.merging import merge
 from model_check.symbolic.objects import (
     class_of,
     construct,
     elements_of,
-    formula,
     is_instance,
     lazily,
-    overrides,
-    special,
     table_of,
     truth,
 )
 from model_check.symbolic.operators import attribute
-from model_check.symbolic.sequences import NO_KEYS, as_number, described, fixed
+from model_check.symbolic.reductions import ABSENT, mapped, number_in
+from model_check.symbolic.sequences import NO_KEYS, described, fixed
 from model_check.symbolic.terms import (
     FALSE,
-    INDEXES,
     ONE,
     ZERO,
-    Sym,
-    ite,
     maximum,
     term_of,
-    variable,
 )
 from model_check.symbolic.values import (
     EMPTY,
@@ -54,20 +46,17 @@ from model_check.symbolic.values import (
     Stretch,
     SymArguments,
     SymCallable,
-    SymDict,
-    SymIterator,
+    SymConstant,
     SymKeywords,
     SymObject,
     SymOpaque,
+    SymReference,
     SymSequence,
-    SymSet,
     SymText,
     SymValue,
     children,
     lifted,
     sequence,
-    substituted,
-    text_length,
     text_of,
     tuple_of,
 )
@@ -77,7 +66,6 @@ _F = TypeVar("_F", bound=Callable[..., SymValue])
 LIBRARY: dict[object, Callable[..., SymValue]] = {}
 """By the function or class of Python."""
 
-_ABSENT = SymOpaque("no argument")
 TEXT = SymOpaque("a text that is formatted")
 
 
@@ -89,23 +77,16 @@ def _stands_for(*things: object) -> Callable[[_F], _F]:
     return register
 
 
-def _number(machine: SymbolicMachine, value: SymValue) -> Sym:
-    return as_number(machine.cases(value, as_number))
-
-
-def _mapped(
-    machine: SymbolicMachine, items: SymValue, change: Callable[[SymValue], SymValue]
-) -> SymSequence:
-    return flat_map(machine, elements_of(machine, items), lambda each: tuple_of([change(each)]))
-
-
 # --- single values -------------------------------------------------------------------------------
 
 LIBRARY[bool] = lambda machine, value=FALSE, /: truth(machine, value)
-LIBRARY[int] = lambda machine, value=ZERO, /: _number(machine, value)
-LIBRARY[abs] = lambda machine, value, /: maximum(it := _number(machine, value), -it)
+LIBRARY[int] = lambda machine, value=ZERO, /: number_in(machine, value)
+LIBRARY[abs] = lambda machine, value, /: maximum(it := number_in(machine, value), -it)
 LIBRARY[type] = lambda machine, value, /: machine.contents([value], lambda it: lifted(class_of(it)))
 LIBRARY[isinstance] = lambda machine, value, kind, /: machine.contents([value, kind], is_instance)
+LIBRARY[hasattr] = lambda machine, owner, name, /: machine.call(
+    lifted(mixins.has_attribute), owner, name
+)
 LIBRARY[typing.cast] = lambda machine, kind, value, /: value
 
 
@@ -122,8 +103,13 @@ def formatted(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
         if isinstance(each, SymObject) and (
             overrides(each.kind, "__str__")
             or overrides(each.kind, "__format__")
-            or not is_generated(getattr(each.kind.__repr__, "__wrapped__", None))
+            or not is_generated(
+                each.kind, "__repr__", getattr(each.kind.__repr__, "__wrapped__", 0)
+            )
         ):
+            raise OutsideSubset(f"the text of {described(each)}")
+        is_foreign = isinstance(each, SymConstant) and not is_unique(each.thing)
+        if is_foreign or isinstance(each, SymReference | SymKeywords):
             raise OutsideSubset(f"the text of {described(each)}")
         for inner in children(each):
             check(inner)
@@ -133,7 +119,11 @@ def formatted(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
 
 
 @_stands_for(getattr)
-def _getattr(machine: SymbolicMachine, owner: SymValue, name: SymValue, /) -> SymValue:
+def _getattr(
+    machine: SymbolicMachine, owner: SymValue, name: SymValue, default: SymValue = ABSENT, /
+) -> SymValue:
+    if default is not ABSENT:
+        return machine.call(lifted(mixins.attribute_or), owner, name, default)
     if not isinstance(name, SymText) or name.number.op != "number":
         raise OutsideSubset("getattr with a name that is computed")
     return attribute(machine, owner, text_of(name.number.data) or "")
@@ -142,7 +132,7 @@ def _getattr(machine: SymbolicMachine, owner: SymValue, name: SymValue, /) -> Sy
 @_stands_for(dataclasses.replace)
 def _replace(machine: SymbolicMachine, value: SymValue, /, **changes: SymValue) -> SymValue:
     def run(each: SymValue) -> SymValue:
-        if not isinstance(each, SymObject):
+        if not (isinstance(each, SymObject) and is_frozen_dataclass(each.kind)):
             raise OutsideSubset(f"replace of {described(each)}")
         return construct(machine, each.kind, SymArguments((), {**each.fields, **changes}))
 
@@ -177,10 +167,10 @@ LIBRARY[dict] = lambda machine, items=NO_KEYS, /: machine.allocate(table_of(mach
 
 @_stands_for(range)
 def _range(
-    machine: SymbolicMachine, start: SymValue, stop: SymValue = _ABSENT, step: SymValue = ONE, /
+    machine: SymbolicMachine, start: SymValue, stop: SymValue = ABSENT, step: SymValue = ONE, /
 ) -> SymValue:
     low, high = (
-        _number(machine, it) for it in ((ZERO, start) if stop is _ABSENT else (start, stop))
+        number_in(machine, it) for it in ((ZERO, start) if stop is ABSENT else (start, stop))
     )
     if step is ONE:
         return sequences.numbers(low, high)
@@ -209,7 +199,7 @@ def _sorted(machine: SymbolicMachine, items: SymValue, /, *, reverse: SymValue =
 
 @_stands_for(enumerate)
 def _enumerate(machine: SymbolicMachine, iterable: SymValue, start: SymValue = ZERO) -> SymValue:
-    first = _number(machine, start)
+    first = number_in(machine, start)
     return lazily(machine, lambda: sequences.numbered(elements_of(machine, iterable), first))
 
 
@@ -256,7 +246,7 @@ def _chain(machine: SymbolicMachine, *several: SymValue) -> SymValue:
 
 @_stands_for(map)
 def _map(machine: SymbolicMachine, function: SymValue, items: SymValue, /) -> SymValue:
-    return lazily(machine, lambda: _mapped(machine, items, partial(machine.call, function)))
+    return lazily(machine, lambda: mapped(machine, items, partial(machine.call, function)))
 
 
 @_stands_for(filter)
@@ -270,108 +260,8 @@ def _filter(machine: SymbolicMachine, function: SymValue, items: SymValue, /) ->
 
 # --- from collections to single values -----------------------------------------------------------
 
-
-@_stands_for(len)
-def _len(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
-    def run(each: SymValue) -> SymValue:
-        match each:
-            case SymSequence() | SymIterator(is_used=None):
-                return sequences.length(elements_of(machine, each))
-            case SymSet() | SymDict():
-                return total(each.key, each.member)
-            case SymText():
-                return text_length(each)
-            case SymKeywords():
-                return term_of(len(each.values))
-            case _:
-                return special(machine, each, "__len__")
-
-    return machine.contents([value], run)
-
-
-@_stands_for(any)
-def _any(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
-    return sequences.for_some(_mapped(machine, items, partial(truth, machine)), formula)
-
-
-@_stands_for(all)
-def _all(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
-    return sequences.for_each(_mapped(machine, items, partial(truth, machine)), formula)
-
-
-@_stands_for(sum)
-def _sum(machine: SymbolicMachine, items: SymValue, /, start: SymValue = ZERO) -> SymValue:
-    amounts = (
-        total(part.key, part.guard, as_number(part.value))
-        if isinstance(part, Stretch)
-        else ite(part.when, as_number(part.value), ZERO)
-        for part in _mapped(machine, items, partial(_number, machine)).parts
-    )
-    return sum(amounts, _number(machine, start))
-
-
-@_stands_for(next)
-def _next(machine: SymbolicMachine, items: SymValue, default: SymValue = _ABSENT, /) -> SymValue:
-    if not isinstance(items, SymIterator) or items.is_used is None:
-        raise OutsideSubset(f"next of {described(items)}")
-    return _or_default(
-        machine, *sequences.head(elements_of(machine, items)), default, StopIteration
-    )
-
-
-def _or_default(
-    machine: SymbolicMachine, is_there: Sym, value: SymValue, default: SymValue, error: type
-) -> SymValue:
-    if default is _ABSENT:
-        machine.throw_if(~is_there, error)
-        return value
-    return machine.fork([(is_there, lambda: value), (~is_there, lambda: default)])
-
-
-def _extreme(
-    sign: int, machine: SymbolicMachine, /, *values: SymValue, default: SymValue = _ABSENT
-) -> SymValue:
-    """``min`` if the sign is 1, ``max`` if it is -1. Of equal elements, the first counts."""
-    if not values or (len(values) > 1 and default is not _ABSENT):
-        raise PythonRaises(TypeError)
-    is_there: Sym = FALSE
-    best: SymValue = None
-    for part in (elements_of(machine, values[0]) if len(values) == 1 else tuple_of(values)).parts:
-        when, value = part.when, part.value
-        if isinstance(part, Stretch):
-            key = {part.key: earliest(part.key, part.guard, sequences.as_key(value) * sign)}
-            when, value = substitute(part.guard, key), substituted(value, key)
-        if is_there is not FALSE:
-            pair = [value, best][::sign]
-            compare = partial(machine.contents, pair, partial(is_below, or_equal=False))
-            both = when & is_there
-            is_better = formula(machine.fork([(both, compare), (~both, lambda it=when: it)]))  # type: ignore[misc]
-            value = merge(is_better, value, best)
-        is_there, best = is_there | when, value
-    return _or_default(machine, is_there, best, default, ValueError)
-
-
-LIBRARY[min], LIBRARY[max] = partial(_extreme, 1), partial(_extreme, -1)
-
-
-def _bisect(
-    is_left: bool, machine: SymbolicMachine, a: SymValue, x: SymValue, *, key: SymValue = None
-) -> SymValue:
-    items, position = machine.contents([a], lambda each: each), variable(INDEXES)
-    if not isinstance(items, SymSequence):
-        raise OutsideSubset(f"a bisection of {described(items)}")
-    size = sequences.length(items)
-
-    def is_after() -> SymValue:
-        element = sequences.at(items, position)
-        found = element if key is None else machine.call(key, element)
-        pair = [found, x] if is_left else [x, found]
-        is_less = formula(machine.contents(pair, partial(is_below, or_equal=False)))
-        return ~is_less if is_left else is_less
-
-    result = for_any_key(machine, position, (position >= 0) & (position < size), is_after)
-    return boundary(position, result, ZERO, size) if isinstance(result, Sym) else ZERO
-
-
-LIBRARY[bisect.bisect_left] = partial(_bisect, True)
-LIBRARY[bisect.bisect_right] = partial(_bisect, False)
+LIBRARY[len], LIBRARY[sum], LIBRARY[next] = reductions.len_of, reductions.sum_of, reductions.next_of
+LIBRARY[any], LIBRARY[all] = reductions.any_of, reductions.all_of
+LIBRARY[min], LIBRARY[max] = partial(reductions.extreme, 1), partial(reductions.extreme, -1)
+LIBRARY[bisect.bisect_left] = partial(reductions.bisection, True)
+LIBRARY[bisect.bisect_right] = partial(reductions.bisection, False)

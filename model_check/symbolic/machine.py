@@ -102,6 +102,8 @@ class SymbolicMachine:
         """The ``expected`` exceptions are results, and no mishaps. A ``while`` is shown to end by a
         number that falls towards 0, or rises towards ``horizon``."""
         self._call_constant, self._expected, self.horizon = call_constant, expected, horizon
+        self.held = ZERO
+        """The number of elements of the inputs. They are in memory, so ``len`` can count them."""
         self.condition = TRUE
         self.store: CellValues = {}
         self.line = SourceLine("", 0)

@@ -1,4 +1,5 @@
-"""The methods that a `Mapping` inherits, within the subset. These functions are interpreted."""
+"""The methods that a `Mapping` inherits, and some built-in functions, within the subset. These
+functions are interpreted."""
 
 from __future__ import annotations
 
@@ -35,3 +36,20 @@ def values(self: Mapping[int, object]) -> tuple[object, ...]:
 def items(self: Mapping[int, object]) -> tuple[tuple[int, object], ...]:
     """The elements of `Mapping.items`."""
     return tuple((key, self[key]) for key in self)
+
+
+def attribute_or(owner: object, name: str, default: object) -> object:
+    """``getattr`` with a default."""
+    try:
+        return getattr(owner, name)
+    except AttributeError:
+        return default
+
+
+def has_attribute(owner: object, name: str) -> bool:
+    """``hasattr``."""
+    try:
+        getattr(owner, name)
+    except AttributeError:
+        return False
+    return True

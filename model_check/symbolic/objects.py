@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from abc import ABCMeta
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
+from enum import EnumType
 from functools import cache
 from inspect import Signature, getattr_static, signature
 from types import FunctionType, MemberDescriptorType, ModuleType
@@ -12,7 +12,16 @@ from typing import Any
 
 from model_check.symbolic import mixins
 from model_check.symbolic.binders import exists
-from model_check.symbolic.comparison import is_generated
+from model_check.symbolic.classes import (
+    field_names,
+    has_plain_metaclass,
+    is_frozen_dataclass,
+    is_generated,
+    is_named_tuple,
+    is_plain_enum,
+    overrides,
+)
+from model_check.symbolic.comparison import as_tuple
 from model_check.symbolic.machine import SymbolicMachine
 from model_check.symbolic.sequences import (
     as_dict,
@@ -40,8 +49,8 @@ from model_check.symbolic.values import (
     SymSet,
     SymText,
     SymValue,
-    is_frozen_dataclass,
     lifted,
+    options_of,
     sequence,
     text_length,
     tuple_of,
@@ -87,7 +96,7 @@ def _classes(value: SymValue) -> tuple[type, ...]:
         return tuple(kind for each in several for kind in _classes(each))
     thing = value.thing if isinstance(value, SymConstant) else None
     kinds: Any = getattr(thing, "__args__", ()) if "Union" in type(thing).__name__ else (thing,)
-    if not all(type(each) in (type, ABCMeta) for each in kinds):
+    if not all(has_plain_metaclass(each) or type(each) is EnumType for each in kinds):
         raise OutsideSubset("isinstance with anything but plain classes")
     return tuple(kinds)
 
@@ -109,7 +118,9 @@ def member_of(machine: SymbolicMachine, owner: SymObject, name: str) -> SymValue
     """An attribute of an instance."""
     member = _declared(owner.kind, name)
     if name in owner.fields and (
-        isinstance(member, MemberDescriptorType) or not hasattr(type(member), "__set__")
+        isinstance(member, MemberDescriptorType)
+        or not hasattr(type(member), "__set__")
+        or is_named_tuple(owner.kind)
     ):
         return owner.fields[name]
     if member is MISSING:
@@ -131,35 +142,36 @@ def _without_arguments(arguments: SymArguments, result: SymValue) -> SymValue:
     return result
 
 
-def overrides(kind: type, name: str) -> bool:
-    """Whether a class has another special method than ``object``."""
-    return any(name in vars(each) for each in kind.__mro__[:-1])
-
-
 def _declared(kind: type, name: str) -> Any:
     """A member of a class, as it is now: a mutant may have replaced it."""
-    if overrides(kind, "__getattribute__") or hasattr(kind, "__getattr__"):
+    is_computed = overrides(kind, "__getattribute__") or hasattr(kind, "__getattr__")
+    if is_computed and not is_named_tuple(kind):
         raise OutsideSubset(f"an attribute of {kind.__name__}, which computes its attributes")
     return next((vars(each)[name] for each in kind.__mro__ if name in vars(each)), MISSING)
 
 
 def _of_class(machine: SymbolicMachine, kind: type, name: str) -> SymValue:
     member = _declared(kind, name)
-    if isinstance(member, classmethod):
+    if type(member) is classmethod and isinstance(member.__func__, FunctionType):
         return bound_to(machine, member.__func__, SymConstant(kind))
-    if isinstance(member, staticmethod | FunctionType):
-        return SymConstant(getattr(member, "__func__", member))
+    if type(member) in (staticmethod, FunctionType):
+        return lifted(member if isinstance(member, FunctionType) else member.__func__)
     if member is MISSING or hasattr(type(member), "__get__"):
         raise OutsideSubset(f"the attribute {kind.__name__}.{name}")
     return lifted(member)
 
 
 def constant_member(machine: SymbolicMachine, thing: object, name: str) -> SymValue:
-    """An attribute of a module or a class."""
+    """An attribute of a module, a class, a member of an enumeration, or a ``dict``."""
     if isinstance(thing, ModuleType) and hasattr(thing, name):
         return lifted(getattr(thing, name))
-    if isinstance(thing, type):
+    if isinstance(thing, type) and has_plain_metaclass(thing):
         return lifted(thing.__name__) if name == "__name__" else _of_class(machine, thing, name)
+    is_member = type(thing) is EnumType and name in thing.__members__
+    if is_member or (is_plain_enum(type(thing)) and name in ("name", "value")):
+        return lifted(getattr(thing, name))
+    if type(thing) is dict and name == "get":
+        return bound_to(machine, mixins.get, SymConstant(thing))
     if type(thing) is dict and name in ("keys", "values", "items"):
         elements = tuple_of(map(lifted, getattr(thing, name)()))
         return SymCallable(lambda it: _without_arguments(it, SymIterator(lambda: elements, None)))
@@ -175,30 +187,55 @@ def special(machine: SymbolicMachine, owner: SymValue, name: str, *values: SymVa
     return machine.call(member_of(machine, owner, name), *values)
 
 
+def answer_of(machine: SymbolicMachine, owner: SymObject, name: str, *values: SymValue) -> SymValue:
+    """Call a special method that must give a ``bool``, such as ``__eq__``."""
+
+    def checked(result: SymValue) -> SymValue:
+        if not (isinstance(result, Sym) and result.is_bool):
+            raise OutsideSubset(f"{name} of {described(owner)}, which gives {described(result)}")
+        return result
+
+    return machine.cases(special(machine, owner, name, *values), checked)
+
+
+def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
+    """``len(owner)``, by its own method."""
+    size = as_number(special(machine, owner, "__len__"))
+    machine.throw_if(size < 0, ValueError)
+    return size
+
+
 # --- dataclasses ---------------------------------------------------------------------------------
 
 
 @cache
 def _constructor(kind: type) -> Signature:
+    if is_named_tuple(kind):
+        return signature(kind.__new__)
     init = getattr_static(kind, "__init__")
     if hasattr(init, "earlier_signatures"):  # it only accepts old keywords, which are refused here
         init = init.__wrapped__
-    is_usual = type(kind) in (type, ABCMeta) and not overrides(kind, "__new__")
-    if not (is_usual and is_frozen_dataclass(kind) and is_generated(init)):
+    is_usual = has_plain_metaclass(kind) and not overrides(kind, "__new__")
+    if not (is_usual and is_frozen_dataclass(kind) and is_generated(kind, "__init__", init)):
         raise OutsideSubset(f"an instance of {kind.__name__}, which is no plain frozen dataclass")
     declared = signature(init)
-    if {each.name for each in fields(kind)} != set(list(declared.parameters)[1:]):
+    if set(field_names(kind)) != set(list(declared.parameters)[1:]):
         raise OutsideSubset(f"an instance of {kind.__name__}, whose fields are not its arguments")
     return declared
 
 
 def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> SymObject:
-    """An instance of a dataclass."""
+    """An instance of a dataclass or a named tuple."""
     declared, positional = _constructor(kind), fixed(arguments.positional)
     try:
         given = declared.bind(None, *positional, **arguments.keywords).arguments  # type: ignore[misc]
     except TypeError:
         raise OutsideSubset(f"{kind.__name__} with other arguments than its fields") from None
+    if is_named_tuple(kind):
+        defaults = {name: lifted(each.default) for name, each in declared.parameters.items()}
+        return SymObject(
+            kind, {name: given.get(name, defaults[name]) for name in field_names(kind)}
+        )
     values = {}
     for each in fields(kind):
         if each.name in given:
@@ -229,7 +266,7 @@ def formula(value: SymValue) -> Sym:
 
 
 def _truth(machine: SymbolicMachine, value: SymValue) -> Sym:
-    match value:
+    match value := as_tuple(value):
         case None:
             return FALSE
         case Sym():
@@ -242,7 +279,9 @@ def _truth(machine: SymbolicMachine, value: SymValue) -> Sym:
             return exists(value.key, value.member)
         case SymObject() if _declared(value.kind, "__bool__") is MISSING:
             has_length = _declared(value.kind, "__len__") is not MISSING
-            return as_number(special(machine, value, "__len__")) > 0 if has_length else TRUE
+            return size_of(machine, value) > 0 if has_length else TRUE
+        case SymObject():
+            return formula(answer_of(machine, value, "__bool__"))
         case SymKeywords():
             return term_of(bool(value.values))
         case SymCallable() | SymConstant(FunctionType()):
@@ -276,7 +315,7 @@ def elements_of(machine: SymbolicMachine, value: SymValue) -> SymSequence:
 
 
 def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
-    match value:
+    match value := as_tuple(value):
         case SymSequence():
             return value if value.kind is tuple else SymSequence(value.parts)
         case SymSet() | SymDict():
@@ -289,7 +328,10 @@ def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
         case SymOpaque() | SymText():
             raise OutsideSubset(f"the elements of {described(value)}")
         case _:
-            return elements_of(machine, special(machine, value, "__iter__"))
+            iterator = special(machine, value, "__iter__")
+            if not all(getattr(each, "is_used", None) for _, each in options_of(iterator)):
+                raise OutsideSubset(f"__iter__ of {described(value)}, which gives no iterator")
+            return elements_of(machine, iterator)
 
 
 def table_of(machine: SymbolicMachine, value: SymValue) -> SymDict:

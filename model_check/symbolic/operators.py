@@ -8,7 +8,7 @@ from functools import partial
 from types import UnionType
 
 from model_check.symbolic.binders import exists
-from model_check.symbolic.comparison import equal, is_below
+from model_check.symbolic.comparison import as_tuple, equal, is_below
 from model_check.symbolic.machine import SymbolicMachine
 from model_check.symbolic.objects import (
     constant_member,
@@ -144,11 +144,13 @@ def in_place(
 
 def contains(machine: SymbolicMachine, container: SymValue, element: SymValue) -> SymValue:
     """``element in container``, for the contents of both."""
-    match container:
+    match container := as_tuple(container):
         case SymSet() | SymDict():
             return FALSE if element is None else container.has(as_number(element))
         case SymKeywords() if isinstance(element, SymText):
             container = lifted(tuple(container.values))
+        case SymConstant(thing) if type(thing) is dict:
+            container = _keys_of(container)
         case SymObject():
             return truth(machine, special(machine, container, "__contains__", element))
         case _:
@@ -158,7 +160,7 @@ def contains(machine: SymbolicMachine, container: SymValue, element: SymValue) -
 
 def item(machine: SymbolicMachine, owner: SymValue, index: SymValue) -> SymValue:
     """``owner[index]``, for the contents of both."""
-    if isinstance(owner, SymDict):
+    if isinstance(owner := as_tuple(owner), SymDict):
         machine.throw_if(~owner.has(as_key(index)), KeyError)
         return owner.at(as_key(index))
     if isinstance(owner, SymConstant) and type(owner.thing) is dict:
@@ -238,7 +240,7 @@ _CHANGING = ("append", "extend", "add", "discard", "update")
 _METHODS: dict[object, tuple[str, ...]] = {
     frozenset: _OF_SETS,
     set: (*_OF_SETS, "add", "discard", "update"),
-    list: ("append", "extend", "copy"),
+    list: ("append", "extend", "insert", "copy"),
     dict: ("get", "keys", "values", "items", "update", "copy"),
 }
 
@@ -247,11 +249,14 @@ def _method(
     machine: SymbolicMachine, owner: SymValue, name: str, arguments: SymArguments
 ) -> SymValue:
     given = fixed(arguments.positional)
-    counts = {"get": (1, 2), **dict.fromkeys(("copy", "keys", "values", "items"), (0,))}
+    counts = {"get": (1, 2), "insert": (2,)}
+    counts |= dict.fromkeys(("copy", "keys", "values", "items"), (0,))
     if given is None or arguments.keywords or len(given) not in counts.get(name, (1,)):
         raise OutsideSubset(f"the method {name} with these arguments")
     if name in _CHANGING:
         return _change(machine, owner, name, given[0])
+    if name == "insert":
+        return _insert(machine, owner, *given)
     if name in ("keys", "values", "items"):
         return SymIterator(lambda: _view(machine, table_of(machine, owner), name), None)
     if name == "copy":
@@ -293,6 +298,18 @@ def _change(machine: SymbolicMachine, owner: SymValue, name: str, given: SymValu
         more = elements_of(machine, given) if is_several else SymSequence((Single(TRUE, given),))
         changed = machine.contents([owner], lambda own: _with(own, more, name))
     machine.put(owner.cell, changed)
+    return None
+
+
+def _insert(
+    machine: SymbolicMachine, owner: SymValue, index: SymValue, value: SymValue
+) -> SymValue:
+    if not isinstance(owner, SymReference):
+        raise OutsideSubset("a change of a list or set that outlives the call")
+    own, position = elements_of(machine, owner), as_number(machine.cases(index, as_number))
+    before = () if position is ZERO else sliced(own, None, position).parts
+    parts = (*before, Single(TRUE, value), *sliced(own, position, None).parts)
+    machine.put(owner.cell, SymSequence(parts, list))
     return None
 
 

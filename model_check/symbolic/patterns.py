@@ -6,8 +6,8 @@ import ast
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
-from model_check.symbolic.comparison import equal, identical
-from model_check.symbolic.expressions import evaluate, short_circuit, unpacked
+from model_check.symbolic.comparison import as_tuple, identical
+from model_check.symbolic.expressions import compared, evaluate, short_circuit, unpacked
 from model_check.symbolic.objects import class_of, formula, is_instance, member_of
 from model_check.symbolic.scopes import NameScope
 from model_check.symbolic.terms import FALSE, TRUE, Sym
@@ -56,7 +56,7 @@ class _PatternMatch:
                 tests = [partial(self.test, each, value) for each in pattern.patterns]
                 return short_circuit(self._scope, tests, until=TRUE)
             case ast.MatchValue():
-                return formula(contents([value, evaluate(self._scope, pattern.value)], equal))
+                return compared(self._scope, ast.Eq, value, evaluate(self._scope, pattern.value))
             case ast.MatchSingleton():
                 return formula(contents([lifted(pattern.value), value], identical))
             case ast.MatchSequence():
@@ -73,7 +73,7 @@ class _PatternMatch:
         return short_circuit(self._scope, [lambda: first, *(partial(test, *it) for it in pairs)])
 
     def _sequence(self, pattern: ast.MatchSequence, value: SymValue) -> Sym:
-        if not isinstance(value, SymSequence):
+        if not isinstance(value := as_tuple(value), SymSequence):
             if issubclass(kind := class_of(value), Sequence) and kind is not str:
                 raise OutsideSubset(f"a sequence pattern for a {kind.__name__}")
             return FALSE

@@ -7,10 +7,11 @@ An ``int`` or a ``bool`` is a term, and None is None. All values are immutable: 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeAlias
 
 from model_check.symbolic.binders import substitute
+from model_check.symbolic.classes import field_names, is_record
 from model_check.symbolic.terms import (
     FALSE,
     SERVERS,
@@ -49,7 +50,7 @@ class SymText:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class SymObject:
-    """An instance of exactly this frozen dataclass."""
+    """An instance of exactly this frozen dataclass or named tuple."""
 
     kind: type
     fields: Mapping[str, SymValue]
@@ -186,7 +187,7 @@ class SymIterator:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class SymKeywords:
-    """The ``**keywords`` of a function."""
+    """The ``**keywords`` of a function, or another ``dict`` by known texts, to be read only."""
 
     values: Mapping[str, SymValue]
 
@@ -268,14 +269,9 @@ def lifted(thing: object) -> SymValue:
         return tuple_of(map(lifted, found), kind)
     if kind in (frozenset, set) and all(type(each) is int for each in found):
         return set_of(lambda key: disjunction(map(key.equals, found)), kind)
-    if is_frozen_dataclass(kind):
-        return SymObject(kind, {it.name: lifted(getattr(thing, it.name)) for it in fields(kind)})
+    if is_record(thing):
+        return SymObject(kind, {it: lifted(getattr(thing, it)) for it in field_names(kind)})
     return SymConstant(thing)
-
-
-def is_frozen_dataclass(kind: type) -> bool:
-    """Whether a class is itself declared as a frozen dataclass."""
-    return bool(getattr(vars(kind).get("__dataclass_params__"), "frozen", False))
 
 
 # --- substitution --------------------------------------------------------------------------------

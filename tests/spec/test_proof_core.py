@@ -22,7 +22,7 @@ from model_check.proof.core.scope import PROVED_FEATURES, cases_of
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.text import theorem_lines
 from model_check.proof.prove import ProofQuestion, ProofResult, discharge
-from raft_ref import Config, ElectionTimeout, Event, Message, Role
+from raft_ref import Config, ElectionTimeout, Entry, Event, Message, Role
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of
 from spec import formats
@@ -227,6 +227,12 @@ def test_an_exception_is_a_violation(result, diagnosis, tmp_path):
     source = f"def is_up_to_date(log, index, term):\n    return {result}\n"
     breach = result_of(Rewrite("is_up_to_date", source, VOTE), tmp_path).breach
     assert (breach.rule, breach.diagnosis.split(":")[0]) == (None, diagnosis)
+
+
+def test_entries_that_are_equal_without_their_commands_are_no_basis_for_a_proof(monkeypatch):
+    monkeypatch.setattr(Entry.__dataclass_fields__["payload"], "compare", False)
+    proof = prove_core(CORE, frozenset(), jobs=1)
+    assert (proof.verdict, "== of Entry" in proof.obstacle) == ("unknown", True)
 
 
 def test_a_result_of_another_type_is_not_proved(tmp_path):

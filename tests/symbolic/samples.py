@@ -5,8 +5,10 @@ numbers and a set of numbers."""
 
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field, replace
+from enum import Enum, IntEnum
 from functools import cache, partial, reduce
-from itertools import chain, pairwise
+from itertools import accumulate, chain, pairwise
+from typing import NamedTuple
 
 SEEN = []
 NAMES = {1: "one", 2: "two"}
@@ -45,6 +47,98 @@ class Pair:
 @dataclass
 class Box:
     value: int
+
+
+class Colour(Enum):
+    RED = 1
+    GREEN = 2
+
+
+class Level(IntEnum):
+    LOW = 1
+
+
+class Position(NamedTuple):
+    term: int
+    place: int = 2
+
+    def later(self):
+        return Position(self.term + 1)
+
+
+@dataclass(frozen=True, order=True)
+class Ordered:
+    first: int
+    ignored: int = field(compare=False)
+    second: int
+
+
+@dataclass(frozen=True)
+class Odd:
+    """Its operators contradict each other."""
+
+    value: int
+
+    def __bool__(self):
+        return self.value == 2
+
+    def __eq__(self, other):
+        return self.value % 2 == other.value % 2
+
+    def __lt__(self, other):
+        return self.value > other.value
+
+    def __len__(self):
+        return self.value
+
+    def __iter__(self):
+        return (self.value,)
+
+    __hash__ = None
+
+
+@dataclass(frozen=True)
+class Unequal:
+    value: int
+
+    def __ne__(self, other):
+        return self.value > other.value
+
+
+@dataclass(frozen=True, eq=False)
+class Heir(Ordered):
+    third: int = 0
+
+
+@dataclass(frozen=True)
+class Shadowed:
+    limit = 0
+
+    def __post_init__(self):
+        object.__setattr__(self, "limit", 1)
+
+
+class Chained:
+    limit = classmethod(property(lambda cls: 0))
+
+
+class Computing(type):
+    limit = property(lambda cls: 1)
+
+
+class Computed(metaclass=Computing):
+    limit = 0
+
+
+class Noting(Exception):
+    def __init__(self, value):
+        SEEN.append(value)
+
+    def __format__(self, _):
+        SEEN.append(0)
+
+
+SHADOWED, NOTING, ORIGIN = Shadowed(), Noting(0), Position(0, 0)
 
 
 # --- numbers and truth ---------------------------------------------------------------------------
@@ -288,6 +382,61 @@ def dataclasses(n, xs, ids):
 
 
 @within
+def special_methods_are_interpreted(n, xs, ids):
+    own, other = Odd(n), Odd(len(xs))
+    return bool(own), own == other, own != other, own < other, Unequal(n) != Unequal(1), len(own)
+
+
+@within
+def a_dataclass_may_have_an_order(n, xs, ids):
+    own, other = Ordered(n, 0, len(xs)), Ordered(1, 1, 2)
+    return own < other, own >= other, max(own, other).ignored
+
+
+@within
+def named_tuples_are_tuples(n, xs, ids):
+    term, place = own = Position(place=len(xs), term=n)
+    return own.later(), own > ORIGIN, own == (1, 2), own[term], len(own), 2 in own, bool(own), place
+
+
+@within
+def members_of_an_enum_are_unique(n, xs, ids):
+    colour = Colour.RED if n > 0 else Colour.GREEN
+    match colour:
+        case Colour.RED if xs:
+            return colour.name, isinstance(colour, Colour)
+        case _:
+            return colour.value, colour is Colour.RED, colour != Colour.GREEN, colour == 1
+
+
+@within
+def attributes_and_keys_may_be_missing(n, xs, ids):
+    own = Pair(**{"left": 0, "right": n}) if xs else None  # noqa: PIE804
+    return getattr(own, "total", 9), hasattr(own, "left"), NAMES.get(n), n in NAMES
+
+
+@within
+def an_element_is_inserted(n, xs, ids):
+    own = list(xs)
+    own.insert(n, 7)
+    own.insert(0, 8)
+    return tuple(own)
+
+
+@within
+def the_first_extreme_by_a_key_counts(n, xs, ids):
+    return max(xs, key=lambda x: x // 2, default=None), min(n, 1, -1, key=abs)
+
+
+@within
+def a_range_may_be_too_long_for_len(n, xs, ids):
+    try:
+        return len(range(n << 62))
+    except OverflowError:
+        return None
+
+
+@within
 def patterns(n, xs, ids):
     found = None
     match xs, Pair(1, n or None):
@@ -426,6 +575,61 @@ def indexes_a_set(n, xs, ids):
 @outside("recursion")
 def recurs(n, xs, ids):
     return n and recurs(n - 1, xs, ids)  # here
+
+
+@outside("whose source is not in")
+def inherits_an_equality(n, xs, ids):
+    return Heir(0, 0, 0, n) == Heir(0, 0, 0, 1)  # here
+
+
+@outside("the equality of a Unequal")
+def compares_with_another_class(n, xs, ids):
+    return Unequal(n) != Pair(0)  # here
+
+
+@outside("the attribute limit")
+def reads_an_attribute_that_is_no_field(n, xs, ids):
+    return SHADOWED.limit  # here
+
+
+@outside("Chained.limit")
+def reads_a_property_of_a_class(n, xs, ids):
+    return bool(Chained.limit)  # here
+
+
+@outside("the attribute limit")
+def reads_a_property_of_a_metaclass(n, xs, ids):
+    return Computed.limit  # here
+
+
+@outside("does more than store")
+def makes_an_exception_with_an_effect(n, xs, ids):
+    return Noting(n)  # here
+
+
+@outside("the text of")
+def formats_with_an_effect(n, xs, ids):
+    return f"{NOTING}"  # here
+
+
+@outside("the equality of")
+def compares_a_member_that_is_a_number(n, xs, ids):
+    return n == Level.LOW  # here
+
+
+@outside("gives no iterator")
+def iterates_over_no_iterator(n, xs, ids):
+    return tuple(Odd(n))  # here
+
+
+@outside("by a key, of a set")
+def breaks_ties_by_the_order_of_a_set(n, xs, ids):
+    return max(ids, key=lambda each: each // 2)  # here
+
+
+@outside("a call of accumulate")
+def makes_an_instance_of_the_library(n, xs, ids):
+    return tuple(accumulate(xs))  # here
 
 
 @outside("the statement with")

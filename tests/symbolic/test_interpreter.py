@@ -125,6 +125,13 @@ def test_the_laws_show_what_a_loop_computes():
     assert is_possible(count > 2)
 
 
+def test_the_members_of_a_set_with_a_property_and_without_it_are_all():
+    _, end = interpreted(
+        lambda n, xs, ids: len(ids) == sum(it > n for it in ids) + sum(it <= n for it in ids)
+    )
+    assert not is_possible(~end.value, effort=1)
+
+
 def test_nothing_is_known_of_the_order_of_a_set():
     _, end = interpreted(
         lambda n, xs, ids: next((each for each in ids), None) == min(ids, default=None)

@@ -124,6 +124,7 @@ def interpreted(
     if case.event in members_of(Message):
         event = SymObject(Receive, {"message": event})
     machine = new_machine((MalformedEvent,), horizon)
+    machine.held = sum(arbitrary.lengths, ZERO)
     machine.statements = [] if traces else None
     with subject.in_force() as step:
         end = machine.attempt(lambda: machine.call(lifted(step), config.value, before.value, event))

@@ -25,8 +25,13 @@ from raft_ref.types import (
     Term,
 )
 
-MOST_REPETITIONS = 300
+MOST_REPETITIONS = 2_000
 """Of rejections, rounds, and the elections of a single server."""
+
+
+def _within_reach(count: int) -> range:
+    """The numbers from 1 to ``count``; only the first ones, if it is too high to be reached."""
+    return range(1, (count if count <= MOST_REPETITIONS else 3) + 1)
 
 
 def led_to(run: MonitoredServerRun, wanted: NodeState) -> MonitoredServerRun:
@@ -97,7 +102,7 @@ class _Peers:
 
     def lead_alone(self) -> None:
         """A single server wins each election at once, and commits each entry."""
-        for term in range(1, min(self._term, MOST_REPETITIONS) + 1):
+        for term in _within_reach(self._term):
             self._take(events.ElectionTimeout())
             self._append(self._wanted.log.last_index_of(term))
             if term < self._term or not isinstance(self._wanted.role, Leader):
@@ -185,6 +190,9 @@ class _Peers:
                     break
                 self._reply(peer, success=False)
         self._read(leader)
+        if not getattr(self.run.state.role, "active", leader.active) <= leader.active:
+            checked = self.run.after(events.QuorumCheck())  # it forgets who has answered
+            self.run = checked if isinstance(checked.state.role, Leader) else self.run
         for peer in sorted(leader.active.intersection(self._peers)):
             self._reply(peer)
         if leader.transferee is not None:
@@ -193,7 +201,7 @@ class _Peers:
     def _read(self, leader: Leader) -> None:
         reads = leader.reads
         ids = {each.round: each.id for each in reads.waiting}
-        for number in range(1, min(reads.round, MOST_REPETITIONS) + 1):
+        for number in _within_reach(reads.round):
             self._take(events.ReadRequest(ids.get(number, 1_000 + number)))
         for peer in self._peers:
             if number := reads.answered.get(peer, reads.confirmed):

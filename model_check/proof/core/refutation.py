@@ -11,6 +11,7 @@ from model_check.proof.core.goals import CaseGoals, CoreGoal
 from model_check.proof.core.history import breach_soon_after, led_to
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
 from model_check.proof.core.paths import WitnessWishes, paths_of
+from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, StepGivenUp
 from model_check.proof.core.scope import ProofCase, cases_of
 from model_check.proof.core.subject import ProofSubject
@@ -18,8 +19,8 @@ from model_check.proof.core.wishes import for_readers, have_commands, is_plausib
 from model_check.proof.solvers import missing
 from model_check.symbolic.terms import TRUE, Sym
 
-UNIVERSES = (5, 12)
-"""The most servers in a first search for a model, and in a second one."""
+UNIVERSES = (5, 12, 24, 48, 104)
+"""The most servers in a first search for a model, and in further ones."""
 
 
 class Refutation(NamedTuple):
@@ -62,7 +63,7 @@ def _for_runs(own: WitnessWishes) -> list[Sym]:
 def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
     step, harms = goals.step, list(_harms(goals.step))
     fails = goal.assumed & goals.is_possible & is_plausible(step) & ~goal.formula
-    for size in UNIVERSES:
+    for size in _sizes(step, fails):
         universe = universe_of(size)
         wishes = [*of_a_run(step), *for_readers(step, universe), have_commands(step)]
         search = ModelSearch(step, fails, universe, [*wishes, *harms])
@@ -70,6 +71,19 @@ def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
             for harm in harms:
                 if search.solve([harm], [*wishes, *search.small()]):
                     yield from filter(None, [search.inputs()])
+            return
+
+
+def _sizes(step: InterpretedCase, fails: Sym) -> Iterator[int]:
+    """A large universe is costly, so it is tried only if it is the first that can have a model."""
+    queries, servers = (
+        GoalQueries("z3", 0, step.config.id),
+        step.config.count(step.config.is_server),
+    )
+    yield UNIVERSES[0]
+    for size in UNIVERSES[1:]:
+        if not queries.hold([CoreGoal("invariant", "servers", fails, servers > size)]):
+            yield size
             return
 
 

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, is_dataclass, replace
 from functools import cache
 
 from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import StepFunction
-from raft_ref import NodeState, node, reconfiguration
+from model_check.symbolic.classes import is_generated, overrides
+from raft_ref import NodeState, events, messages, node, reconfiguration, types
 from raft_ref.extensions import follower_reads, leases, membership
 
 _OF_OTHER_FEATURES = {it.__name__ for it in (follower_reads, leases, membership, reconfiguration)}
@@ -37,7 +38,9 @@ class ProofSubject:
         return tuple(each.replacement for each in substitutions)
 
     def obstacle(self, features: frozenset[str]) -> str | None:
-        """Why a proof with these features would say nothing about the mutant; None if it would."""
+        """Why a proof with these features would say nothing about the subject; None if it would."""
+        if (kind := _with_other_equality()) is not None:
+            return f"the proof compares values field by field, and == of {kind.__name__} does not"
         if self.mutant is None:
             return None
         mutant = _mutant(self.mutant)
@@ -69,6 +72,16 @@ class ProofSubject:
             return
         with _mutant(self.mutant).in_force():
             yield own or node.step
+
+
+def _with_other_equality() -> type | None:
+    """The rules say that entries are equal. That means less if the source leaves out a field."""
+    named = (each for module in (types, messages, events) for each in vars(module).values())
+    for kind in (each for each in named if isinstance(each, type) and is_dataclass(each)):
+        is_usual = is_generated(kind, "__eq__") and not overrides(kind, "__ne__")
+        if not (is_usual and all(each.compare for each in fields(kind))):
+            return kind
+    return None
 
 
 @cache

@@ -75,7 +75,7 @@ def _is_sorted(entries: SymSequence) -> Sym:
 def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
     """The wishes for a state that `history` can reach, the most important first."""
     config, before = step.config, step.before
-    for most in (5_000, 200):
+    for most in (5_000, 1_200, 200):
         yield conjunction(each <= most for each in step.lengths)
     yield config.count(config.is_server) >= 2
     yield before.has_voted.implies(before.term >= 1)
@@ -112,7 +112,7 @@ def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
     yield has_committed.implies(is_held(before.commit))
     yield (before.commit < before.last).implies(~is_held(before.commit + 1))
     yield for_all(SERVERS, was_reached)
-    yield term(reads, "round") <= 3
+    yield from (term(reads, "round") <= most for most in (1_200, 200, 3))
     confirmed, waiting = term(reads, "confirmed"), items(reads, "waiting")
     yield for_each(waiting, lambda it: term(it, "round") >= 1)
     yield for_each(waiting, lambda it: ~has_committed | (term(it, "round") > confirmed))
