@@ -13,7 +13,14 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.kernel.deadline import Deadline
-from model_check.proof.core.paths import CasePaths, large_style, paths_of, small_style
+from model_check.proof.core.paths import (
+    CasePaths,
+    PathQuestion,
+    large_style,
+    paths_of,
+    questions_for,
+    small_style,
+)
 from model_check.proof.core.prove import CoreProof, in_order, prove_core
 from model_check.proof.core.report import ProveCoreReport, core_part, paths_report
 from model_check.proof.core.scope import PROVED_FEATURES, cases_of
@@ -180,6 +187,13 @@ def core_command(
     help="Include the paths with this feature on; may be given several times, and each multiplies "
     "their number. By default, those of Figure 2.",
 )
+@click.option(
+    "--all-features",
+    "is_of_all",
+    is_flag=True,
+    help="List the paths of Figure 2, and those with each proved feature by itself. With all "
+    "features together, list paths until each way at each branch, and each statement, has one.",
+)
 @jobs_option("How many cases are searched at once.")
 @max_seconds_option
 @json_option
@@ -187,6 +201,7 @@ def paths_command(
     *,
     path: Path | None,
     features: tuple[str, ...],
+    is_of_all: bool,
     jobs: int,
     max_seconds: float | None,
     json_path: Path | None,
@@ -195,21 +210,29 @@ def paths_command(
 
     A witness is a configuration, a state and an event with which the real step takes the path, and
     gives the result that the prover's interpreter gives. So no path is proved from a contradiction.
+    Witnesses have few servers and entries; the verdict says if larger inputs may take other paths.
 
     Exit codes: 0 every path has one; 1 Python and the interpreter disagree; 2 usage; 4 unknown:
     some path may have none.
     """
+    if is_of_all and features:
+        raise click.UsageError("--all-features includes each feature: leave it out, or --feature")
     require_installed(missing(("z3",)))
     require_writable(json_path, path)
-    chosen, deadline = frozenset(features), deadline_of(max_seconds)
-    cases = [each for each in cases_of(chosen) if path is None or has_effect(each)]
+    chosen, deadline = (
+        frozenset(PROVED_FEATURES if is_of_all else features),
+        deadline_of(max_seconds),
+    )
+    every = questions_for(chosen) if is_of_all else map(PathQuestion, cases_of(chosen))
+    cases = [each for each in every if path is None or has_effect(each.case)]
     styles = (small_style, large_style) if path else ()
     found: list[CasePaths] = []
     try:
         with live_status("interpreting the core") as update, deadline.phase("listing paths"):
-            for each in in_order(partial(paths_of, styles=styles), cases, jobs, deadline):
-                found.append(each)
-                update(f"{len(found)} of {len(cases)} cases")
+            answers = in_order(partial(paths_of, styles=styles), cases, jobs, deadline)
+            for number, each in enumerate(answers, start=1):
+                found += [each] if each else []
+                update(f"{number} of {len(cases)} cases")
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
     report = paths_report(found, chosen, deadline.ended)

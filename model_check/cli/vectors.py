@@ -26,8 +26,9 @@ from model_check.cli.output import (
 )
 from model_check.cli.subcommands import subcommand_follows
 from model_check.oracle.vectors.format import MOST_SERVERS, README, BoundsPart
+from model_check.oracle.vectors.paths import read_path_file
 from model_check.oracle.vectors.reading import NoSuite, read_suite
-from model_check.present.json.vectors import VectorsReport, vectors_report
+from model_check.present.json.vectors import VectorsReport, path_file_report, vectors_report
 from model_check.present.text.vectors import suite_lines
 from model_check.raft.bounds import Bounds
 
@@ -87,21 +88,32 @@ def vectors_command(
 
 
 @vectors_command.command("check")
-@click.argument("directory", metavar="DIR", type=click.Path(file_okay=False, path_type=Path))
+@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path))
 @json_option
 def check_command(*, directory: Path, json_path: Path | None) -> int:
     """Check the suite in DIR, within its own bounds.
 
     The core must answer each case as the suite says, and this version must write the same files.
     Of a suite that an earlier release wrote, the contents are checked instead of the bytes.
+    In place of DIR, a file of raft-ref prove paths may be given: then only the answers are checked.
 
     Exit codes: 0 it holds; 1 something differs; 2 usage or malformed input.
     """
     from model_check.compat.files.vectors import check_earlier_suite, release_of
-    from model_check.oracle.vectors.check import check_suite
+    from model_check.oracle.vectors.check import check_suite, wrong_answers
 
     require_writable(json_path)
     started = time.monotonic()
+    if directory.is_file():
+        try:
+            file, size = read_path_file(directory)
+        except NoSuite as error:
+            what = f"{directory} is no directory of a suite, and no file of raft-ref prove paths"
+            raise click.ClickException(f"{what}: {error}") from None
+        problems = list(wrong_answers(directory.name, file.cases))
+        seconds = time.monotonic() - started
+        _show(path_file_report(directory, len(file.cases), size, problems, seconds), json_path)
+        return exit_code(is_wrong=bool(problems))
     try:
         written = read_suite(directory)
     except NoSuite as error:

@@ -63,9 +63,14 @@ def _substituted(term: Sym, values: Mapping[Sym, Sym], done: dict[Sym, Sym]) -> 
             parts = dict(inner)
         result = _BINDING[term.op](*[_substituted(each, inner, parts) for each in term.args])
     else:
-        result = _REBUILDING[term.op](term, [_substituted(it, values, done) for it in term.args])
+        result = rebuilt(term, [_substituted(it, values, done) for it in term.args])
     done[term] = result
     return result
+
+
+def rebuilt(term: Sym, args: list[Sym]) -> Sym:
+    """A term that is no binder, with other arguments."""
+    return _REBUILDING[term.op](term, args)
 
 
 def subterms(terms: Iterable[Sym], is_wanted: Callable[[Sym], object]) -> Iterator[Sym]:

@@ -302,6 +302,7 @@ def test_the_whole_proof_stops_at_a_violation_by_a_core_of_ones_own(tmp_path, ca
     [
         ["core", "--figure-2", "--feature", "noop"],
         ["core", "--feature", "lease_reads"],
+        ["paths", "--all-features", "--feature", "noop"],
         ["core", "--mutant", "no-such-bug"],
         ["core", "--core", "no_such_module:step"],
         ["--rules-only", "--mutant", "stale-vote-counted"],
@@ -320,7 +321,7 @@ def test_contradictory_assumptions_leave_no_witness(monkeypatch):
     def contradictory(*given, parts=goals.local_invariant):
         return {**parts(*given), "wrong": given[1].term < 0}
 
-    case = case_named("Restart at a Follower")
+    case = paths.PathQuestion(case_named("Restart at a Follower"))
     assert len(paths.paths_of(case).witnesses) == 1
     monkeypatch.setattr(goals, "local_invariant", contradictory)
     assert paths.paths_of(case).witnesses == ()

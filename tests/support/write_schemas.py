@@ -53,6 +53,7 @@ from model_check.oracle.traces.native.lines import (
     NamedSnapshotFields,
 )
 from model_check.oracle.vectors.format import VectorFile
+from model_check.oracle.vectors.paths import PathCaseFile
 from model_check.oracle.wire.messages import MESSAGE_FIELDS
 from model_check.present.json.check import CheckReport, ReplayReport
 from model_check.present.json.conform import (
@@ -75,7 +76,6 @@ from model_check.present.json.self_test import SelfTestReport
 from model_check.present.json.trace import MalformedTraceReport, TraceReport
 from model_check.present.json.vectors import VectorsReport
 from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
-from model_check.proof.core.vectors import PathCaseFile
 from model_check.proof.report import ProveReport, SatisfiableReport
 from model_check.rules.report import (
     DeparturesReport,

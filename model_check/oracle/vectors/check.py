@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import msgspec
 
@@ -17,7 +17,9 @@ from model_check.oracle.vectors.format import (
     answer_of,
     data_of,
     id_of,
+    step_id,
 )
+from model_check.oracle.vectors.paths import PathCase
 from model_check.oracle.vectors.reading import Problem, Written
 from model_check.oracle.vectors.suite import make_suite
 from raft_ref import Transition, step
@@ -28,21 +30,31 @@ from spec.property_forms import AtMost
 def wrong_cases(written: Written) -> Iterator[Problem]:
     """The cases to which the core gives another answer, or that have the wrong id."""
     for name, file in written.files.items():
-        for case_id, count in Counter(case.id for case in file.cases).items():
-            if count > 1:
-                yield Problem(name, case_id, f"{count} cases have this id")
-        for case in file.cases:
-            if case.id != id_of(case):
-                yield Problem(name, case.id, f"its contents have the id {id_of(case)}")
-            try:
-                what = _wrong_step(case) if isinstance(case, StepCase) else _wrong_trace(case)
-            except CodecError as error:
-                what = str(error)
-            except Exception as error:  # no case of ours makes the core fail
-                what = f"the core fails on it: {type(error).__name__}: {error}"
-            if what is not None:
-                yield Problem(name, case.id, what)
+        yield from wrong_answers(name, file.cases)
     yield from _unreached_bounds(written)
+
+
+def wrong_answers(name: str, cases: Sequence[Case | PathCase]) -> Iterator[Problem]:
+    """The same for the cases of one file."""
+    for case_id, count in Counter(case.id for case in cases).items():
+        if count > 1:
+            yield Problem(name, case_id, f"{count} cases have this id")
+    for case in cases:
+        due = (
+            step_id(case.config, case.pre, case.event)
+            if isinstance(case, PathCase)
+            else id_of(case)
+        )
+        if case.id != due:
+            yield Problem(name, case.id, f"its contents have the id {due}")
+        try:
+            what = _wrong_trace(case) if isinstance(case, TraceCase) else _wrong_step(case)
+        except CodecError as error:
+            what = str(error)
+        except Exception as error:  # no case of ours makes the core fail
+            what = f"the core fails on it: {type(error).__name__}: {error}"
+        if what is not None:
+            yield Problem(name, case.id, what)
 
 
 def _unreached_bounds(written: Written) -> Iterator[Problem]:
@@ -68,7 +80,7 @@ def _unreached_bounds(written: Written) -> Iterator[Problem]:
             yield Problem(STEP_FILE, None, what)
 
 
-def _wrong_step(case: StepCase) -> str | None:
+def _wrong_step(case: StepCase | PathCase) -> str | None:
     """How the answer of the core differs."""
     config = decode_config(data_of(case.config))
     pre, event = decode_state(data_of(case.pre)), decode_event(data_of(case.event))

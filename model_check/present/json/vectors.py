@@ -26,9 +26,9 @@ class VectorsReport(Report, frozen=True, kw_only=True):
     command: Literal["vectors", "vectors check"]
     verdict: Literal["written", "holds", "differs"]
     directory: str
-    """The directory of the suite."""
-    bounds: BoundsPart
-    """Every local step of the core within these bounds is covered."""
+    """The directory of the suite, or the file of paths."""
+    bounds: BoundsPart | None
+    """Every local step of the core within these bounds is covered. Null for a file of paths."""
     files: Mapping[str, FilePart]
     """By name."""
     problems: Sequence[Problem]
@@ -59,5 +59,20 @@ def vectors_report(
             for name, file in files.items()
         },
         problems=problems or (),
+        seconds=round(seconds, 3),
+    )
+
+
+def path_file_report(
+    path: Path, cases: int, size: int, problems: Sequence[Problem], seconds: float
+) -> VectorsReport:
+    """The report of the check of a file that ``raft-ref prove paths`` has written."""
+    return VectorsReport(
+        command="vectors check",
+        verdict="differs" if problems else "holds",
+        directory=str(path),
+        bounds=None,
+        files={path.name: FilePart(cases=cases, covering=cases, bytes=size)},
+        problems=problems,
         seconds=round(seconds, 3),
     )

@@ -16,18 +16,19 @@ SHOWN = 20
 def suite_lines(report: VectorsReport) -> Iterator[str]:
     """The verdict, the files of the suite, and its first problems."""
     problems = report.problems
-    whole = "would write the same bytes"
+    whole = ", and would write the same bytes" if report.bounds else ""
     if report.release is not None:
-        whole = f"the suite, of release {report.release}, covers its bounds"
+        whole = f", and the suite, of release {report.release}, covers its bounds"
     yield {
         "written": f"written: a suite of vectors, in {report.directory}",
-        "holds": f"holds: the core answers each case as it says, and {whole}",
+        "holds": f"holds: the core answers each case as it says{whole}",
         "differs": f"differs: {len(problems):,} problems",
     }[report.verdict]
-    bounds = msgspec.to_builtins(report.bounds)
+    bounds = msgspec.to_builtins(report.bounds) or {}
+    limits = ", ".join(f"{name} {value}" for name, value in bounds.items())
     yield from as_rows(
         [
-            ("bounds", ", ".join(f"{name} {value}" for name, value in bounds.items())),
+            ("bounds", limits or "none: these are paths through the core"),
             *((name, _described(file)) for name, file in report.files.items()),
             ("seconds", f"{report.seconds:.1f}"),
         ]

@@ -19,6 +19,7 @@ None of the rest is trusted for a proof:
 - `refutation` turns a failed goal into a run: `models` finds a concrete state and event, as usual
   as `wishes` can make them; `history` leads a new server there; and `replay` runs the real step
   under the real monitor.
-- `paths` finds a witness for every path, and `vectors` writes them as test vectors.
+- `paths` lists every path, `witnesses` finds inputs that take it, and `vectors` writes these as
+  test vectors.
 - `report` and `text` give the results as JSON, and for a terminal.
 """

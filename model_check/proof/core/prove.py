@@ -28,6 +28,7 @@ from model_check.symbolic.machine import SourceLine
 from model_check.symbolic.terms import ZERO
 from spec.proof.received import received_obligations
 
+_C = TypeVar("_C")
 _R = TypeVar("_R")
 
 CoreVerdict: TypeAlias = Literal["proved", "violated", "unknown"]
@@ -172,7 +173,7 @@ def _initial_case(features: frozenset[str], solvers: Sequence[SolverName], seed:
 
 
 def in_order(
-    run: Callable[[ProofCase], _R], cases: Sequence[ProofCase], jobs: int, deadline: Deadline
+    run: Callable[[_C], _R], cases: Sequence[_C], jobs: int, deadline: Deadline
 ) -> Generator[_R, None, None]:
     """The result of each case, in order, from this many processes.
 

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import chain
 from typing import NamedTuple
 
 from model_check.proof.core.cases import InterpretedCase, interpreted
 from model_check.proof.core.goals import CaseGoals, CoreGoal
 from model_check.proof.core.history import breach_soon_after, led_to
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
-from model_check.proof.core.paths import WitnessWishes, paths_of
+from model_check.proof.core.paths import large_style, paths_of, questions_for, small_style
 from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, StepGivenUp
-from model_check.proof.core.scope import ProofCase, cases_of
+from model_check.proof.core.scope import ProofCase
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.wishes import for_readers, have_commands, is_plausible, of_a_run
 from model_check.proof.solvers import missing
@@ -21,6 +22,7 @@ from model_check.symbolic.terms import TRUE, Sym
 
 UNIVERSES = (5, 12, 24, 48, 104)
 """The most servers in a first search for a model, and in further ones."""
+_BEYOND_MACHINE_WORDS = 2**64
 
 
 class Refutation(NamedTuple):
@@ -43,21 +45,25 @@ def refute(subject: ProofSubject, goals: CaseGoals, goal: CoreGoal) -> Refutatio
 
 
 def tested(subject: ProofSubject, case: ProofCase) -> RuleBreach | None:
-    """A broken rule on one of the paths that the core itself has in a case of Figure 2. That needs
-    no interpretation of the subject."""
-    plain = case._replace(features=frozenset())
-    if missing(("z3",)) or subject == ProofSubject() or plain not in cases_of(plain.features):
+    """A broken rule on one of the paths that the core itself has in a case, with the fewest
+    features with which the subject is refused. That needs no result of its interpretation."""
+    if missing(("z3",)) or subject == ProofSubject():
         return None
-    goals = CaseGoals(interpreted(plain, ProofSubject()))
-    for witnesses in paths_of(plain, (_for_runs,)).witnesses:
-        with suppress(StepGivenUp):
-            if (breach := _confirmed(subject, goals, witnesses[0], depth=0)) is not None:
-                return breach
+    for question in questions_for(case.features):
+        own = question.case
+        if question.cover == "paths" and own.name == case.name and _has_refusal(subject, own):
+            goals = CaseGoals(interpreted(own, ProofSubject()))
+            found = paths_of(question, (small_style, large_style), large=_BEYOND_MACHINE_WORDS)
+            for inputs in chain.from_iterable(found.witnesses if found else ()):
+                with suppress(StepGivenUp):
+                    if (breach := _confirmed(subject, goals, inputs, depth=0)) is not None:
+                        return breach
+            return None
     return None
 
 
-def _for_runs(own: WitnessWishes) -> list[Sym]:
-    return [*own.usual, *own.readable[:12]]
+def _has_refusal(subject: ProofSubject, case: ProofCase) -> bool:
+    return any(each.is_refusal for each in interpreted(case, subject).machine.mishaps)
 
 
 def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:

@@ -9,7 +9,7 @@ from msgspec import Meta
 
 from model_check.present.json.report import Count, Duration, Report, ReportPart
 from model_check.proof.core.goals import GoalKind
-from model_check.proof.core.paths import CasePaths
+from model_check.proof.core.paths import CasePaths, PathCover
 from model_check.proof.core.prove import CaseResult, CoreProof, CoreVerdict
 from model_check.proof.core.replay import RuleBreach, as_python
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
@@ -101,16 +101,24 @@ class CasePathsPart(ReportPart, frozen=True, kw_only=True):
     """The paths of a server with one role, on events of one kind."""
 
     name: str
+    feature: str | None = None
+    """The feature that is on, if each is listed by itself."""
+    cover: PathCover = "paths"
+    """`outcomes`: paths were listed until they had each way at a branch, and each statement."""
     paths: Count
     """Those that have a witness."""
+    outcomes: Count = 0
+    """Those that these paths have, if they were counted."""
     without_witness: Count
-    """Those that the solver has not ruled out, and for which none was found."""
+    """Those that the solver has listed, and for which none was found."""
+    is_whole: bool = False
+    """Whether it is proved that inputs larger than a witness may be have no others."""
     disagreements: Sequence[Sequence[str]]
     """Witnesses, as Python, for which the real step's result is not the interpreter's."""
 
 
 class ProvePathsReport(Report, frozen=True, kw_only=True):
-    """Whether every path of the core has a witness."""
+    """Whether every path that the core takes on small inputs has a witness."""
 
     command: Literal["prove paths"] = "prove paths"
     verdict: Literal["holds", "unknown", "violated"]
@@ -171,8 +179,12 @@ def paths_report(
     is_wrong = any(each.disagreements for each in cases)
     parts = [
         CasePathsPart(
-            name=each.name,
+            name=each.question.case.name,
+            feature=each.question.feature,
+            cover=each.question.cover,
             paths=len(each.witnesses),
+            outcomes=each.covered if each.question.cover == "outcomes" else 0,
+            is_whole=each.is_whole,
             without_witness=each.without_witness,
             disagreements=[[as_python(it) for it in inputs] for inputs in each.disagreements],
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import linecache
 import os
 import textwrap
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from model_check.proof.core.prove import CoreProof, OpenGoal
 from model_check.proof.core.replay import RuleBreach, as_python
 from model_check.proof.core.report import ProvePathsReport
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
+from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
 from model_check.proof.prove import ProofResult
 from model_check.symbolic.machine import SourceLine
 from raft_ref.features import FEATURES, features_of
@@ -205,18 +207,41 @@ def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:
 
 def paths_lines(report: ProvePathsReport) -> Iterator[str]:
     """The paths that have a witness, and the cases in which some have none."""
-    paths = sum(each.paths for each in report.cases)
+    listed = [each for each in report.cases if each.cover == "paths"]
+    together = [each for each in report.cases if each.cover == "outcomes"]
+    paths, bounded = (
+        sum(each.paths for each in listed),
+        [it for it in report.cases if not it.is_whole],
+    )
+    within = f"{len(SERVERS_OF_A_WITNESS)} servers and {ELEMENTS_OF_A_WITNESS} entries or reads"
+    which = f"{paths:,} paths with up to {within}" if bounded else f"{paths:,} paths"
     headlines = {
-        "holds": f"each of the {paths:,} paths has a witness, on which Python agrees",
+        "holds": f"each of the {which} has a witness, on which Python agrees",
         "violated": "for some witnesses, Python does not agree with the interpreter",
         "unknown": f"{paths:,} paths have a witness, and there may be others",
     }
     yield f"{report.verdict}: {headlines[report.verdict]}"
-    yield from _row("features", ", ".join(report.features) or "none: Figure 2")
+    if together or any(each.feature for each in listed):
+        alone = Counter[str]()
+        for each in listed:
+            alone[each.feature or "Figure 2"] += each.paths
+        yield from _row("paths", ", ".join(f"{name} {it:,}" for name, it in alone.items()))
+        outcomes, witnesses = (
+            sum(it.outcomes for it in together),
+            sum(it.paths for it in together),
+        )
+        text = f"{witnesses:,} more have all {outcomes:,} outcomes of branches and statements"
+        yield from _row("all features", text)
+    else:
+        yield from _row("features", ", ".join(report.features) or "none: Figure 2")
+    if bounded and report.verdict == "holds":
+        text = f"are proved to add none, but in {len(bounded)} of {len(report.cases)} cases"
+        yield from _row("larger ones", text)
     if report.stopped_by:
         yield from _row("stopped by", report.stopped_by)
     for each in report.cases:
         if each.without_witness or not each.paths:
-            yield from _row("no witness", f"{max(each.without_witness, 1)} or more: {each.name}")
+            name = f"{each.name}, with {each.feature}" if each.feature else each.name
+            yield from _row("no witness", f"{max(each.without_witness, 1)} or more: {name}")
         for inputs in each.disagreements[:1]:
             yield from _row("differs for", ", ".join(inputs))

@@ -5,19 +5,11 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from importlib.metadata import version
-from typing import Literal
 
 import msgspec
 
 from model_check.oracle.vectors.format import GeneratorPart, part_of, step_id
-from model_check.oracle.vectors.values import (
-    ConfigPart,
-    EventPart,
-    Natural,
-    NodeStatePart,
-    OutputPart,
-    VectorPart,
-)
+from model_check.oracle.vectors.paths import PathCase, PathCaseFile
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.paths import CasePaths
 from model_check.proof.core.scope import ProofCase
@@ -27,32 +19,6 @@ from raft_ref.event_kinds import KINDS_BY_TYPE
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import FEATURES, features_of, features_with
 from raft_ref.schema import members_of
-
-
-class PathCase(VectorPart, frozen=True, kw_only=True):
-    """The answer of the core to one event at one server."""
-
-    id: str
-    path: Natural
-    """The number of its path through the source. Cases with the same number take the same one."""
-    config: ConfigPart
-    pre: NodeStatePart
-    event: EventPart
-    post: NodeStatePart
-    outputs: list[OutputPart]
-
-
-class PathCaseFile(VectorPart, frozen=True, kw_only=True):
-    """A case with small numbers, and one with large ones, for each path of the core."""
-
-    kind: Literal["path"]
-    schema: Literal["path_vectors.schema.json"]
-    schema_version: Literal[1]
-    features: tuple[str, ...]
-    """The features that some cases use. A case uses a feature if its configuration has the field of
-    that name."""
-    generator: GeneratorPart
-    cases: list[PathCase]
 
 
 def has_effect(case: ProofCase) -> bool:
@@ -84,6 +50,8 @@ def vector_text(cases: Iterable[CasePaths]) -> bytes:
         generator=GeneratorPart(name="raft-ref", version=version("raft-ref")),
         cases=[],
     )
-    lines = (msgspec.json.encode(_case(it, each)) for it, path in enumerate(paths) for each in path)
+    found = (_case(number, each) for number, path in enumerate(paths) for each in path)
+    # A witness for Figure 2 may be one for all features, too.
+    lines = map(msgspec.json.encode, {each.id: each for each in found}.values())
     start = json.dumps(msgspec.to_builtins(head), indent=2).removesuffix("]\n}").encode()
     return start + b"\n" + b",\n".join(lines) + b"\n  ]\n}\n"

@@ -8,15 +8,13 @@ import json
 import pytest
 from jsonschema import Draft202012Validator
 
-import raft_ref
 from model_check.cli import prove_core
 from model_check.cli.main import run
 from model_check.proof.core.prove import prove_case
 from model_check.proof.core.scope import cases_of
-from raft_ref import codec
 from spec import formats
 from tests.spec.test_proof_core import ALL, CORE, case_named, reported, result_of
-from tests.support.core_steps import compared
+from tests.support.core_steps import StepComparison
 from tests.support.rewrites import HARMFUL, HARMLESS, VOTE
 
 
@@ -47,7 +45,7 @@ def test_a_bug_beyond_all_bounds_is_refuted(name, tmp_path):
 
 
 def test_the_interpreter_agrees_with_python_on_random_steps():
-    cases = compared(seed=0, count=400)
+    cases = StepComparison().run(seed=0, count=400, by_definition=10).counts
     assert cases["MalformedEvent"] > 0
     assert len(cases) > 30
 
@@ -55,19 +53,16 @@ def test_the_interpreter_agrees_with_python_on_random_steps():
 def test_each_path_gives_vectors_with_small_and_large_numbers(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(prove_core, "cases_of", lambda _: [case_named(VOTE, ["snapshots"])])
     assert run(["prove", "paths", "--jobs", "1", "--out", str(tmp_path / "paths.json")]) == 0
-    assert_are_vectors(tmp_path / "paths.json", capsys.readouterr().out)
-    cases = json.loads((tmp_path / "paths.json").read_text("utf-8"))["cases"]
+    cases = assert_are_vectors(tmp_path / "paths.json")
+    assert f"each of the {len({each['path'] for each in cases}):,} paths" in capsys.readouterr().out
     logs = [each["pre"]["persistent"]["log"] for each in cases]
     assert any(each.get("snapshot_index", 0) > 2**32 for each in logs)
 
 
-def assert_are_vectors(path, out):
+def assert_are_vectors(path):
     vectors = json.loads(path.read_text("utf-8"))
     Draft202012Validator(formats.schema("path_vectors")).validate(vectors)
-    assert f"each of the {len({each['path'] for each in vectors['cases']}):,} paths" in out
     terms = [each["pre"]["persistent"]["current_term"] for each in vectors["cases"]]
     assert sum(each > 2**32 for each in terms) > len(terms) / 3 < sum(each < 9 for each in terms)
-    for case in vectors["cases"]:
-        config, state = codec.decode_config(case["config"]), codec.decode_state(case["pre"])
-        taken = raft_ref.step(config, state, codec.decode_event(case["event"]))
-        assert taken == codec.decode_transition({"state": case["post"], "outputs": case["outputs"]})
+    assert run(["vectors", "check", str(path)]) == 0
+    return vectors["cases"]

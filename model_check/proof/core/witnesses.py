@@ -1,0 +1,162 @@
+"""Small inputs of a case that satisfy given formulas. Unlike those of `models`, they are exact."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from string import ascii_lowercase
+from typing import Any
+
+from model_check.proof.core.cases import InterpretedCase
+from model_check.proof.core.models import StepInputs
+from model_check.proof.solvers import Attempt, SolverSession
+from model_check.symbolic.concrete import ConcreteValues
+from model_check.symbolic.evaluation import Valuation
+from model_check.symbolic.smtlib import ScriptWriter
+from model_check.symbolic.terms import ZERO, Sym, SymFunction, conjunction
+from model_check.symbolic.unrolling import Unrolling
+from model_check.symbolic.values import TEXT_LENGTH, SequencePart, SymText, SymValue, children
+
+SERVERS_OF_A_WITNESS = range(1, 5)
+ELEMENTS_OF_A_WITNESS = 3
+"""The most in all its tuples together: its log, the entries of its message, and waiting reads."""
+_ADDED = 1
+"""The elements that a step may add to those."""
+_ATTEMPT = Attempt(seed=0, milliseconds=60_000)
+_VALUE = re.compile(r"(\(- \d+\)|\d+|true|false)\)(?=\n|\)$)")
+
+
+class WitnessSearchGivenUp(Exception):
+    """The solver has reached its limit."""
+
+
+class WitnessSearch:
+    """Finds inputs that satisfy ``assumed``, with numbers from 0 to ``largest``."""
+
+    def __init__(self, step: InterpretedCase, assumed: Sym, largest: int) -> None:
+        self._step, self._writer = step, ScriptWriter()
+        self._session = SolverSession("z3", _ATTEMPT, for_models=True)
+        keys = ELEMENTS_OF_A_WITNESS + _ADDED
+        self._unrolling = Unrolling(step.inputs, SERVERS_OF_A_WITNESS, ELEMENTS_OF_A_WITNESS, keys)
+        self._unknowns, texts = self._unrolling.unknowns(), set(_texts_in(step.inputs))
+        self._texts = [it for (own, _), it in self._unknowns.items() if own in texts]
+        self._numbers = [it for it in self._unknowns.values() if not it.is_bool]
+        self._flags: dict[Sym, str] = {}
+        self._cores: list[frozenset[str]] = []
+        are_small = [
+            sum(step.lengths, ZERO) <= ELEMENTS_OF_A_WITNESS,
+            *(each >= 1 for each in step.ids),
+        ]
+        self._writer.assert_all(map(self._unrolling.of, (assumed, *are_small)))
+        self._writer.assert_all((each >= 0) & (each <= largest) for each in self._numbers)
+        self._writer.assert_all((it >= 0) & (it <= 9) for it in map(TEXT_LENGTH, self._texts))
+        for each in self._unknowns.values():
+            self._writer.name(each)
+
+    def flag(self, formula: Sym) -> str:
+        """A name for a formula on the inputs. All that `truths` is asked for need one first."""
+        return self._flag(self._unrolling.of(formula))
+
+    def _flag(self, unrolled: Sym) -> str:
+        if unrolled not in self._flags:
+            self._flags[unrolled] = name = f"w{len(self._flags)}"
+            text = self._writer.name(unrolled)
+            self._session.ask(f"{self._writer.taken()}(declare-const {name} Bool)")
+            self._session.ask(f"(assert (= {name} {text}))")
+        return self._flags[unrolled]
+
+    def require_any(self, flags: Iterable[str]) -> None:
+        """From now on, find only inputs for which one of these holds."""
+        self._session.ask(f"(assert (or false {' '.join(flags)}))")
+
+    def distinct_commands(self) -> list[str]:
+        """The wishes that commands have one letter each, and differ."""
+        are_short = conjunction(TEXT_LENGTH(each).equals(1) for each in self._texts)
+        are_distinct = conjunction(it.equals(number) for number, it in enumerate(self._texts))
+        return [self._flag(are_distinct), self._flag(are_short)]
+
+    def small_numbers(self) -> list[str]:
+        """The wishes that all numbers are small."""
+        numbers = [each for each in self._numbers if each not in self._texts]
+        usual = [each for each in numbers if "max_entries_per_append" not in each.data.name]
+        bounds = ((numbers, 64), (usual, 9), (usual, 5))
+        return [self._flag(conjunction(it <= most for it in own)) for own, most in bounds]
+
+    def solve(self, needed: Sequence[str], wishes: Iterable[str] = ()) -> bool:
+        """Whether there are inputs with all flags that are ``needed``. Of ``wishes`` that
+        contradict each other, the last is given up.
+
+        Raises:
+            WitnessSearchGivenUp: see there.
+        """
+        must = frozenset(needed)
+        kept = dict.fromkeys(each for each in wishes if each not in must)
+        # Paths share most of their conditions, so what contradicted a wish once mostly does again.
+        cores, assumed = iter(self._cores if kept else ()), {*must, *kept}
+        while True:
+            core = next((each for each in cores if each <= assumed), None) or self._core(
+                needed, kept
+            )
+            if core is None:
+                return True
+            if (blamed := next((it for it in reversed(kept) if it in core), None)) is None:
+                return False
+            del kept[blamed]
+            assumed.remove(blamed)
+
+    def _core(self, needed: Iterable[str], wishes: Iterable[str]) -> frozenset[str] | None:
+        """Flags that contradict each other; None if there is a model."""
+        flags = " ".join((*needed, *wishes))
+        answer = self._session.ask(f"{self._writer.taken()}(check-sat-assuming ({flags}))")
+        if answer not in ("sat", "unsat"):
+            raise WitnessSearchGivenUp
+        if answer == "sat":
+            return None
+        core = frozenset(re.findall(r"\(not \w+\)|\w+", self._session.ask("(get-unsat-core)")[1:]))
+        self._cores += [core] if core else []
+        return core
+
+    def _values(self, names: Sequence[str]) -> list[int]:
+        found = (
+            _VALUE.findall(self._session.ask(f"(get-value ({' '.join(names)}))")) if names else []
+        )
+        assert len(found) == len(names)
+        truths = {"true": "1", "false": "0"}
+        return [int(truths.get(each, each).strip("()").replace(" ", "")) for each in found]
+
+    def truths(self, flags: Sequence[str]) -> list[bool]:
+        """Whether each flag holds in the last model."""
+        return [bool(each) for each in self._values(flags)]
+
+    def inputs(self) -> StepInputs | None:
+        """The inputs of the last model; None if the core's constructors refuse them."""
+        asked = [*self._unknowns.values(), *map(TEXT_LENGTH, self._texts)]
+        value = dict(zip(asked, self._values([*map(self._writer.name, asked)]), strict=True))
+        sizes = {value[each]: value[TEXT_LENGTH(each)] for each in self._texts}
+        texts = {it: letter * sizes[it] for it, letter in zip(sizes, ascii_lowercase, strict=False)}
+
+        def read(function: SymFunction, arguments: tuple[int, ...]) -> int:
+            if (first := self._unrolling.first_keys[function]) is not None:
+                arguments = (arguments[0] - valuation.value(first), *arguments[1:])
+            return value[self._unknowns[function, arguments]]
+
+        valuation = Valuation(read, SERVERS_OF_A_WITNESS)
+        try:
+            found: list[Any] = [
+                ConcreteValues(valuation, texts.get).of(it) for it in self._step.inputs
+            ]
+        except ValueError:
+            return None
+        return StepInputs(*found)
+
+
+def opposite(flag: str) -> str:
+    """The flag that holds if this one does not."""
+    return flag.removeprefix("(not ").removesuffix(")") if flag[0] == "(" else f"(not {flag})"
+
+
+def _texts_in(values: Iterable[SymValue | SequencePart]) -> Iterator[SymFunction]:
+    for each in values:
+        if isinstance(each, SymText) and each.number.op == "apply":
+            yield each.number.data
+        yield from _texts_in(children(each))

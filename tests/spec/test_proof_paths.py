@@ -1,0 +1,101 @@
+"""The witnesses of paths, their vectors, and the comparison of the interpreter with Python."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+import pytest
+from jsonschema import Draft202012Validator
+
+import raft_ref
+from model_check.cli import prove_core
+from model_check.cli.main import run
+from model_check.proof.core import paths, witnesses
+from model_check.proof.core.models import StepInputs
+from model_check.proof.core.paths import PathQuestion, paths_of, questions_for
+from model_check.proof.core.scope import PROVED_FEATURES
+from raft_ref import Config, NodeState, Restart, Transition
+from raft_ref.features import FEATURES
+from spec import formats
+from tests.spec.test_proof_core import case_named
+from tests.support.core_steps import StepComparison
+from tests.support.rewrites import COUNT
+
+COMPACT = "Compact at a Follower"
+
+
+def test_each_proved_feature_is_listed_with_what_it_needs_and_then_all_together():
+    questions = list(questions_for(frozenset(PROVED_FEATURES)))
+    assert {each.feature for each in questions} == {None, *PROVED_FEATURES}
+    assert all(
+        FEATURES[it.feature].is_supported_by(it.case.features) for it in questions if it.feature
+    )
+    assert (questions[-1].cover, questions[-1].case.features) == ("outcomes", {*PROVED_FEATURES})
+
+
+def test_a_feature_is_left_out_only_where_it_decides_nothing():
+    def listed(feature):
+        return paths_of(PathQuestion(case_named(COMPACT, [feature]), feature=feature))
+
+    assert listed("noop") is None
+    assert all(each.config.snapshots for (each,) in listed("snapshots").witnesses)
+
+
+def test_paths_that_need_more_servers_than_a_witness_has_are_not_denied(monkeypatch):
+    whole = paths_of(PathQuestion(case_named(COUNT)))
+    monkeypatch.setattr(witnesses, "SERVERS_OF_A_WITNESS", range(1, 2))
+    cut = paths_of(PathQuestion(case_named(COUNT)))
+    assert (whole.is_whole, cut.is_whole, cut.covered < whole.covered) == (True, False, True)
+
+
+def test_a_model_that_takes_another_path_is_no_witness(monkeypatch):
+    config = Config(id=1, servers=frozenset({1}), snapshots=True)
+    idle = StepInputs(config, NodeState(), raft_ref.Compact(0))
+    monkeypatch.setattr(witnesses.WitnessSearch, "inputs", lambda _: idle)
+    found = paths.paths_of(PathQuestion(case_named(COMPACT, ["snapshots"])))
+    assert (found.covered, found.without_witness > 0) == (1, True)
+
+
+@pytest.fixture
+def vectors(tmp_path, monkeypatch, capsys):
+    case = case_named(COMPACT, ["snapshots"])
+    questions = [PathQuestion(case, feature="snapshots"), PathQuestion(case, "outcomes")]
+    monkeypatch.setattr(prove_core, "questions_for", lambda _: questions)
+    path = tmp_path / "paths.json"
+    assert run(["prove", "paths", "--all-features", "--jobs", "1", "--out", str(path)]) == 0
+    assert "outcomes of branches" in capsys.readouterr().out
+    return path
+
+
+def test_vectors_of_paths_are_checked_against_the_core(vectors, capsys):
+    assert run(["vectors", "check", str(vectors), "--json", "-"]) == 0
+    report = json.loads(capsys.readouterr().out)
+    Draft202012Validator(formats.schema("vectors_report")).validate(report)
+    file = json.loads(vectors.read_text("utf-8"))
+    file["cases"][0]["post"]["commit_index"] += 1
+    vectors.write_text(json.dumps(file), "utf-8")
+    assert run(["vectors", "check", str(vectors)]) == 1
+    assert f"{file['cases'][0]['id']}: post: the core says" in capsys.readouterr().out
+    for text in ("{", "{}", json.dumps({**file, "cases": []})):
+        vectors.write_text(text, "utf-8")
+        assert run(["vectors", "check", str(vectors)]) == 2
+        assert "no file of raft-ref prove paths" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        lambda taken: Transition(replace(taken.state, commit_index=False)),
+        lambda taken: taken.then(raft_ref.ResetElectionTimer()),
+        lambda taken: taken.state.log.last_term or taken,
+    ],
+    ids=["type", "output", "path"],
+)
+def test_the_comparison_notices_another_result_or_path(changed, monkeypatch):
+    comparison = StepComparison()
+    inputs = StepInputs(Config(id=1, servers=frozenset({1})), NodeState(), Restart())
+    comparison.compare(inputs, also_by_definition=True)
+    monkeypatch.setattr(raft_ref, "step", lambda *given, step=raft_ref.step: changed(step(*given)))
+    with pytest.raises(AssertionError):
+        comparison.compare(inputs)
