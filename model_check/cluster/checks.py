@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
-from model_check.cluster.history import COUNTING, as_history, miscounts
+from model_check.cluster.history import as_history, miscounts
 from model_check.kernel.deadline import Deadline
 from model_check.linearizability.check import (
     Linearizable,
@@ -22,13 +22,14 @@ from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.oracle.traces.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
+from raft_ref.cluster.workload import COUNTING
 from raft_ref.types import NodeId
 from spec.monitor.profiles import PAPER
 
 ClusterAnswer: TypeAlias = Literal["holds", "violated", "inconclusive"]
 
 MAX_SECONDS = 600.0
-"""The time limit for checking the history, and for judging the traces."""
+"""The usual time limit for checking the history, and for judging the traces."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +68,7 @@ def exactly_once(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
     question = "calls in sessions are applied exactly once"
     for problem in miscounts(operations):
         return ClusterJudgement(question, "violated", problem)
-    count = sum(each.name == COUNTING for each in operations)
+    count = sum(each.name in COUNTING for each in operations)
     return ClusterJudgement(question, "holds", f"{count:,} calls")
 
 
@@ -88,7 +89,7 @@ def linearizable(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
             return ClusterJudgement(question, "holds", reason, (), work.seconds)
 
 
-def conforms(read: Callable[[], Trace]) -> ClusterJudgement:
+def conforms(read: Callable[[], Trace], max_seconds: float = MAX_SECONDS) -> ClusterJudgement:
     """Whether the servers' traces conform to the rules."""
     question = "the traces conform to the rules"
     start = time.monotonic()
@@ -96,7 +97,7 @@ def conforms(read: Callable[[], Trace]) -> ClusterJudgement:
         trace = read()
     except TraceError as error:
         return ClusterJudgement(question, "violated", f"they cannot be read: {error}")
-    verdict = judge_trace(trace, PAPER, Deadline(MAX_SECONDS))
+    verdict = judge_trace(trace, PAPER, Deadline(max_seconds))
     seconds = time.monotonic() - start
     if (violation := verdict.violation) is not None:
         where = f"{violation.name} at {violation.step.place}: {violation.explanation}"

@@ -10,10 +10,8 @@ from model_check.linearizability.history import Completed, Pending
 from model_check.linearizability.models import KeyValueAction, KeyValueResult
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.commands import Words
-from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
-
-COUNTING = "INCR"
-"""The command that clients call in sessions. `miscounts` checks it."""
+from raft_ref.cluster.server.replies import Count, Done, Failed, Items, Reply, Value
+from raft_ref.cluster.workload import COUNTING
 
 HISTORY = "history.ndjson"
 """The file with the history of a run, for ``raft-ref linearizable``."""
@@ -28,7 +26,7 @@ def as_history(operations: Iterable[RecordedOperation]) -> list[KeyValueOperatio
     return [
         _as_operation(each)
         for each in operations
-        if each.name != COUNTING and each.certainty != "failed"
+        if each.name not in COUNTING and each.certainty != "failed"
     ]
 
 
@@ -45,12 +43,12 @@ def write_history(operations: Iterable[RecordedOperation], directory: Path) -> N
 def miscounts(operations: Iterable[RecordedOperation]) -> Iterator[str]:
     """Describe the calls in sessions that were not applied exactly once.
 
-    The operations of each client must be in the order of their replies. Each call increments a key
+    The operations of each client must be in the order of their replies. Each call counts at a key
     of the client, so the reply to the n-th call must be n.
     """
     counted: dict[int, int] = {}
     for operation in operations:
-        if operation.name == COUNTING:
+        if operation.name in COUNTING:
             expected = counted[operation.client] = counted.get(operation.client, 0) + 1
             if operation.reply != Count(expected):
                 yield f"call {expected} of client {operation.client} got {operation.reply}"
@@ -77,5 +75,5 @@ def _result(reply: Reply) -> KeyValueResult:
             return None if data is None else data.decode()
         case Count(number):
             return number
-        case Failed():
+        case Failed() | Items():
             raise ValueError(f"not a reply of a store: {reply}")

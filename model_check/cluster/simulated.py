@@ -17,14 +17,15 @@ from model_check.cluster.checks import (
     no_errors,
     overall,
 )
-from model_check.cluster.history import COUNTING, write_history
+from model_check.cluster.history import write_history
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.traces.native import reader
 from model_check.oracle.traces.steps import Place, PlacedLines
 from model_check.oracle.traces.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
-from raft_ref.cluster.server.replies import Value
+from raft_ref.cluster.server.operations import execute
 from raft_ref.cluster.simulation import SimulationOutcome, SimulationScale, simulate
+from raft_ref.cluster.workload import COUNTING
 from raft_ref.types import Index, Log, NodeId
 
 CHUNK = 10
@@ -84,8 +85,8 @@ def _after(log: Log, base: Index) -> object:
 def _last_reads(outcome: SimulationOutcome) -> Iterator[RecordedOperation]:
     """Reads of all keys from each server's store, as if by a last client."""
     for store in outcome.stores.values():
-        for key in {each.key.encode() for each in outcome.history if each.name != COUNTING}:
-            reply = Value(store.get(key))
+        for key in {each.key.encode() for each in outcome.history if each.name not in COUNTING}:
+            reply = execute(dict(store), (b"GET", key))
             yield RecordedOperation(0, (b"GET", key), float("inf"), float("inf"), reply)
 
 

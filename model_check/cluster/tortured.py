@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from model_check.cluster.checks import (
+    MAX_SECONDS,
     ClusterJudgement,
     conforms,
     exactly_once,
@@ -32,7 +33,8 @@ def judgements(outcome: TortureOutcome, traces: Sequence[Path]) -> Iterator[Clus
     yield exactly_once(outcome.operations)
     yield linearizable(outcome.operations)
     if traces:
-        yield conforms(lambda: read_trace(traces, "raft-ref"))
+        lasted = max((each.end for each in outcome.operations), default=0.0)
+        yield conforms(lambda: read_trace(traces, "raft-ref"), max(MAX_SECONDS, lasted))
 
 
 def _settled(outcome: TortureOutcome) -> ClusterJudgement:

@@ -9,6 +9,15 @@ from random import Random
 from raft_ref.cluster.server.commands import Words
 from raft_ref.cluster.server.replies import Reply, Value
 
+COUNTING = ("INCR", "RPUSH")
+"""The commands that clients call in sessions. The reply to the n-th call of either is n."""
+
+
+def counting(client: int) -> Words:
+    """The command that a client repeats in its session, on a key of its own."""
+    key = b"counter.%d" % client
+    return (b"INCR", key) if client % 2 else (b"RPUSH", key, b"")
+
 
 @dataclass(slots=True)
 class Workload:

@@ -10,7 +10,7 @@ from raft_ref.cluster.io.admin_protocol import decode_request
 from raft_ref.cluster.io.handshake import Accepting, Connecting, Introduction, Refused, refusal
 from raft_ref.cluster.io.rows import ServerRun
 from raft_ref.cluster.io.settings import Address
-from raft_ref.cluster.server.batch import KeyRequested
+from raft_ref.cluster.server.batch import QueryRequested
 from raft_ref.cluster.server.frames import Malformed, RaftFrame, is_basic
 from raft_ref.cluster.server.replication import is_upgraded
 from raft_ref.cluster.server.server import FrameArrived
@@ -123,7 +123,7 @@ def test_a_new_server_falls_back_before_it_exchanges_a_frame(stage):
 def test_before_the_upgrade_a_server_sends_only_what_the_earlier_release_knows():
     leader = new_leader()
     batches = [
-        leader.handle(2, [KeyRequested(1, b"k")]),
+        leader.handle(2, [QueryRequested(1, (b"GET", b"k"))]),
         acknowledge(leader, 2),
         leader.handle(9, []),
     ]

@@ -13,7 +13,7 @@ from hypothesis import strategies as some
 from raft_ref.cluster.io.limits import ClientLimits
 from raft_ref.cluster.io.resp import (
     Instruction,
-    ReadKey,
+    ReadByIndex,
     Replicate,
     RespConnection,
     SendAndClose,
@@ -177,7 +177,7 @@ def test_the_memory_of_an_unfinished_command_is_not_underestimated() -> None:
 def test_the_length_of_a_command_is_limited() -> None:
     limits = ClientLimits(proto_max_bulk_len=1000, client_query_buffer_limit=2000)
     most, more = pack(b"GET", b"x" * 1000), pack(b"GET", b"x" * 1001)
-    assert isinstance(next(RespConnection(limits=limits).feed(most)), ReadKey)
+    assert isinstance(next(RespConnection(limits=limits).feed(most)), ReadByIndex)
     (instruction,) = RespConnection(limits=limits).feed(more)
     assert instruction == SendAndClose(b"-ERR Protocol error: invalid bulk length\r\n")
     for endless in (pack(*[b"x" * 1000] * 3), b"*1000000\r\n" + b"$0\r\n\r\n" * 400):
@@ -237,7 +237,9 @@ def test_commands_are_short_without_the_password(announced: bytes) -> None:
 
 
 def test_an_empty_array_is_ignored() -> None:
-    assert list(RespConnection().feed(b"*0\r\n*-1\r\n" + pack(b"GET", b"k"))) == [ReadKey(b"k")]
+    assert list(RespConnection().feed(b"*0\r\n*-1\r\n" + pack(b"GET", b"k"))) == [
+        ReadByIndex((b"GET", b"k"))
+    ]
 
 
 @given(some.lists(some.lists(some.binary(max_size=20), min_size=1, max_size=4)), some.randoms())
@@ -277,7 +279,7 @@ def test_the_commands_in_a_transaction_are_discarded() -> None:
     assert contents[1].startswith(b"-ERR MULTI")
     assert contents[2] == b"+QUEUED\r\n"
     assert contents[3].startswith(b"-EXECABORT")
-    assert instructions[4:] == [ReadKey(b"k")]
+    assert instructions[4:] == [ReadByIndex((b"GET", b"k"))]
 
 
 def test_a_transaction_can_be_discarded_once() -> None:

@@ -39,14 +39,20 @@ def test_timing_can_be_set(tmp_path: Path) -> None:
     [
         ("", "missing required field `id`"),
         ("id = 1\nid = 2", "Cannot overwrite a value"),
-        (SHORTEST + "port = 1\n" + SERVERS, "unknown field `port`"),
+        (SHORTEST + "port = 1\n" + SERVERS, "there is no setting port; the settings are id, "),
+        (SHORTEST + SERVERS + "join = true\n", "join is in [servers]: move its line above"),
+        (SHORTEST + SERVERS + "3 = 7103\n", "3 in [servers] must be an address in quotes"),
+        (
+            SHORTEST + SERVERS + '[timing]\nelection_timeout = "500ms"\n',
+            "election_timeout in [timing] must be a number of seconds, such as 0.5, not '500ms'",
+        ),
         (SHORTEST.replace("1", '"one"') + SERVERS, "Expected `int`, got `str` - at `$.id`"),
         (SHORTEST.replace("1", "9") + SERVERS, "server 9 is not one of the servers [1, 2]"),
         (SHORTEST.replace(":3", "") + SERVERS, "a port from 1 to 65535, not 'localhost'"),
         (SHORTEST.replace(":3", ":99999") + SERVERS, "an address must be host:port"),
         (
             SHORTEST.replace("localhost", "example.org") + SERVERS,
-            "'example.org' does not appear to be",
+            "must be an IP address or localhost",
         ),
         (SHORTEST + '[servers]\none = "127.0.0.1:1"\n', "must name servers by number, not 'one'"),
         (
@@ -88,6 +94,13 @@ def test_invalid_settings_are_one_line(tmp_path: Path, text: str, problem: str) 
         read_settings(write(tmp_path, text))
     assert problem in str(caught.value)
     assert len(str(caught.value).splitlines()) == 1
+
+
+def test_settings_that_were_probably_meant_otherwise_give_warnings(tmp_path: Path) -> None:
+    text = SHORTEST.replace('"d"', '"~/d"') + SERVERS + "[timing]\nelection_timeout = 150\n"
+    home, timeout = read_settings(write(tmp_path, text)).warnings
+    assert "~ is not expanded" in home
+    assert "in seconds, not milliseconds" in timeout
 
 
 def test_a_missing_file_is_one_line(tmp_path: Path) -> None:

@@ -20,12 +20,13 @@ from model_check.cli.cluster import simulate as cluster_simulate
 from model_check.cli.main import run
 from model_check.cluster import simulated
 from model_check.cluster.simulated import judgements
-from raft_ref import Config, Log, NodeState
+from raft_ref import Config, Log, NodeState, step
 from raft_ref.cluster.io.wire import LENGTH_SIZE, decode_frame, encode_frame
 from raft_ref.cluster.server.driver import Driver
 from raft_ref.cluster.server.frames import Frame
 from raft_ref.cluster.server.replies import Count
 from raft_ref.cluster.server.server import Batch, Input, Server
+from raft_ref.cluster.server.settled import SettledMembers
 from raft_ref.cluster.simulation import (
     SimulationOutcome,
     SimulationScale,
@@ -68,12 +69,34 @@ def test_many_runs_hold_and_have_every_kind_of_fault() -> None:
     assert certainties.count("failed") > 0
 
 
-@pytest.mark.parametrize("seed", [0, 2])
+@pytest.mark.parametrize("seed", [0, 4])
 def test_all_checks_hold_with_snapshots_and_an_operator(seed: int) -> None:
-    outcome = simulate(seed, replace(EVERYTHING, seconds=2, traces=seed != 2))
+    outcome = simulate(seed, replace(EVERYTHING, seconds=2, traces=seed != 4))
     assert list(problems(outcome)) == []
     happened = outcome.metrics
     assert min(happened.snapshots, happened.installs, happened.changes) > 0
+
+
+def test_all_checks_hold_during_a_rolling_upgrade() -> None:
+    outcome = simulate(0, replace(EVERYTHING, upgrade=True, seconds=2))
+    assert list(problems(outcome)) == []
+    assert b'"RAFT.NOOP' in outcome.traces[1], "the earlier release has had a leader"
+    assert outcome.metrics.snapshots > 0
+
+
+def test_the_config_for_settled_members_changes_no_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    chosen, compared = SettledMembers.config_for, []
+
+    def comparing(self, config, state, event):
+        other = chosen(self, config, state, event)
+        if other is not config:
+            compared.append(step(other, state, event) == step(config, state, event))
+        return other
+
+    monkeypatch.setattr(SettledMembers, "config_for", comparing)
+    assert not simulate(0, replace(EVERYTHING, traces=False)).errors
+    assert len(compared) > 100
+    assert all(compared)
 
 
 def test_the_same_seed_gives_the_same_run() -> None:

@@ -35,7 +35,7 @@ def path(tmp_path: Path) -> Path:
 @pytest.fixture(scope="module")
 def steps() -> tuple[ServerStep, ...]:
     """The steps of a server up to its first restart."""
-    recorded = simulate(5).recordings[0].steps
+    recorded = simulate(0).recordings[0].steps
     found: list[ServerStep] = []
     for each in recorded:
         if isinstance(each, PersistentState):

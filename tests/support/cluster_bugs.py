@@ -6,12 +6,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from raft_ref.cluster.server.batch import KeyRequested
+from raft_ref.cluster.server.batch import QueryRequested
 from raft_ref.cluster.server.commands import as_words
 from raft_ref.cluster.server.driver import Driver
 from raft_ref.cluster.server.frames import Forward
+from raft_ref.cluster.server.operations import execute
 from raft_ref.cluster.server.read_batches import ReadBatches
-from raft_ref.cluster.server.replies import Done, Reply, Value
+from raft_ref.cluster.server.replies import Done, Reply
 from raft_ref.cluster.server.requests import Request, Requests, ToClient
 from raft_ref.cluster.server.server import Batch, Input, Server
 from raft_ref.cluster.server.state_machine import MachineImage, StateMachine
@@ -55,8 +56,8 @@ class ReadsLocally(Server):
     """A leader reads from its own store, without confirming that it still leads."""
 
     def _handle_input(self, given: Input) -> None:
-        if isinstance(given, KeyRequested) and self.is_leader:
-            reply = Value(self.state_machine.store.get(given.key))
+        if isinstance(given, QueryRequested) and self.is_leader:
+            reply = execute(self.state_machine.store, given.words)
             self._requests.answers.append(ToClient(given.request, reply))
         else:
             super()._handle_input(given)
@@ -157,7 +158,7 @@ class SnapshotLacksMembers(Driver):
 
 
 class _JoinsEarlierRequest(ReadBatches):
-    def add(self, now: Seconds, reads: list[KeyRequested]) -> None:
+    def add(self, now: Seconds, reads: list[QueryRequested]) -> None:
         super().add(now, reads)
         self._groups[-1].first -= 1
 
@@ -194,6 +195,15 @@ class TrustsNewServer(Server):
         super()._dispatch_requests()
 
 
+class UpgradesAlone(Driver):
+    """A server turns on the new features as soon as it has this release itself."""
+
+    async def carry_out(self, batch: Batch) -> None:
+        await super().carry_out(batch)
+        if not self._sender.has_earlier_release:
+            self._sender.server.upgrade()
+
+
 class Bug(NamedTuple):
     """A bug, and how it is found."""
 
@@ -223,30 +233,30 @@ REPETITIVE = SimulationScale(
 
 CROWDED = SimulationScale(clients=12, keys=1, seconds=1.5, fault_interval=9)
 EVERYTHING = SimulationScale(snapshots=True, operator=True)
+UPGRADE = replace(EVERYTHING, upgrade=True, traces=False, seconds=2)
 
 BUGS: dict[str, Bug] = {
-    "sends before fsync": Bug("was never sent", new_driver=SendsBeforeDurable, since=2),
+    "sends before fsync": Bug("was never sent", new_driver=SendsBeforeDurable, since=3),
     "forgets to save": Bug("RESTART-TERM at .*: the term after", new_driver=ForgetsToSave),
-    "answers before commit": Bug(ANOMALY, AnswersBeforeCommit),
+    "answers before commit": Bug(ANOMALY, AnswersBeforeCommit, since=4),
     "reads from a stale leader": Bug(
-        "explains the answer .* to GET", ReadsLocally, scale=MANY_CLIENTS, since=6
+        "explains the answer .* to GET", ReadsLocally, scale=MANY_CLIENTS, since=18
     ),
     "appends twice": Bug(ANOMALY, AppendsTwice, scale=REPETITIVE, since=2),
-    "answers by index": Bug(f"{ANOMALY}|got", AnswersByIndex, since=14),
-    "calls twice": Bug("call .* got Count", CallsTwice),
-    "snapshot lacks sessions": Bug("NOSESSION", SnapshotLacksSessions, scale=EVERYTHING, since=3),
-    "snapshot is not atomic": Bug(
-        "stores differ|got Count", SnapshotIsNotAtomic, scale=EVERYTHING, since=3
-    ),
+    "answers by index": Bug(f"{ANOMALY}|got", AnswersByIndex, since=9),
+    "calls twice": Bug("call .* got Count", CallsTwice, since=1),
+    "snapshot lacks sessions": Bug("NOSESSION", SnapshotLacksSessions, scale=EVERYTHING),
+    "snapshot is not atomic": Bug("stores differ|got Count", SnapshotIsNotAtomic, scale=EVERYTHING),
     "snapshot is not synced": Bug(
-        "DamagedSnapshot|FileNotFound", new_driver=SnapshotIsNotSynced, scale=EVERYTHING, since=6
+        "DamagedSnapshot|FileNotFound", new_driver=SnapshotIsNotSynced, scale=EVERYTHING
     ),
     "snapshot lacks members": Bug(
         "SNAPSHOT-MEMBERS|RESTART-LOG", new_driver=SnapshotLacksMembers, scale=EVERYTHING
     ),
     "read joins an earlier round": Bug(
-        "explains the answer .* to GET", ReadJoinsEarlierRound, scale=CROWDED, since=0
+        "explains the answer .* to GET", ReadJoinsEarlierRound, scale=CROWDED
     ),
+    "upgrades alone": Bug("does not understand", new_driver=UpgradesAlone, scale=UPGRADE),
     "skips the pre-vote": Bug("PREVOTE-QUORUM", SkipsPreVote),
     "trusts a new server": Bug("that it promised|differ", TrustsNewServer, scale=EVERYTHING),
 }

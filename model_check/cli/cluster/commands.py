@@ -291,11 +291,17 @@ def torture_command(
 )
 @_trace_option
 @click.option("--fixed", is_flag=True, help="Keep the first members, and take no snapshots.")
+@click.option(
+    "--upgrade",
+    is_flag=True,
+    help="Begin with the protocol of release 2b9d725, and upgrade the servers one by one.",
+)
 @json_option
 def simulate_command(
     *,
     traces: bool,
     fixed: bool,
+    upgrade: bool,
     runs: int,
     seed: int,
     servers: int,
@@ -333,6 +339,7 @@ def simulate_command(
             seconds=seconds,
             snapshots=not fixed,
             operator=not fixed,
+            upgrade=upgrade,
             traces=traces,
         )
         series = Series(scale=of_each, seed=seed, runs=runs, traces_every=traces_every)

@@ -38,7 +38,7 @@ the others from making progress.
 `resp`            the Redis protocol without sockets; `resp_parser`: parses commands
 `transport`       connects the servers; `peer_sender`, `peer_listener`: the two ends
 `handshake`       authenticates servers, by a `secret`, certificates (`tls`) or both
-`wire`            encodes and decodes frames; `frame_checks`: validates them
+`wire`            encodes and decodes frames; `frame_checks`: validates them; `frame_reader`
 `sqlite`          stores the persistent state; `rows`: its tables; `wal_check`: detects damage
 `trace_file`      writes the trace
 `logs`            writes logs as lines of JSON

@@ -14,7 +14,7 @@ from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.server.timers import Seconds
 
 Word: TypeAlias = bytes | str | int
-ReplyValue: TypeAlias = bytes | int | str | None
+ReplyValue: TypeAlias = bytes | int | str | list[bytes | None] | None
 """A reply that is not an error."""
 
 
@@ -68,7 +68,7 @@ class Client:
             raise ClientError(f"UNKNOWN {error}") from None
         if isinstance(reply, hiredis.ReplyError):
             raise ClientError(str(reply))
-        assert reply is None or isinstance(reply, bytes | int | str)
+        assert reply is None or isinstance(reply, bytes | int | str | list)
         return reply
 
     def info(self) -> dict[str, str]:
@@ -110,7 +110,7 @@ class AsyncClient:
             if not content:
                 raise ConnectionError("the connection was closed")
             self._replies.feed(content)
-        assert reply is None or isinstance(reply, bytes | int | str | hiredis.ReplyError)
+        assert reply is None or isinstance(reply, bytes | int | str | list | hiredis.ReplyError)
         return reply
 
     def close(self) -> None:

@@ -27,7 +27,7 @@ from raft_ref.cluster.io.limits import Bytes, ClientLimits
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.resp import (
     Instruction,
-    ReadKey,
+    ReadByIndex,
     Replicate,
     RespConnection,
     SendAndClose,
@@ -35,7 +35,7 @@ from raft_ref.cluster.io.resp import (
     encode_info,
 )
 from raft_ref.cluster.io.sockets import keep_alive
-from raft_ref.cluster.server.commands import as_text
+from raft_ref.cluster.server.commands import Words, as_text
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Command
@@ -55,6 +55,9 @@ COMMANDS_PER_TURN = 100
 
 WRITE_SIZE: Bytes = 256 * 2**10
 """Replies are written to the socket in pieces of about this size."""
+
+AT_ONCE: Bytes = 2**10
+"""A shorter reply is written at once, if it is the only one that its client awaits."""
 
 LINGER_TIME: Seconds = 1.0
 """How long a connection stays open after its last reply, unless the client closes it. If a socket
@@ -79,8 +82,8 @@ class Port(Protocol):
     def execute(self, command: Command, on_reply: OnReply) -> None:
         """Replicate a command."""
 
-    def read(self, key: bytes, on_reply: OnReply) -> None:
-        """Read a key."""
+    def read(self, words: Words, on_reply: OnReply) -> None:
+        """Answer a command that only reads."""
 
     def facts(self) -> Facts:
         """The state of this server."""
@@ -231,8 +234,8 @@ class ClientConnection(BufferedProtocol):
                 self._held = instruction
             else:
                 self._write(instruction.command)
-        elif isinstance(instruction, ReadKey):
-            self._read(instruction.key)
+        elif isinstance(instruction, ReadByIndex):
+            self._read(instruction.words)
         elif isinstance(instruction, SendInfo):
             self._reply(encode_info(self._port.facts()))
         else:
@@ -240,13 +243,13 @@ class ClientConnection(BufferedProtocol):
             if isinstance(instruction, SendAndClose):
                 self._end()
 
-    def _read(self, key: bytes) -> None:
+    def _read(self, words: Words) -> None:
         if self._writes:
-            self._write(as_text((b"GET", key)))
+            self._write(as_text(words))
             return
         self._reads += 1
         self._replies.append(pending := _PendingReply())
-        self._port.read(key, partial(self._replied, pending, 1, 0))
+        self._port.read(words, partial(self._replied, pending, 1, 0))
 
     def _write(self, command: Command) -> None:
         self._writes += 1
@@ -262,8 +265,14 @@ class ClientConnection(BufferedProtocol):
     def _replied(self, pending: _PendingReply, reads: int, writes: int, reply: Reply) -> None:
         self._reads -= reads
         self._writes -= writes
-        pending.content = self._resp.encode(reply)
-        self._schedule_writing(pending.content)
+        pending.content = content = self._resp.encode(reply)
+        is_alone = len(self._replies) == 1 and self._instructions is None and not self._is_ending
+        if is_alone and len(content) < AT_ONCE and not (self._is_blocked or self._is_closing()):
+            self._replies.clear()  # no other reply could leave with it
+            self._last_active = self._clock()
+            cast(Transport, self._transport).write(content)
+        else:
+            self._schedule_writing(content)
 
     def _schedule_writing(self, content: bytes) -> None:
         """Write a reply that is now known, together with others of the same turn of the loop."""

@@ -14,7 +14,7 @@ from raft_ref.cluster.io.client_connection import ClientConnection, Facts, OnRep
 from raft_ref.cluster.io.limits import ClientLimits
 from raft_ref.cluster.io.logs import EventLog, log_failure
 from raft_ref.cluster.io.settings import Address
-from raft_ref.cluster.server.commands import as_text
+from raft_ref.cluster.server.commands import Words, as_text
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Command
 
@@ -41,13 +41,13 @@ class ClientPort:
         facts: Callable[[], Facts],
         limits: ClientLimits,
         password: bytes | None = None,
-        read: Callable[[bytes, OnReply], None] | None = None,
+        read: Callable[[Words, OnReply], None] | None = None,
     ) -> None:
         self.limits = limits
         self.password = password
         self.buffer = memoryview(bytearray(64 * 2**10))
         self.execute = execute
-        self.read = read or (lambda key, on_reply: execute(as_text((b"GET", key)), on_reply))
+        self.read = read or (lambda words, on_reply: execute(as_text(words), on_reply))
         self.facts = facts
         self._connections: set[ClientConnection] = set()
         self._served: set[ClientConnection] = set()

@@ -39,6 +39,17 @@ def sync_open(handle: int) -> None:
             fcntl.fcntl(handle, fcntl.F_FULLFSYNC)
 
 
+def drop_cache(path: Path) -> None:
+    """Have a file read from the disk again, if it exists. The warning of `sync` applies.
+
+    After a sync has failed, Linux keeps the pages that it could not write, and takes them for
+    clean. A later sync then succeeds without writing them.
+    """
+    if hasattr(os, "posix_fadvise"):
+        with suppress(OSError), path.open("rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def sync_names(directory: Path) -> None:
     """Make the names in a directory durable, and the path that leads to it.
 

@@ -223,7 +223,7 @@ class LocalCluster:
         Raises:
             SettingsError: if they cannot be written.
         """
-        model, (port, client) = self.members[max(self.members)], free_ports(2)
+        model, (port, client) = self.members[max(self.members)], self.unused_ports(2)
         number = model.number + 1 if number is None else number
         path = self.directory / f"server-{number}" / SETTINGS
         if path.exists():
@@ -239,6 +239,13 @@ class LocalCluster:
         _write(path, _as_toml(content))
         self.discover()
         return self.members[number]
+
+    def unused_ports(self, count: int) -> list[int]:
+        """Ports that are free, and not those of a server that is only down."""
+        used = [(each.address, each.settings.client) for each in self.members.values()]
+        while {address.port for both in used for address in both} & {*(ports := free_ports(count))}:
+            pass
+        return ports
 
     @property
     def traces(self) -> list[Path]:

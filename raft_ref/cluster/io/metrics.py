@@ -3,9 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+import time
+from bisect import bisect_left
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from itertools import accumulate
 
-from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
+from prometheus_client import CollectorRegistry, Gauge, Metric
+from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily
+from prometheus_client.registry import Collector
 
 from raft_ref.cluster.io.metrics_server import serve_metrics
 from raft_ref.cluster.io.settings import Address
@@ -14,11 +20,40 @@ from raft_ref.cluster.server.server import Server
 _SECONDS = (0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5)
 
 
-class ServerMetrics:
+@dataclass(slots=True)
+class EventCounter:
+    """A counter. Only the event loop uses it, so it needs none of the locks of the library's."""
+
+    text: str
+    value: int = 0
+
+    def inc(self, amount: int = 1) -> None:
+        """Count events."""
+        self.value += amount
+
+
+@dataclass(slots=True)
+class Durations:
+    """A histogram of seconds, likewise without locks."""
+
+    text: str
+    total: float = 0.0
+    counts: list[int] = field(default_factory=lambda: [0] * (len(_SECONDS) + 1))
+
+    def observe(self, seconds: float) -> None:
+        """Add a duration."""
+        self.total += seconds
+        self.counts[bisect_left(_SECONDS, seconds)] += 1
+
+
+class ServerMetrics(Collector):
     """The metrics of one server. Gauges read its state when they are requested."""
 
     def __init__(self, server: Server) -> None:
         self._registry = CollectorRegistry()
+        self._created = time.time()
+        self._counters: dict[str, EventCounter] = {}
+        self._histograms: dict[str, Durations] = {}
         self.steps = self._counter("steps", "Steps that the server took.")
         self.sent = self._counter("frames_sent", "Frames sent to other servers.")
         self.dropped = self._counter("frames_dropped", "Frames dropped because a queue was full.")
@@ -48,28 +83,42 @@ class ServerMetrics:
         self.request_seconds = self._histogram(
             "request_seconds", "Time from a request of a client to its reply."
         )
+        self._registry.register(self)
         self._add_gauges(server)
 
     def totals(self) -> Mapping[str, float]:
         """Counts, and total times in seconds, since the server has started, for ``INFO``."""
         times = ("save_seconds", "handle_seconds", "encode_seconds", "decode_seconds")
         return {
-            "saves": _sample(self.save_seconds, "_count"),
-            "steps": _sample(self.steps, "_total"),
-            "snapshots_written": _sample(self.snapshots_written, "_total"),
-            "snapshots_received": _sample(self.snapshots_received, "_total"),
-            "rejections": _sample(self.rejections, "_total"),
-        } | {name: _sample(getattr(self, name), "_sum") for name in times}
+            "saves": float(sum(self.save_seconds.counts)),
+            "steps": float(self.steps.value),
+            "snapshots_written": float(self.snapshots_written.value),
+            "snapshots_received": float(self.snapshots_received.value),
+            "rejections": float(self.rejections.value),
+        } | {name: self._histograms[name].total for name in times}
+
+    def collect(self) -> Iterator[Metric]:
+        """The counters and histograms, as the registry asks for them."""
+        for name, counter in self._counters.items():
+            yield CounterMetricFamily(
+                f"raft_{name}", counter.text, counter.value, created=self._created
+            )
+        bounds = [*(str(float(each)) for each in _SECONDS), "+Inf"]
+        for name, each in self._histograms.items():
+            buckets = list(zip(bounds, accumulate(each.counts), strict=True))
+            family = HistogramMetricFamily(f"raft_{name}", each.text, buckets, each.total)
+            family.add_sample(f"raft_{name}_created", {}, self._created)
+            yield family
 
     async def serve(self, address: Address) -> asyncio.Server:
         """Serve the metrics over HTTP. Raises `OSError` if the address is not available."""
         return await serve_metrics(address, self._registry)
 
-    def _counter(self, name: str, text: str) -> Counter:
-        return Counter(f"raft_{name}", text, registry=self._registry)
+    def _counter(self, name: str, text: str) -> EventCounter:
+        return self._counters.setdefault(name, EventCounter(text))
 
-    def _histogram(self, name: str, text: str) -> Histogram:
-        return Histogram(f"raft_{name}", text, registry=self._registry, buckets=_SECONDS)
+    def _histogram(self, name: str, text: str) -> Durations:
+        return self._histograms.setdefault(name, Durations(text))
 
     def _add_gauges(self, server: Server) -> None:
         gauges = {
@@ -86,9 +135,3 @@ class ServerMetrics:
         }
         for name, (text, read) in gauges.items():
             Gauge(f"raft_{name}", text, registry=self._registry).set_function(read)
-
-
-def _sample(metric: Counter | Histogram, suffix: str) -> float:
-    """One number of a metric. The registry would search all metrics for it."""
-    samples = (sample for family in metric.collect() for sample in family.samples)
-    return next(sample.value for sample in samples if sample.name.endswith(suffix))

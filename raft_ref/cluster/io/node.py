@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Mapping
 from contextlib import ExitStack, closing
 from itertools import count
-from random import SystemRandom
+from random import Random
 from time import perf_counter
 
 from raft_ref import role_name
@@ -63,7 +63,7 @@ class LiveNode:
     """
 
     def __init__(self, settings: Settings) -> None:
-        chance = SystemRandom()
+        chance = Random()  # noqa: S311 - seeded by the system, and not used for secrets
         if settings.certificates is not None:
             require_valid(settings.certificates, settings.config.id)
         password = None if settings.password is None else read_password(settings.password)
@@ -93,7 +93,9 @@ class LiveNode:
             self._requests.execute, self._info, settings.limits, password, self._requests.read
         )
         self._jobs = JobThreads(settings.directory, self._job_done)
-        self._saving = StorageThread(self._storage, self._metrics)
+        self._saving = StorageThread(
+            self._storage, self._metrics, lambda: self.server.open_requests <= 1
+        )
         self._repeater = HeartbeatRepeater(self._transport.send)
         self._driver = Driver(self._saving, trace or NoTrace(), self)
         self._orders: dict[RequestId, asyncio.Future[AdminAnswer]] = {}

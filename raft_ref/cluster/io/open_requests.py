@@ -9,7 +9,8 @@ from time import perf_counter
 
 from raft_ref.cluster.io.client_connection import OnReply
 from raft_ref.cluster.io.metrics import ServerMetrics
-from raft_ref.cluster.server.batch import CommandRequested, KeyRequested
+from raft_ref.cluster.server.batch import CommandRequested, QueryRequested
+from raft_ref.cluster.server.commands import Words
 from raft_ref.cluster.server.inbox import Inbox
 from raft_ref.cluster.server.replies import Reply, not_done, unknown
 from raft_ref.cluster.server.requests import RequestId
@@ -45,10 +46,10 @@ class OpenRequests:
         if request := self._admit(on_reply, len(command), is_read=False):
             self._inbox.put_command(CommandRequested(request, command))
 
-    def read(self, key: bytes, on_reply: OnReply) -> None:
-        """Have a key read."""
-        if request := self._admit(on_reply, len(key), is_read=True):
-            self._inbox.put_read(KeyRequested(request, key))
+    def read(self, words: Words, on_reply: OnReply) -> None:
+        """Have a command answered that only reads."""
+        if request := self._admit(on_reply, sum(map(len, words)), is_read=True):
+            self._inbox.put_read(QueryRequested(request, words))
 
     def reply(self, request: RequestId, reply: Reply) -> None:
         """Reply to a client, unless that was done."""

@@ -11,7 +11,7 @@ import asyncio
 import ssl
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from itertools import count
+from functools import partial
 from time import perf_counter
 from typing import TypeAlias, cast
 
@@ -25,6 +25,7 @@ from raft_ref.cluster.io.admin_protocol import (
     AdminResponse,
     decode_request,
 )
+from raft_ref.cluster.io.frame_reader import FrameReader
 from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Accepting, Introduction, Refused, refusal
 from raft_ref.cluster.io.logs import EventLog, log_failure
 from raft_ref.cluster.io.metrics import ServerMetrics
@@ -41,9 +42,6 @@ OnOrder: TypeAlias = Callable[[AdminRequest], Awaitable[AdminResponse]]
 
 HANDSHAKE_TIMEOUT: Seconds = 5.0
 """For TLS and the whole handshake."""
-
-FRAMES_PER_TURN = 250
-"""The number of frames read from one server before other tasks have their turn."""
 
 MAX_STRANGERS = 64
 """When there are more, the oldest is closed."""
@@ -77,7 +75,9 @@ class PeerListener:
     async def start(self) -> None:
         """Listen. Raises `OSError` if the address is not available."""
         host, port = self.settings.servers[self.settings.config.id]
-        self._server = await asyncio.start_server(self._accept, host, port)
+        self._server = await asyncio.get_running_loop().create_server(
+            lambda: asyncio.StreamReaderProtocol(FrameReader(), self._accept), host, port
+        )
 
     def dismiss_removed(self) -> None:
         """Tell the connected servers that were removed, and close their connections later."""
@@ -120,7 +120,8 @@ class PeerListener:
             self._strangers.pop(cast("asyncio.Task[None]", asyncio.current_task()), None)
             if source is not None:
                 self._connected(source, writer)
-                await self._listen(source, reader)
+                transport = cast(asyncio.Transport, writer.transport)
+                await cast(FrameReader, reader).deliver_all(partial(self._take, source), transport)
             elif self.administer is not None:
                 response = await self.administer(decode_request(request))
                 writer.write(wire.with_length(msgspec.json.encode(response)))
@@ -189,13 +190,8 @@ class PeerListener:
         self._current[source] = writer
         self.on_connected(source)
 
-    async def _listen(self, source: NodeId, reader: asyncio.StreamReader) -> None:
-        config = self.settings.config
-        for number in count(1):
-            if number % FRAMES_PER_TURN == 0:
-                await asyncio.sleep(0)  # reading data that has already arrived does not yield
-            content = await wire.read_frame(reader)
-            start = perf_counter()
-            frame = wire.decode_frame(content, config, source, self.current_term())
-            self.metrics.decode_seconds.observe(perf_counter() - start)
-            self.deliver(source, frame)
+    def _take(self, source: NodeId, content: bytes) -> None:
+        start = perf_counter()
+        frame = wire.decode_frame(content, self.settings.config, source, self.current_term())
+        self.metrics.decode_seconds.observe(perf_counter() - start)
+        self.deliver(source, frame)

@@ -17,7 +17,8 @@ from typing import TypeAlias
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
 from raft_ref.cluster.io.resp_parser import CommandParser, ProtocolError
 from raft_ref.cluster.server.commands import MAX_TEXT, Words, as_text
-from raft_ref.cluster.server.replies import Count, Done, Reply, Value
+from raft_ref.cluster.server.operations import is_query
+from raft_ref.cluster.server.replies import Count, Done, Items, Reply, Value
 from raft_ref.cluster.server.state_machine import refusal
 from raft_ref.types import Command
 
@@ -39,10 +40,10 @@ class Replicate:
 
 
 @dataclass(slots=True)
-class ReadKey:
-    """Read a key, and send its value."""
+class ReadByIndex:
+    """Answer a command that only reads."""
 
-    key: bytes
+    words: Words
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +58,7 @@ class SendAndClose:
     content: bytes
 
 
-Instruction: TypeAlias = SendReply | Replicate | ReadKey | SendInfo | SendAndClose
+Instruction: TypeAlias = SendReply | Replicate | ReadByIndex | SendInfo | SendAndClose
 
 
 @dataclass(slots=True)
@@ -108,7 +109,17 @@ class RespConnection:
             return self._null if reply.data is None else _bulk(reply.data)
         if isinstance(reply, Count):
             return b":%d\r\n" % reply.number
+        if isinstance(reply, Items):
+            return b"*%d\r\n%s" % (len(reply.items), b"".join(map(self._item, reply.items)))
         return _error(reply.code, reply.reason)
+
+    def _item(self, item: bytes | float | None) -> bytes:
+        if isinstance(item, bytes):
+            return b"$%d\r\n%s\r\n" % (len(item), item)
+        if item is None:
+            return self._null
+        digits = repr(item).removesuffix(".0").encode()
+        return b",%s\r\n" % digits if self.version == 3 else _bulk(digits)
 
     @property
     def _null(self) -> bytes:
@@ -261,16 +272,15 @@ def encode_info(facts: Mapping[str, object]) -> bytes:
 
 
 def _replicate(words: Words) -> Instruction:
-    is_read = len(words) == 2 and words[0].upper() == b"GET"
-    if is_read and len(words[1]) < MAX_TEXT // 8:  # JSON makes a byte at most six
-        return ReadKey(words[1])
+    if len(words) == 2 and words[0] == b"GET" and len(words[1]) < MAX_TEXT // 8:
+        return ReadByIndex(words)  # it is short enough: JSON makes a byte at most six
     refused = refusal(words)
     if refused is not None:
         return SendReply(_error(refused.code, refused.reason))
     text = as_text(words)
     if len(text.encode()) > MAX_TEXT:
         return SendReply(_error("ERR", f"a command is at most {MAX_TEXT} bytes long, as JSON"))
-    return ReadKey(words[1]) if is_read else Replicate(text)
+    return ReadByIndex(words) if is_query(words[0]) else Replicate(text)
 
 
 def _wrong_number(words: Words) -> Instruction:

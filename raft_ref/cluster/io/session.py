@@ -16,6 +16,7 @@ from typing import Self
 
 from raft_ref.cluster.io.client import Client, ClientError, ReplyValue, Word
 from raft_ref.cluster.io.settings import Address
+from raft_ref.cluster.server.operations import is_query
 from raft_ref.cluster.server.replies import NOT_DONE, UNKNOWN
 from raft_ref.cluster.server.state_machine import CALL, SESSION
 from raft_ref.cluster.server.timers import Seconds
@@ -90,7 +91,7 @@ class SessionClient:
                 self._process, self._session = os.getpid(), None
                 self.close()
             end = time.monotonic() + self._retry_for
-            if name.upper() in ("GET", b"GET"):
+            if is_query(name.encode() if isinstance(name, str) else name):
                 return self._retry((name, *arguments), end, is_write=False)
             return self._write((name, *arguments), end)
 

@@ -78,6 +78,9 @@ MAX_CLUSTER = 200
 CLIENTS_TIMEOUT = 5.0
 """The seconds after which redis-py, by default, sends a command again."""
 
+LONG_TIMEOUT = 50.0
+"""An election timeout of this many seconds was probably meant as milliseconds."""
+
 SECRET = "secret"  # noqa: S105 - a name
 PASSWORD = "password"  # noqa: S105 - a name
 OPTIONS: Mapping[str, str] = {
@@ -190,6 +193,14 @@ class _File(Struct, frozen=True, forbid_unknown_fields=True):
     tls: _Tls | None = None
 
 
+_IN_TABLES: Mapping[str, tuple[tuple[type, ...], str]] = {
+    "servers": ((str,), 'an address in quotes, such as "127.0.0.1:7101"'),
+    "timing": ((int, float), "a number of seconds, such as 0.5"),
+    "snapshots": ((int, str), 'a whole number, or a size in quotes, such as "4mb"'),
+    "clients": ((int, str), 'a whole number, or a text in quotes, such as "64mb"'),
+}
+
+
 def read_settings(path: Path, options: Options = MappingProxyType({})) -> Settings:
     """The settings in a file, overridden by options (see `OPTIONS`).
 
@@ -198,6 +209,7 @@ def read_settings(path: Path, options: Options = MappingProxyType({})) -> Settin
     """
     try:
         content, warnings = upgrade_settings(read_toml(path), MAX_CLUSTER)
+        _check_names_and_tables(content)
         found = _with_options(msgspec.convert(content, _File), options)
         return _settings(found, path.parent, warnings)
     except OSError as error:
@@ -206,6 +218,20 @@ def read_settings(path: Path, options: Options = MappingProxyType({})) -> Settin
         raise SettingsError(str(error)) from None
     except (ValueError, TypeError, msgspec.ValidationError) as error:
         raise SettingsError(abridged(f"{path}: {error}")) from None
+
+
+def _check_names_and_tables(content: Mapping[str, object]) -> None:
+    """Refuse what `msgspec` would, but with the name of the setting, and what to do."""
+    known = _File.__struct_fields__
+    for name, table in content.items():
+        if name not in known:
+            raise ValueError(f"there is no setting {name}; the settings are {', '.join(known)}")
+        for key, value in table.items() if isinstance(table, dict) else ():
+            if key in known:
+                raise ValueError(f"{key} is in [{name}]: move its line above the first table")
+            kinds, expected = _IN_TABLES.get(name, ((type(value),), ""))
+            if type(value) not in kinds:
+                raise ValueError(f"{key} in [{name}] must be {expected}, not {value!r}")
 
 
 def _with_options(found: _File, options: Options) -> _File:
@@ -240,7 +266,7 @@ def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
         if metrics is not None:
             _require_loopback("metrics", metrics, "use a loopback address")
     timing = _timing(found.timing)
-    warnings = [*warnings, *_risks_for_clients(found, client, timing)]
+    warnings = [*warnings, *_risks(found, client, timing)]
     return Settings(
         config=config,
         cluster=found.cluster,
@@ -260,7 +286,14 @@ def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
     )
 
 
-def _risks_for_clients(found: _File, client: Address, timing: Timing) -> Iterator[str]:
+def _risks(found: _File, client: Address, timing: Timing) -> Iterator[str]:
+    if found.directory.startswith("~"):
+        yield f"directory = {found.directory!r} is beside the settings: ~ is not expanded"
+    if timing.election_timeout >= LONG_TIMEOUT:
+        yield (
+            f"election_timeout = {timing.election_timeout:g} is in seconds, not milliseconds: the "
+            "cluster has no leader for that long after a start or a failure"
+        )
     if found.password is None and not client.is_loopback:
         yield (
             f"client = {str(client)!r} can be reached from other machines without a password: add "
@@ -316,7 +349,12 @@ def parse_address(text: str) -> Address:
     if not port.isdecimal() or not 0 < int(port) < 65536:
         raise ValueError(f"an address must be host:port, with a port from 1 to 65535, not {text!r}")
     if host != "localhost":
-        ip_address(host)
+        try:
+            ip_address(host)
+        except ValueError:
+            raise ValueError(
+                f"the host in {text!r} must be an IP address or localhost; names are not resolved"
+            ) from None
     return Address(host, int(port))
 
 

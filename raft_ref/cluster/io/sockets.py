@@ -13,6 +13,9 @@ from contextlib import suppress
 KEEP_ALIVE = 2
 """The seconds between keep-alives on connections between servers."""
 
+_LONGEST_INTERVAL = 32767
+"""Linux refuses more."""
+
 _ON_LINUX = {"TCP_KEEPIDLE": 4, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 6, "TCP_NOTSENT_LOWAT": 25}
 
 
@@ -20,6 +23,7 @@ def keep_alive(connected: socket.socket, interval: int) -> None:
     """Have the kernel close an idle connection if the other machine no longer answers."""
     if not interval:
         return
+    interval = min(interval, _LONGEST_INTERVAL)
     with suppress(OSError):
         connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     _set(connected, "TCP_KEEPIDLE", interval)

@@ -37,7 +37,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from raft_ref.cluster.io.durable import sync, sync_names
+from raft_ref.cluster.io.durable import drop_cache, sync, sync_names
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.rows import (
     SCHEMA,
@@ -85,6 +85,8 @@ class SqliteStorage:
             elif path.stat().st_size == 0:
                 raise self._damaged("it is empty")
             else:
+                drop_cache(path)
+                drop_cache(_beside(path, "-wal"))
                 self._refuse_unknown_format()
                 sync(path)
             if problem := find_damage(_beside(path, "-wal")):

@@ -158,10 +158,12 @@ class _WireKind:
 
     kind: type[Message]
     struct: type[Struct]
-    writers: tuple[tuple[str, _Convert], ...]
-    """By field: the function from its value to what is encoded."""
-    readers: tuple[tuple[str, _Convert], ...]
-    """By field: the inverse function."""
+    names: tuple[str, ...]
+    values: Callable[[Message], tuple[Any, ...]]
+    """The function from a message to the values of its fields."""
+    converted: tuple[tuple[int, _Convert, _Convert], ...]
+    """For each field whose value is not encoded as it is: its place, the function from its value
+    to what is encoded, and the inverse."""
 
     @classmethod
     def of(cls, kind: type[Message], tag: int) -> _WireKind:
@@ -174,18 +176,22 @@ class _WireKind:
             array_like=True,
             forbid_unknown_fields=True,
         )
-        return cls(
-            kind,
-            struct,
-            tuple((each.name, _writer(each.shape)) for each in declared),
-            tuple((each.name, _reader(each.shape)) for each in declared),
-        )
+        names = tuple(each.name for each in declared)
+        both = ((at, _writer(each.shape), _reader(each.shape)) for at, each in enumerate(declared))
+        converted = tuple(each for each in both if each[1:] != (_identity, _identity))
+        return cls(kind, struct, names, attrgetter(*names), converted)
 
     def to_struct(self, message: Message) -> Struct:
-        return self.struct(*[write(getattr(message, name)) for name, write in self.writers])
+        values = list(self.values(message))
+        for at, write, _ in self.converted:
+            values[at] = write(values[at])
+        return self.struct(*values)
 
     def from_struct(self, found: Struct) -> Message:
-        return self.kind(**{name: read(getattr(found, name)) for name, read in self.readers})
+        values = msgspec.structs.asdict(found)
+        for at, _, read in self.converted:
+            values[self.names[at]] = read(values[self.names[at]])
+        return self.kind(**values)
 
 
 def _type_of(shape: Shape) -> Any:
@@ -323,7 +329,7 @@ async def read_frame(reader: asyncio.StreamReader, most: int = MAX_FRAME) -> byt
     return await reader.readexactly(decode_length(prefix, most))
 
 
-def decode_length(prefix: bytes, most: int = MAX_FRAME) -> int:
+def decode_length(prefix: bytes | bytearray, most: int = MAX_FRAME) -> int:
     """The length of a frame. Raises `Malformed` if it is longer than ``most``."""
     if prefix.startswith(_TLS_HANDSHAKE):
         raise Malformed("the peer uses TLS, and this server has no certificates")

@@ -28,6 +28,7 @@ load, the more requests share a write.
 
 ======================================  ===========================================================
 `commands.MAX_TEXT`                     one command; an entry is hardly longer
+`replies.MAX_ITEMS`, `_SIZE`            one reply
 `replication.MAX_ENTRIES`, `MAX_SIZE`   one AppendEntries
 `replication.WINDOW`                    entries sent to a peer and not acknowledged
 `inbox.MAX_WAITING`, `_SIZE`            frames of other servers that were not handled yet
@@ -46,7 +47,8 @@ load, the more requests share a write.
 ================  =================================================================================
 `server`          handles inputs, and collects their effects; `batch`: both of these
 `replica`         runs the core, its timers and the state machine; `indexed_log`: its log
-`read_batches`    answers reads by index, many at once
+`settled`         makes a leader's steps cheaper while its members do not change
+`read_batches`    answers reads by index, many at once; `rounds`: asks only a quorum
 `snapshots`       takes, sends and installs snapshots; `compaction`: when; `download`: in chunks
 `jobs`            the work on their files; `snapshot_format`: the content of one
 `administration`  carries out an operator's `orders`; `roster`: addresses, and removed servers
@@ -56,6 +58,7 @@ load, the more requests share a write.
 `coalescing`      merges AppendEntries, and delays small ones until earlier ones are acknowledged
 `replication`     the Raft configuration: extensions, and limits on AppendEntries
 `state_machine`   the key-value store, with sessions (dissertation §6.3); `overlay`: freezes it
+`operations`      the commands of the store; `containers`: its lists, sets and hashes
 `commands`        commands as words, and as the text in log entries
 `replies`         the replies to clients
 `frames`          what servers send each other

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from raft_ref.cluster.server.coalescing import ServerStep
+from raft_ref.cluster.server.commands import Words
 from raft_ref.cluster.server.frames import Frame
 from raft_ref.cluster.server.jobs import FileJob, JobDone
 from raft_ref.cluster.server.orders import AdminAnswer, AdminOrder
@@ -15,7 +16,7 @@ from raft_ref.cluster.server.storage import Change
 from raft_ref.types import Command, NodeId
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class FrameArrived:
     """A frame has arrived from another server. It was validated, and its source authenticated."""
 
@@ -32,12 +33,12 @@ class CommandRequested:
 
 
 @dataclass(slots=True)
-class KeyRequested:
-    """A client of this server asks for the value of a key. It need not wait for earlier commands
-    that have no reply yet, nor need later ones wait for it."""
+class QueryRequested:
+    """A client of this server has sent a command that only reads. It need not wait for earlier
+    commands that have no reply yet, nor need later ones wait for it."""
 
     request: RequestId
-    key: bytes
+    words: Words
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +55,7 @@ class StopRequested:
 
 
 Input: TypeAlias = (
-    FrameArrived | CommandRequested | KeyRequested | OrderGiven | JobDone | StopRequested
+    FrameArrived | CommandRequested | QueryRequested | OrderGiven | JobDone | StopRequested
 )
 
 

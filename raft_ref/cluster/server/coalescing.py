@@ -62,6 +62,10 @@ class Coalescer:
         """The steps of a batch, each with the AppendEntries that now leave with it."""
         if not steps:
             return ()
+        if not isinstance(steps[-1].after.role, Leader) and not any(map(_append_entries, steps)):
+            self._waiting.clear()  # as below, but sooner: this is the case of every follower
+            self._sent.clear()
+            return tuple(steps)
         pending = {peer: _Pending(each, None, True) for peer, each in self._waiting.items()}
         leaving: list[list[AppendEntries]] = [[] for _ in steps]
         for number, step in enumerate(steps):
@@ -122,7 +126,12 @@ def _replicating(output: Output) -> AppendEntries | None:
     """The AppendEntries of an output, unless it only carries a round for reads."""
     if not isinstance(output, Send) or not isinstance(message := output.message, AppendEntries):
         return None
-    return message if message.entries or message.prev_log_index or not message.round else None
+    return None if is_only_round(message) else message
+
+
+def is_only_round(message: AppendEntries) -> bool:
+    """Whether a message is the heartbeat of a round for reads, which replicates nothing."""
+    return message.round > 0 and not message.entries and not message.prev_log_index
 
 
 def _merged(config: Config, first: AppendEntries, second: AppendEntries) -> AppendEntries | None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TypeAlias, assert_never
 
-from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
+from raft_ref.cluster.server.replies import Reply, size_of_reply
 from raft_ref.messages import AppendEntries, BasicMessage, InstallSnapshot, Message, RequestVote
 from raft_ref.types import Command, Index, NodeId, Term
 
@@ -151,16 +151,6 @@ def size_of(frame: Frame) -> int:
         case Forward(_, _, command):
             return OVERHEAD + len(command)
         case ForwardedReply(_, reply):
-            return OVERHEAD + _size_of_reply(reply)
+            return OVERHEAD + size_of_reply(reply)
         case _:
             assert_never(frame)
-
-
-def _size_of_reply(reply: Reply | None) -> int:
-    match reply:
-        case Value(bytes() as data):
-            return len(data)
-        case Failed(_, reason):
-            return len(reason)
-        case Value() | Done() | Count() | None:
-            return 0

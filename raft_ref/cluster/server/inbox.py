@@ -6,7 +6,7 @@ waited behind them, the server would start an election although the leader is al
 
 from __future__ import annotations
 
-from raft_ref.cluster.server.batch import CommandRequested, FrameArrived, Input, KeyRequested
+from raft_ref.cluster.server.batch import CommandRequested, FrameArrived, Input, QueryRequested
 from raft_ref.cluster.server.frames import OVERHEAD, RaftFrame, size_of
 from raft_ref.cluster.server.sized_queue import SizedQueue
 
@@ -35,7 +35,7 @@ class Inbox:
         """Clients' requests, forwarded requests and their replies, and snapshots."""
 
     def __bool__(self) -> bool:
-        return bool(self._messages or self._requests)
+        return bool(self._messages.size or self._requests.size)  # no input has size 0
 
     def put_frame(self, arrived: FrameArrived) -> bool:
         """Queue a frame of another server; False if it was dropped."""
@@ -50,9 +50,9 @@ class Inbox:
         """Queue a command of a client of this server. The caller limits their number and size."""
         self._requests.put(requested, OVERHEAD + len(requested.command))
 
-    def put_read(self, requested: KeyRequested) -> None:
+    def put_read(self, requested: QueryRequested) -> None:
         """Queue a read of such a client, within the same limits."""
-        self._requests.put(requested, OVERHEAD + len(requested.key))
+        self._requests.put(requested, OVERHEAD + sum(map(len, requested.words)))
 
     def put_urgent(self, given: Input) -> None:
         """Queue an input of which there are few, such as the result of a job."""
@@ -61,10 +61,10 @@ class Inbox:
     def take(self) -> list[Input]:
         """Remove and return the inputs of the next batch."""
         taken: list[Input] = []
-        while self._messages and len(taken) < MAX_BATCH:
+        while self._messages.size and len(taken) < MAX_BATCH:
             taken.append(self._messages.take())
         size = 0
-        while self._requests and len(taken) < MAX_BATCH:
+        while self._requests.size and len(taken) < MAX_BATCH:
             size += self._requests.next_size
             if size > MAX_BATCH_SIZE and taken:
                 break

@@ -11,12 +11,12 @@ A read changes nothing, so one that is not answered in time is *not done*.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from math import inf
 
-from raft_ref.cluster.server.batch import KeyRequested, PendingEffects
-from raft_ref.cluster.server.replies import Value, not_done
+from raft_ref.cluster.server.batch import PendingEffects, QueryRequested
+from raft_ref.cluster.server.operations import Store, execute
+from raft_ref.cluster.server.replies import not_done
 from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.types import ReadId
 
@@ -31,7 +31,7 @@ class _ReadGroup:
     first: ReadId
     """The first request that is made after they began."""
     deadline: Seconds
-    reads: list[KeyRequested]
+    reads: list[QueryRequested]
 
 
 @dataclass(slots=True)
@@ -51,7 +51,7 @@ class ReadBatches:
         """When `expire` must be called."""
         return self._groups[0].deadline if self._groups else inf
 
-    def add(self, now: Seconds, reads: list[KeyRequested]) -> None:
+    def add(self, now: Seconds, reads: list[QueryRequested]) -> None:
         """Add reads that have just arrived."""
         self._groups.append(_ReadGroup(self._last + 1, now + self.timing.request_timeout, reads))
         self.open_count += len(reads)
@@ -69,12 +69,12 @@ class ReadBatches:
         self._asked_at = now
         return self._last
 
-    def ready(self, request: ReadId, store: Mapping[bytes, bytes]) -> None:
+    def ready(self, request: ReadId, store: Store) -> None:
         """Answer the reads that began before this request."""
         self._pending.discard(request)
         while self._groups and self._groups[0].first <= request:
             self.effects.replies += [
-                (each.request, Value(store.get(each.key))) for each in self._take()
+                (each.request, execute(store, each.words)) for each in self._take()
             ]
 
     def lost(self, request: ReadId) -> None:
@@ -87,7 +87,7 @@ class ReadBatches:
             reply = not_done("no leader with a majority has confirmed the read in time")
             self.effects.replies += [(each.request, reply) for each in self._take()]
 
-    def _take(self) -> list[KeyRequested]:
+    def _take(self) -> list[QueryRequested]:
         reads = self._groups.popleft().reads
         self.open_count -= len(reads)
         return reads

@@ -15,6 +15,7 @@ from raft_ref import step
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.indexed_log import IndexedLog
 from raft_ref.cluster.server.replies import Reply
+from raft_ref.cluster.server.settled import SettledMembers
 from raft_ref.cluster.server.state_machine import MachineImage, StateMachine
 from raft_ref.cluster.server.timers import Seconds, Timers, Timing
 from raft_ref.config import Config
@@ -78,6 +79,7 @@ class Replica:
         self.announced: Index = 0
         """The commit index in its last heartbeats."""
         self._on_outcome = on_outcome
+        self._settled = SettledMembers()
         for index in (log.snapshot_index, *indexed.configurations):
             self.know((indexed.members_at(index) or self._applied_members).servers)
 
@@ -166,7 +168,7 @@ class Replica:
     def step(self, event: Event, snapshot: MachineImage | None = None) -> None:
         """Take a step. ``snapshot`` is the content of an InstallSnapshot that arrives in it."""
         before = self.state
-        transition = step(self.config, before, event)
+        transition = step(self._settled.config_for(self.config, before, event), before, event)
         self.state = transition.state
         self.steps.append(ServerStep(event, before, transition.state, transition.outputs))
         for output in transition.outputs:

@@ -51,20 +51,29 @@ def replicating(server: NodeId, servers: frozenset[NodeId]) -> Config:
 
 def upgraded(config: Config) -> Config:
     """``config`` with all features of the cluster."""
-    return replace(
-        config,
-        noop=True,
-        pre_vote=True,
-        sticky=True,
-        check_quorum=True,
-        transfer=True,
-        snapshots=True,
-        read_index=True,
-        follower_reads=True,
-        single_server_changes=True,
-    )
+    return _with_features(config, are_on=True)
+
+
+def before_upgrade(config: Config) -> Config:
+    """``config`` without those that the upgrade turns on."""
+    return _with_features(config, are_on=False)
 
 
 def is_upgraded(config: Config) -> bool:
     """Whether a configuration has them."""
     return config.snapshots
+
+
+def _with_features(config: Config, *, are_on: bool) -> Config:
+    return replace(
+        config,
+        noop=are_on,
+        pre_vote=are_on,
+        sticky=are_on,
+        check_quorum=are_on,
+        transfer=are_on,
+        snapshots=are_on,
+        read_index=are_on,
+        follower_reads=are_on,
+        single_server_changes=are_on,
+    )

@@ -9,6 +9,11 @@ from typing import Annotated, TypeAlias
 
 from msgspec import Meta, Struct
 
+MAX_ITEMS = 1000
+MAX_ITEMS_SIZE = 2**18
+"""The most items in one reply, and their most bytes. A batch has hundreds of replies, and a session
+keeps its last one. Both limits affect the results of commands, so they must never change."""
+
 
 class Done(Struct, frozen=True, tag=True, forbid_unknown_fields=True):
     """The command was applied, and returns nothing."""
@@ -26,6 +31,12 @@ class Count(Struct, frozen=True, tag=True, forbid_unknown_fields=True):
     number: Annotated[int, Meta(ge=-(2**63), le=2**63 - 1)]
 
 
+class Items(Struct, frozen=True, tag=True, forbid_unknown_fields=True):
+    """Several values or scores."""
+
+    items: Annotated[tuple[bytes | float | None, ...], Meta(max_length=MAX_ITEMS)]
+
+
 class Failed(Struct, frozen=True, tag=True, forbid_unknown_fields=True):
     """An error. Its code tells whether the command may have been, or may yet be, applied."""
 
@@ -33,7 +44,7 @@ class Failed(Struct, frozen=True, tag=True, forbid_unknown_fields=True):
     reason: str
 
 
-Reply: TypeAlias = Done | Value | Count | Failed
+Reply: TypeAlias = Done | Value | Count | Items | Failed
 
 NOT_DONE = "TRYAGAIN"
 """The error code for a command that was not applied and never will be: the client may retry it."""
@@ -41,6 +52,19 @@ NOT_DONE = "TRYAGAIN"
 UNKNOWN = "UNKNOWN"
 """The error code for a command that may have been applied, or may be applied later. Only a client
 with a session can retry it safely."""
+
+
+def size_of_reply(reply: Reply | None) -> int:
+    """The approximate size of the data in a reply, in bytes."""
+    match reply:
+        case Value(bytes() as data):
+            return len(data)
+        case Items(items):
+            return sum(8 + len(each) if isinstance(each, bytes) else 8 for each in items)
+        case Failed(_, reason):
+            return len(reason)
+        case Value() | Done() | Count() | None:
+            return 0
 
 
 def not_done(reason: str) -> Failed:

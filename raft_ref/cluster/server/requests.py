@@ -124,6 +124,11 @@ class Requests:
         """The number of requests that are not closed."""
         return self._open
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether no request is open, and none is awaited."""
+        return not self._open and self._awaited_since is None
+
     def add(self, command: Command, origin: Origin, deadline: Seconds) -> None:
         """Add a request. Its deadline must not be before that of an earlier one."""
         self._arrivals += 1

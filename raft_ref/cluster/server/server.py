@@ -20,13 +20,13 @@ from raft_ref.cluster.server.batch import (
     CommandRequested,
     FrameArrived,
     Input,
-    KeyRequested,
     OrderGiven,
     PendingEffects,
+    QueryRequested,
     StopRequested,
 )
 from raft_ref.cluster.server.coalescing import Coalescer, ServerStep
-from raft_ref.cluster.server.commands import as_entry, as_text, grouped
+from raft_ref.cluster.server.commands import as_entry, as_text, as_words, grouped
 from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.frames import (
     Forward,
@@ -39,13 +39,15 @@ from raft_ref.cluster.server.frames import (
 )
 from raft_ref.cluster.server.handover import Handover
 from raft_ref.cluster.server.jobs import JobDone
+from raft_ref.cluster.server.operations import NOOP
 from raft_ref.cluster.server.read_batches import ReadBatches
 from raft_ref.cluster.server.replica import Replica
 from raft_ref.cluster.server.replication import is_upgraded, upgraded
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.requests import Request, Requests, ToClient
+from raft_ref.cluster.server.rounds import ThriftyRounds
 from raft_ref.cluster.server.snapshots import Snapshots
-from raft_ref.cluster.server.state_machine import NOOP, MachineImage, StateMachine
+from raft_ref.cluster.server.state_machine import MachineImage, StateMachine, refusal_before_upgrade
 from raft_ref.cluster.server.storage import Change, Marks, SnapshotFile, change_between
 from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.config import Config
@@ -94,8 +96,9 @@ class Server:
         self._requests = Requests(chance.getrandbits(53), persistent.current_term)
         self._reads = ReadBatches(timing, self._effects)
         self._coalescer = Coalescer(config)
+        self._rounds = ThriftyRounds(self.replica)
         self._marks = Marks(is_upgraded(config), 0)
-        self._keys: list[KeyRequested] = []
+        self._queries: list[QueryRequested] = []
         self._appending: Sequence[Request] = ()
 
     def resume(
@@ -144,7 +147,7 @@ class Server:
     def deadline(self) -> Seconds:
         """When `handle` must be called at the latest, even without inputs."""
         of_requests = self._requests.deadline
-        others = min(self.replica.timers.earliest, self._reads.deadline)
+        others = min(self.replica.timers.earliest, self._reads.deadline, self._rounds.deadline)
         return others if of_requests is None else min(others, of_requests)
 
     @property
@@ -178,23 +181,26 @@ class Server:
         Inputs are handled before timeouts: if the process was suspended, a heartbeat may have
         arrived in time although the election timeout has passed since.
         """
-        replica, before = self.replica, self.state
+        replica = self.replica
+        before = replica.state
         now = replica.now = max(now, replica.now)
         for each in inputs:
             self._handle_input(each)
-        if self._keys:
-            self._reads.add(now, self._keys)
-            self._keys = []
+        if self._queries:
+            self._reads.add(now, self._queries)
+            self._queries = []
         if replica.timers.earliest <= now:
             replica.time_out()
-        self._requests.expire(now)
-        self._reads.expire(now)
+        if self._requests.open_count:
+            self._requests.expire(now)
+        if self._reads.open_count:
+            self._reads.expire(now)
         self._append_noop()
-        if is_upgraded(replica.config):
+        if has_features := is_upgraded(replica.config):
             self.handover.advance()
             self._administration.advance()
         self._dispatch_requests()
-        if is_upgraded(replica.config):
+        if has_features:
             self._dispatch_reads()
             self.snapshots.advance()
         return self._batch(before)
@@ -203,12 +209,17 @@ class Server:
 
     def _handle_input(self, given: Input) -> None:
         if isinstance(given, CommandRequested):
-            self._requests.add(given.command, given.request, self._request_deadline())
-        elif isinstance(given, KeyRequested):
-            if self.replica.config.read_index:
-                self._keys.append(given)
+            if is_upgraded(self.config) or not (
+                refused := refusal_before_upgrade(as_words(given.command))
+            ):
+                self._requests.add(given.command, given.request, self._request_deadline())
             else:
-                self._handle_input(CommandRequested(given.request, as_text((b"GET", given.key))))
+                self._effects.replies.append((given.request, refused))
+        elif isinstance(given, QueryRequested):
+            if self.replica.config.read_index:
+                self._queries.append(given)
+            else:
+                self._handle_input(CommandRequested(given.request, as_text(given.words)))
         elif isinstance(given, FrameArrived):
             self._handle_frame(given.source, given.frame)
         elif isinstance(given, JobDone):
@@ -221,9 +232,11 @@ class Server:
             assert_never(given)
 
     def _handle_frame(self, source: NodeId, frame: Frame) -> None:
-        if not is_upgraded(self.config) and not (is_basic(frame) and source in self.config.known):
+        config = self.replica.config
+        if is_upgraded(config):
+            self.replica.know(servers_in(source, frame))
+        elif not is_basic(frame) or source not in config.known:
             self.upgrade()  # the sender knows that all servers are ready
-        if is_upgraded(self.config):
             self.replica.know(servers_in(source, frame))
         match frame:
             case RaftFrame(message):
@@ -244,9 +257,9 @@ class Server:
             return
         if isinstance(message, InstallSnapshot):  # only a `SnapshotOffer` leads to its content
             return
-        if not _is_redundant(self.state, message):
+        if not self._rounds.is_redundant(message):
             self.replica.step(Receive(message))
-        leader = self.state.role
+        leader = self.replica.state.role
         if not isinstance(message, AppendEntriesReply) or not isinstance(leader, Leader):
             return
         if message.term == self.state.current_term:
@@ -277,8 +290,8 @@ class Server:
     def _append_noop(self) -> None:
         """A leader needs an entry of its term to commit older ones (§8); until the upgrade, that is
         a command. It also needs an entry to replace a damaged snapshot by a later one."""
-        state = self.state
-        if not self.is_leader or transfer.is_in_progress(state):
+        state = self.replica.state
+        if not isinstance(state.role, Leader) or transfer.is_in_progress(state):
             return
         needs_later = self.snapshots.compaction.is_suspect and not state.log.entries
         if state.log.last_term != state.current_term or needs_later:
@@ -287,6 +300,8 @@ class Server:
     def _dispatch_requests(self) -> None:
         """Append waiting requests if this server leads, or else forward them to the leader."""
         replica, requests = self.replica, self._requests
+        if requests.is_idle:
+            return
         leader, term = replica.leader, replica.state.current_term
         waiting = requests.take_waiting(self._led_term)
         is_held = leader is None or requests.awaits_earlier_terms(
@@ -324,10 +339,10 @@ class Server:
     # --- the batch -------------------------------------------------------------------------------
 
     def _batch(self, before: NodeState) -> Batch:
-        effects, state = self._effects, self.state
+        effects, state = self._effects, self.replica.state
         steps = self._coalescer.coalesce(self.replica.steps)
         sends: list[tuple[NodeId, Frame]] = []
-        for message in _messages(steps):
+        for message in self._rounds.leaving(_messages(steps)):
             if not isinstance(message, InstallSnapshot):
                 sends.append((message.destination, RaftFrame(message)))
             elif (offer := self.snapshots.offer_for(message)) is not None:
@@ -352,30 +367,19 @@ class Server:
         return batch
 
     def _change(self, before: PersistentState) -> Change | None:
-        state, marks = self.state, self._marks
+        state, marks, has_features = self.replica.state, self._marks, is_upgraded(self.config)
         change = change_between(before, state.persistent, self.snapshots.compaction.base)
         # The next start begins at the next epoch, which must be above all numbers that are sent.
         epoch = max(marks.epoch, state.forwarding.last_request // EPOCH if state.forwarding else 0)
-        if (marks.is_upgraded, marks.epoch) == (is_upgraded(self.config), epoch):
+        if (marks.is_upgraded, marks.epoch) == (has_features, epoch):
             return change
-        self._marks = Marks(is_upgraded(self.config), epoch)
+        self._marks = Marks(has_features, epoch)
         unchanged = Change(state.current_term, state.voted_for, state.log.last_index + 1)
         return replace(change or unchanged, marks=self._marks)
 
 
 def _messages(steps: Sequence[ServerStep]) -> list[Message]:
     return [output.message for each in steps for output in each.outputs if isinstance(output, Send)]
-
-
-def _is_redundant(state: NodeState, message: Message) -> bool:
-    """Whether a message only answers a round that is confirmed. It may be dropped, as any may."""
-    leader = state.role
-    if not isinstance(message, AppendEntriesReply) or not isinstance(leader, Leader):
-        return False
-    is_late = 0 < message.round <= leader.reads.confirmed and message.term == state.current_term
-    return (
-        is_late and message.success and not message.match_index and message.source in leader.active
-    )
 
 
 def _only_adds_entries(before: NodeState, after: NodeState, change: Change) -> bool:

@@ -2,7 +2,8 @@
 
 A file is a sequence of *blocks*: four bytes for the length, then MessagePack. The first block is a
 `_Head`. The others hold sessions, the least recently used first, and then keys with their values.
-Blocks are small, so the thread that writes or reads them never keeps others waiting for long.
+Blocks are small, so the thread that writes or reads them never keeps others waiting for long. So a
+large container is in several parts.
 
 The file has no checksum of its own. Whoever names it, the database or an offer, gives its size and
 its SHA-256 (`storage.SnapshotFile`).
@@ -17,7 +18,14 @@ from typing import Literal, TypeAlias, TypeVar
 import msgspec
 from msgspec import Struct
 
-from raft_ref.cluster.server.replies import Reply, Value
+from raft_ref.cluster.server.containers import (
+    CONTAINERS,
+    Container,
+    ContainerKind,
+    Element,
+    KeyContent,
+)
+from raft_ref.cluster.server.replies import Reply, size_of_reply
 from raft_ref.cluster.server.roster import Roster
 from raft_ref.cluster.server.state_machine import MachineImage
 from raft_ref.cluster.server.storage import SnapshotFile
@@ -55,7 +63,15 @@ class _KeysBlock(Struct, tag="keys", array_like=True):
     store: dict[bytes, bytes]
 
 
-_DataBlock: TypeAlias = _SessionsBlock | _KeysBlock
+_ContainerPart: TypeAlias = tuple[bytes, ContainerKind, list[Element]]
+"""A key, and the next elements of its container."""
+
+
+class _PartsBlock(Struct, tag="parts", array_like=True):
+    parts: list[_ContainerPart]
+
+
+_DataBlock: TypeAlias = _SessionsBlock | _KeysBlock | _PartsBlock
 
 
 def blocks_of(index: Index, image: MachineImage) -> Iterator[bytes]:
@@ -63,8 +79,14 @@ def blocks_of(index: Index, image: MachineImage) -> Iterator[bytes]:
     yield _block(_Head(1, index, image.applied, image.digest, image.roster))
     for sessions in _grouped(image.sessions, _size_of_session):
         yield _block(_SessionsBlock(sessions))
-    for pairs in _grouped(image.store.items(), lambda pair: len(pair[0]) + len(pair[1])):
-        yield _block(_KeysBlock(dict(pairs)))
+    containers: list[tuple[bytes, Container]] = []
+    for pairs in _grouped(image.store.items(), _size_of_pair):
+        strings = {key: value for key, value in pairs if isinstance(value, bytes)}
+        if len(strings) < len(pairs):
+            containers += [(key, value) for key, value in pairs if not isinstance(value, bytes)]
+        yield _block(_KeysBlock(strings))
+    for parts in _grouped(_parts_of(containers), _size_of_part):
+        yield _block(_PartsBlock(parts))
 
 
 def image_in(file: SnapshotFile, read: Callable[[int, int], bytes]) -> MachineImage:
@@ -75,20 +97,36 @@ def image_in(file: SnapshotFile, read: Callable[[int, int], bytes]) -> MachineIm
     """
     blocks, decoder = _verified_blocks(file, read), msgspec.msgpack.Decoder(_DataBlock)
     sessions: list[tuple[int, int, Reply]] = []
-    store: dict[bytes, bytes] = {}
+    store: dict[bytes, KeyContent] = {}
     try:
         head = msgspec.msgpack.decode(next(blocks, b""), type=_Head)
         for block in blocks:
             found = decoder.decode(block)
             if isinstance(found, _KeysBlock):
                 store.update(found.store)
+            elif isinstance(found, _PartsBlock):
+                _add_parts(store, found.parts)
             else:
                 sessions += found.sessions
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+    except (msgspec.DecodeError, ValueError, TypeError, RecursionError) as error:
         raise DamagedSnapshot(f"a block cannot be read: {error}") from None
     if head.index != file.index:
         raise DamagedSnapshot(f"it ends with entry {head.index}, not {file.index}")
     return MachineImage(store, sessions, head.applied, head.digest, head.roster)
+
+
+def _parts_of(containers: Iterable[tuple[bytes, Container]]) -> Iterator[_ContainerPart]:
+    for key, container in containers:
+        for elements in _grouped(container.elements(), _size_of_pair):
+            yield key, container.kind, elements
+
+
+def _add_parts(store: dict[bytes, KeyContent], parts: Iterable[_ContainerPart]) -> None:
+    for key, kind, elements in parts:
+        container = store.setdefault(key, CONTAINERS[kind]())
+        if isinstance(container, bytes) or container.kind != kind:
+            raise DamagedSnapshot("a key has two kinds of values")
+        container.extend(elements)
 
 
 def _verified_blocks(file: SnapshotFile, read: Callable[[int, int], bytes]) -> Iterator[bytes]:
@@ -116,8 +154,17 @@ def _block(content: Struct) -> bytes:
 
 
 def _size_of_session(session: tuple[int, int, Reply]) -> int:
-    *_, reply = session
-    return len(reply.data or b"") if isinstance(reply, Value) else _ITEM_OVERHEAD
+    return _ITEM_OVERHEAD + size_of_reply(session[2])
+
+
+def _size_of_pair(pair: tuple[bytes, object]) -> int:
+    name, value = pair
+    return len(name) + len(value) if isinstance(value, bytes) else len(name)
+
+
+def _size_of_part(part: _ContainerPart) -> int:
+    key, _, elements = part
+    return len(key) + sum(map(_size_of_pair, elements)) + _ITEM_OVERHEAD * len(elements)
 
 
 def _grouped(items: Iterable[T], size_of: Callable[[T], int]) -> Iterator[list[T]]:

@@ -3,16 +3,8 @@
 Every server applies the same commands in the same order and must reach the same state. So the
 result of a command depends only on the commands before it, never on time or randomness.
 
-========================================  =========================================================
-``GET key``                               the value; nothing if the key does not exist
-``SET key value``                         set the value
-``DEL key ...``                           delete keys; returns how many existed
-``INCR key``, ``INCRBY key number``       add to the number stored there (0 if there is none)
-``CAS key old new``                       replace ``old`` by ``new``; 1 if ``old`` was there, else 0
-``RAFT.SESSION``                          open a session; returns its number
-``RAFT.CALL session sequence command``    apply a command exactly once
-``RAFT.NOOP``                             nothing; a leader appends it if it needs an entry
-========================================  =========================================================
+The commands of the store are in `operations`. ``RAFT.SESSION`` opens a session and returns its
+number, and ``RAFT.CALL session sequence command`` applies a command exactly once.
 
 **Sessions** (dissertation §6.3). A client that gets no reply may send its command again, and the
 command may then be applied twice. In a session it is applied once: the client numbers its calls,
@@ -29,84 +21,23 @@ refused: it may repeat a call that was applied before the session was dropped.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable, Mapping, MutableMapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
 from zlib import crc32
 
 from raft_ref.cluster.server.commands import InvalidCommand, Words, as_commands
+from raft_ref.cluster.server.containers import KeyContent
+from raft_ref.cluster.server.operations import DONE, OPERATIONS, Store, as_integer, execute
 from raft_ref.cluster.server.overlay import Overlay
-from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
+from raft_ref.cluster.server.replies import Count, Done, Failed, Items, Reply, Value
 from raft_ref.cluster.server.roster import Roster, announced
 from raft_ref.types import Command
 
 MAX_SESSIONS = 10_000
 """It must be the same on all servers, and never change: it affects the results of commands."""
 
-NOOP = (b"RAFT.NOOP",)
 SESSION = b"RAFT.SESSION"
 CALL = b"RAFT.CALL"
-
-_LARGEST = 2**63 - 1
-"""Numbers are signed 64-bit integers."""
-
-_DONE = Done()
-
-Store = MutableMapping[bytes, bytes]
-
-
-class _Operation(NamedTuple):
-    """A command that only concerns the store."""
-
-    min_words: int
-    """Including the name."""
-    max_words: int
-    apply: Callable[[Store, Words], Reply]
-
-
-def _get(store: Store, words: Words) -> Reply:
-    return Value(store.get(words[1]))
-
-
-def _set(store: Store, words: Words) -> Reply:
-    store[words[1]] = words[2]
-    return _DONE
-
-
-def _delete(store: Store, words: Words) -> Reply:
-    return Count(sum(store.pop(key, None) is not None for key in words[1:]))
-
-
-def _increment(store: Store, words: Words) -> Reply:
-    number = _number(store.get(words[1], b"0"))
-    added = _number(words[2]) if len(words) > 2 else 1
-    if number is None or added is None or not _is_number(number + added):
-        return Failed("ERR", "value is not an integer or out of range")
-    store[words[1]] = str(number + added).encode()
-    return Count(number + added)
-
-
-def _compare_and_set(store: Store, words: Words) -> Reply:
-    _, key, old, new = words
-    if store.get(key) != old:
-        return Count(0)
-    store[key] = new
-    return Count(1)
-
-
-def _noop(_store: Store, _words: Words) -> Reply:
-    return Done()
-
-
-OPERATIONS: Mapping[bytes, _Operation] = {
-    b"GET": _Operation(2, 2, _get),
-    b"SET": _Operation(3, 3, _set),
-    b"DEL": _Operation(2, 1000, _delete),
-    b"INCR": _Operation(2, 2, _increment),
-    b"INCRBY": _Operation(3, 3, _increment),
-    b"CAS": _Operation(4, 4, _compare_and_set),
-    NOOP[0]: _Operation(1, 1, _noop),
-}
 
 
 def refusal(words: Words) -> Failed | None:
@@ -121,14 +52,22 @@ def refusal(words: Words) -> Failed | None:
     operation = OPERATIONS.get(name)
     if operation is None:
         return Failed("ERR", f"unknown command {_shown(words[0])}")
-    return None if operation.min_words <= count <= operation.max_words else _arity(name)
+    return None if count in operation.words else _arity(name)
+
+
+def refusal_before_upgrade(words: Words) -> Failed | None:
+    """The error of a valid command that a server of an earlier release does not have."""
+    name = words[3 if words[0].upper() == CALL else 0].upper()
+    if name == SESSION or OPERATIONS[name].is_basic:
+        return None
+    return Failed("ERR", f"{_shown(name)} needs all servers to have this release: upgrade them")
 
 
 def _call_refusal(words: Words) -> Failed | None:
     if len(words) < 4:
         return _arity(CALL)
-    sequence = _number(words[2])
-    if _number(words[1]) is None or sequence is None or sequence < 0:
+    sequence = as_integer(words[2])
+    if as_integer(words[1]) is None or sequence is None or sequence < 0:
         return Failed("ERR", "session and sequence must be integers, the sequence from 0 on")
     if words[3].upper() not in OPERATIONS:
         return Failed("ERR", f"{_shown(words[3])} cannot be called in a session")
@@ -147,7 +86,7 @@ class _Session:
 class MachineImage:
     """All of a state machine at one moment: the content of a snapshot."""
 
-    store: dict[bytes, bytes]
+    store: dict[bytes, KeyContent]
     sessions: Sequence[tuple[int, int, Reply]]
     """Number, last call and its reply; the least recently used first."""
     applied: int
@@ -211,7 +150,7 @@ class StateMachine:
     def _apply(self, words: Words) -> Reply:
         self._applied += 1
         operation = OPERATIONS.get(words[0]) if words else None
-        if operation is not None and operation.min_words <= len(words) <= operation.max_words:
+        if operation is not None and len(words) in operation.words:
             return operation.apply(self.store, words)
         refused = refusal(words)
         if refused is not None:
@@ -222,10 +161,7 @@ class StateMachine:
             case b"RAFT.CALL":
                 return self._call(int(words[1]), int(words[2]), words[3:])
             case _:
-                return self._execute(words)
-
-    def _execute(self, words: Words) -> Reply:
-        return OPERATIONS[words[0].upper()].apply(self.store, words)
+                return execute(self.store, words)
 
     def _open(self) -> Reply:
         number = self._applied
@@ -244,29 +180,20 @@ class StateMachine:
                 "OLDCALL", f"call {sequence} is older than the last one, {session.sequence}"
             )
         if sequence > session.sequence:
-            session.sequence, session.reply = sequence, self._execute(words)
+            session.sequence, session.reply = sequence, execute(self.store, words)
         return session.reply
 
 
 def _checksum(reply: Reply, before: int) -> int:
     """Without a copy of the value: one entry may hold thousands of GETs of a large one."""
-    if reply is _DONE:
+    if reply is DONE:
         return crc32(b"Done()", before)
     if isinstance(reply, Value) and reply.data is not None:
         return crc32(reply.data, before)
+    if isinstance(reply, Items):  # for the same reason, only their number and the first one
+        first = reply.items[0] if reply.items else None
+        return crc32(first if isinstance(first, bytes) else b"", before ^ len(reply.items))
     return crc32(repr(reply).encode(), before)
-
-
-def _number(word: bytes) -> int | None:
-    """The 64-bit integer that a word represents in decimal; None if it does not."""
-    if not word.removeprefix(b"-").isdigit() or len(word) > 20:
-        return None
-    number = int(word)
-    return number if _is_number(number) else None
-
-
-def _is_number(number: int) -> bool:
-    return -_LARGEST - 1 <= number <= _LARGEST
 
 
 def _arity(name: bytes) -> Failed:

@@ -13,7 +13,7 @@ from raft_ref.cluster.server.state_machine import CALL, SESSION
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.cluster.simulation.event_queue import EventQueue
 from raft_ref.cluster.simulation.host import Host
-from raft_ref.cluster.workload import Workload
+from raft_ref.cluster.workload import Workload, counting
 
 THINK_TIME: Seconds = 0.05
 """The mean pause before the next command."""
@@ -57,7 +57,7 @@ class SimulatedClient:
 
 @dataclass(slots=True)
 class SimulatedSessionClient:
-    """Increments a key of its own in a session, and retries each call until its outcome is known.
+    """Counts at a key of its own in a session, and retries each call until its outcome is known.
 
     So the reply to the n-th call must be n, whatever faults occur.
     """
@@ -90,16 +90,13 @@ class SimulatedSessionClient:
     def _words(self) -> Words:
         if self._session is None:
             return (SESSION,)
-        return CALL, b"%d" % self._session, b"%d" % self._sequence, *self._increment()
-
-    def _increment(self) -> Words:
-        return b"INCR", b"counter.%d" % self.number
+        return CALL, b"%d" % self._session, b"%d" % self._sequence, *counting(self.number)
 
     def _replied(self, reply: Reply) -> None:
         is_certain = certainty(reply) == "ok"
         if is_certain and self._session is not None:
             operation = RecordedOperation(
-                self.number, self._increment(), self._start, self.queue.now, reply
+                self.number, counting(self.number), self._start, self.queue.now, reply
             )
             self.history.append(operation)
             self._sequence += 1

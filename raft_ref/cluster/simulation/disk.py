@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Generator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import astuple, dataclass, field
 from random import Random
 
 from raft_ref.cluster.server.coalescing import ServerStep
@@ -39,6 +39,7 @@ class Disk:
     snapshot: SnapshotFile | None = None
     """That of the durable log."""
     epoch: int = 0
+    is_upgraded: bool = True
     writes: int = 0
     _writing: Change | None = None
     _noted: tuple[ServerStep, ...] = ()
@@ -74,7 +75,7 @@ class Disk:
         if self._writing.base is not None:
             self.snapshot = self._writing.base.file
         if self._writing.marks is not None:
-            self.epoch = self._writing.marks.epoch
+            self.is_upgraded, self.epoch = astuple(self._writing.marks)
         self._writing = None
         self.writes += 1
 

@@ -19,15 +19,17 @@ from raft_ref.cluster.server.batch import (
     CommandRequested,
     FrameArrived,
     Input,
-    KeyRequested,
     OrderGiven,
+    QueryRequested,
     StopRequested,
 )
 from raft_ref.cluster.server.commands import as_words
 from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.driver import Driver, NoTrace, Sender, TraceWriter
-from raft_ref.cluster.server.frames import Frame
+from raft_ref.cluster.server.frames import Frame, is_basic
+from raft_ref.cluster.server.operations import is_query
 from raft_ref.cluster.server.orders import AdminAnswer, AdminOrder
+from raft_ref.cluster.server.replication import before_upgrade
 from raft_ref.cluster.server.replies import Reply, unknown
 from raft_ref.cluster.server.requests import RequestId
 from raft_ref.cluster.server.server import Server
@@ -78,6 +80,8 @@ class Host:
     """By the name of a field of `outcome.Metrics`."""
     is_retired: bool = False
     """Whether it was removed, and never starts again."""
+    has_earlier_release: bool = False
+    """See `upgrade`."""
     _driver: Driver = field(init=False)
     _inputs: list[Input] = field(default_factory=list)
     _work: Coroutine[Delay, None, None] | None = None
@@ -98,9 +102,8 @@ class Host:
             return
         disk = self.disk
         self._driver = self.new_driver(disk, disk if self.is_traced else NoTrace(), self)
-        server = self.new_server(
-            self.config, disk.durable, self.timing, self.chance, self.queue.now
-        )
+        config = self.config if disk.is_upgraded else before_upgrade(self.config)
+        server = self.new_server(config, disk.durable, self.timing, self.chance, self.queue.now)
         try:
             snapshot = (
                 (disk.snapshot, jobs.load(disk.snapshot, disk.files)) if disk.snapshot else None
@@ -163,7 +166,11 @@ class Host:
 
     def receive(self, source: NodeId, frame: Frame) -> None:
         """A frame arrives."""
-        if self.server is not None:
+        if self.server is None:
+            return
+        if self.has_earlier_release and not is_basic(frame):
+            self._fail(RuntimeError(f"the earlier release does not understand {frame}"))
+        else:
             self._put(FrameArrived(source, frame))
 
     def execute(self, command: Command, on_reply: OnReply) -> bool:
@@ -172,9 +179,8 @@ class Host:
             return False
         self._last_request += 1
         self._clients[self._last_request] = on_reply
-        name, *keys = as_words(command)
-        if name == b"GET":
-            self._put(KeyRequested(self._last_request, keys[0]))
+        if is_query((words := as_words(command))[0]):
+            self._put(QueryRequested(self._last_request, words))
         else:
             self._put(CommandRequested(self._last_request, command))
         return True

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.coalescing import ServerStep
+from raft_ref.cluster.server.containers import KeyContent
 from raft_ref.cluster.server.tracing import beginning, header, lines_of
 from raft_ref.config import Config
 from raft_ref.types import NodeId, NodeState, PersistentState
@@ -72,7 +73,7 @@ class SimulationOutcome:
     """One for each server; none without traces."""
     states: Mapping[NodeId, NodeState]
     """Those of the servers that are members at the end."""
-    stores: Mapping[NodeId, Mapping[bytes, bytes]]
+    stores: Mapping[NodeId, Mapping[bytes, KeyContent]]
     errors: Mapping[NodeId, str]
     """By server: the traceback of the first error that has stopped it. There should be none."""
     metrics: Metrics

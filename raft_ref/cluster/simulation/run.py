@@ -10,7 +10,7 @@ from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.driver import Driver
 from raft_ref.cluster.server.frames import Frame
-from raft_ref.cluster.server.replication import replicating, upgraded
+from raft_ref.cluster.server.replication import before_upgrade, replicating, upgraded
 from raft_ref.cluster.server.server import Server
 from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.cluster.simulation.clients import SimulatedClient, SimulatedSessionClient
@@ -21,6 +21,7 @@ from raft_ref.cluster.simulation.host import Host, NewDriver, NewServer
 from raft_ref.cluster.simulation.network import NORMAL, NetworkConditions, SimulatedNetwork
 from raft_ref.cluster.simulation.operator import Operator
 from raft_ref.cluster.simulation.outcome import Metrics, Recording, SimulationOutcome
+from raft_ref.cluster.simulation.upgrade import RollingUpgrade
 from raft_ref.config import Config, Window
 from raft_ref.types import Log, Members, NodeId, PersistentState
 
@@ -55,6 +56,8 @@ class SimulationScale:
     """Whether an operator adds and removes servers, and moves the leadership."""
     traces: bool = True
     """Whether servers keep traces. Without, a leader sends its entries while it writes them."""
+    upgrade: bool = False
+    """Whether the founders begin with release 2b9d725, and get this one in the first half."""
 
 
 def simulate(
@@ -106,9 +109,11 @@ class SimulationRun:
 
     def run(self) -> None:
         """Run with faults, then without."""
+        scale, public = self.scale, list(self.hosts.values())
+        if scale.upgrade:
+            RollingUpgrade(self.queue, self.chance, tuple(public)).schedule(scale.seconds / 2)
         for host in self.hosts.values():
             host.start()
-        scale, public = self.scale, list(self.hosts.values())
         for client in self._clients(public):
             client.schedule()
         if scale.operator:
@@ -134,7 +139,8 @@ class SimulationRun:
         servers = {number: each for number, each in servers.items() if number in members}
         named = self._founders, tuple(self.hosts)[self.scale.servers :]
         recordings = (
-            Recording(each.config, tuple(each.disk.trace), *named) for each in self.hosts.values()
+            Recording(self._claimed(each), tuple(each.disk.trace), *named)
+            for each in self.hosts.values()
         )
         return SimulationOutcome(
             tuple(self.history),
@@ -145,6 +151,13 @@ class SimulationRun:
             self._metrics(),
             {number: server.state_machine.digest for number, server in servers.items()},
         )
+
+    def _claimed(self, host: Host) -> Config:
+        """The features that the traces claim. Those that were begun before the upgrade claim no new
+        ones, except that the members may change; see `io.trace_file`."""
+        if not self.scale.upgrade:
+            return host.config
+        return replace(before_upgrade(host.config), single_server_changes=True)
 
     def _metrics(self) -> Metrics:
         hosts = self.hosts.values()

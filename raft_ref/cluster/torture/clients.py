@@ -17,7 +17,7 @@ from raft_ref.cluster.server.commands import Words
 from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value, unknown
 from raft_ref.cluster.server.state_machine import CALL, SESSION
 from raft_ref.cluster.server.timers import Seconds
-from raft_ref.cluster.workload import Workload
+from raft_ref.cluster.workload import Workload, counting
 
 THINK_TIME: Seconds = 0.3
 """The mean pause before the next command."""
@@ -150,7 +150,7 @@ class TortureClient:
 
 @dataclass(slots=True)
 class TortureSessionClient:
-    """Increments a key of its own in a session, and retries each call until its outcome is known.
+    """Counts at a key of its own in a session, and retries each call until its outcome is known.
 
     So the reply to the n-th call must be n, whatever faults occur.
     """
@@ -171,7 +171,7 @@ class TortureSessionClient:
         while not self.has_ended():
             await asyncio.sleep(self.chance.expovariate(1 / THINK_TIME))
             sequence += 1
-            increment = b"INCR", b"counter.%d" % self.number
+            increment = counting(self.number)
             start = self.clock.now
             reply = await self._retry((CALL, b"%d" % opened.number, b"%d" % sequence, *increment))
             self.operations.append(

@@ -71,9 +71,11 @@ class ProxyNetwork:
         """The addresses to which servers must connect instead of each other's."""
         return {(one, other): self._address(other) for one, other in permutations(self._proxies, 2)}
 
-    async def listen_for(self, server: NodeId) -> Address:
-        """Start the proxy of a server; returns its address."""
-        self._proxies[server] = await asyncio.start_server(partial(self._accept, server), HOST, 0)
+    async def listen_for(self, server: NodeId, port: int = 0) -> Address:
+        """Start the proxy of a server, by default on any port; returns its address."""
+        self._proxies[server] = await asyncio.start_server(
+            partial(self._accept, server), HOST, port
+        )
         return self._address(server)
 
     def reset(self, server: NodeId) -> None:

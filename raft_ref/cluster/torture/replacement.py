@@ -34,7 +34,7 @@ class Replacements:
         if self.is_busy:
             return
         self.is_busy, number = True, max(self.cluster.members) + 1
-        proxy = await self.network.listen_for(number)
+        proxy = await self.network.listen_for(number, *self.cluster.unused_ports(1))
         new = self.cluster.new_member(number, links=self.network.links, beside=self.present)
         self.network.targets[number] = new.address
         await self.start(new)

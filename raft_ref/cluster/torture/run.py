@@ -42,6 +42,9 @@ Infos: TypeAlias = Mapping[NodeId, Mapping[str, str] | None]
 SETTLES_WITHIN: Seconds = 60.0
 """After the last fault: the time for clients to get replies and for servers to agree."""
 
+READ_TIME: Seconds = 0.2
+"""The time that is added for each key to be read then: a long run has thousands."""
+
 POLL_INTERVAL: Seconds = 0.3
 
 SNAPSHOTS = "\n[snapshots]\nentries = 25\nchunk = 128\n"
@@ -201,28 +204,33 @@ class TortureRun:
 
     async def _settle(self, clients: Sequence[asyncio.Task[None]]) -> None:
         """Wait until all clients have their replies, all keys were read, and the servers agree."""
-        awaited = "the replies to clients"
+        awaited, within = "the replies to clients", SETTLES_WITHIN
         try:
-            async with asyncio.timeout(SETTLES_WITHIN):
+            async with asyncio.timeout(within) as timeout:
                 await asyncio.gather(*clients)
                 awaited = "the replacement of a server, and its stop"
                 await asyncio.gather(*self.nemesis.orders)
                 awaited = "reading all keys"
-                self.operations += await self._read_all()
+                keys = self._all_keys()
+                within += (more := READ_TIME * len(keys))
+                timeout.reschedule((timeout.when() or 0.0) + more)
+                self.operations += await self._read_all(keys)
                 awaited = "agreement of the servers"
                 await self._poll()
                 while not _agree(self._infos):
                     await self._poll()
                     await asyncio.sleep(POLL_INTERVAL)
         except TimeoutError:
-            self.unsettled = f"{awaited}: not within {SETTLES_WITHIN:g} s after the last fault"
+            self.unsettled = f"{awaited}: not within {within:g} s after the last fault"
             for each in self.nemesis.orders:
                 each.cancel()
 
-    async def _read_all(self) -> list[RecordedOperation]:
-        """Read every key that was ever in use."""
+    def _all_keys(self) -> list[bytes]:
+        """Every key that was ever in use."""
         times = range(int(self.clock.now) + 1)
-        keys = list(dict.fromkeys(key for time in times for key in keys_at(time)))
+        return list(dict.fromkeys(key for time in times for key in keys_at(time)))
+
+    async def _read_all(self, keys: Sequence[bytes]) -> list[RecordedOperation]:
         connection = TortureConnection(self.nemesis.present, _chance(self.scale, "last reads"))
         return await read_all(keys, 0, connection, self.clock)
 

@@ -396,7 +396,7 @@ def test_requests_are_answered_in_time_while_the_disk_is_stalled(
         requests = OpenRequests(Inbox(), lambda: None, ServerMetrics(None))
         watching = asyncio.create_task(requests.watch(0.01, lambda: is_stalled[0]))
         requests.execute("write", replies.append)
-        requests.read(b"key", replies.append)
+        requests.read((b"GET", b"key"), replies.append)
         await until(lambda: len(replies) == 2)
         requests.execute("later", replies.append)
         is_stalled[0] = False

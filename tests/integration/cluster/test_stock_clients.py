@@ -16,6 +16,9 @@ from raft_ref.cluster.io.session import SessionClient
 
 PASSWORD = "open sesame"  # noqa: S105
 
+ALL_OF_REDIS_7 = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange,mset"
+"""The default tests of its redis-benchmark."""
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
@@ -56,9 +59,9 @@ def test_redis_cli_pipes_inline_commands(cluster):
         assert client.incr("piped") == 301
 
 
-def test_redis_benchmark_runs_the_commands_of_the_store(cluster):
-    out = tool(cluster, "redis-benchmark", "-n", "200", "-q", "-t", "ping,set,get,incr")
-    assert out.count("requests per second") == 5
+def test_redis_benchmark_runs_all_its_tests(cluster):
+    out = tool(cluster, "redis-benchmark", "-n", "100", "-q", "-t", ALL_OF_REDIS_7)
+    assert out.count("requests per second") == 20
     assert "WARNING" not in out
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -14,8 +14,6 @@ from random import Random
 
 import pytest
 import trustme
-from prometheus_client import Counter
-from prometheus_client.samples import Sample
 
 from raft_ref import AppendEntries, Config, Entry, PersistentState, RequestVote
 from raft_ref.cluster.io.acquaintances import Acquaintances
@@ -140,7 +138,7 @@ def test_dropped_frames_are_counted(two: tuple[Settings, Settings]) -> None:
     )
     for number in range(10):
         sender.put(ForwardedReply(ForwardId(1, number), Value(bytes(MAX_QUEUED // 4))))
-    assert [sample.value for sample in _totals(metrics.dropped)] == [7]
+    assert metrics.dropped.value == 7
 
 
 def test_a_bug_that_ends_a_task_is_logged(
@@ -491,16 +489,7 @@ def test_a_server_with_a_wrong_certificate_is_refused(
 
 def refusals(endpoint: Endpoint) -> float:
     counted = endpoint.metrics.untrusted, endpoint.metrics.malformed
-    return sum(sample.value for each in counted for sample in _totals(each))
-
-
-def _totals(counter: Counter) -> Iterator[Sample]:
-    return (
-        sample
-        for metric in counter.collect()
-        for sample in metric.samples
-        if sample.name.endswith("_total")
-    )
+    return sum(each.value for each in counted)
 
 
 def test_a_refused_server_retries_slowly(
