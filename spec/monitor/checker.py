@@ -192,6 +192,9 @@ def _apart_from_compaction(step: ObservedStep) -> tuple[ObservedStep, ...]:
     before, after = step.before.state, step.after.state
     compact = Compact(after.log.snapshot_index)
     if not step.is_restart:
+        commits = after.commit_index > before.commit_index or any(step.applied)
+        if isinstance(step.event, Compact) and not commits:
+            return ()
         log = before_compaction(before.log, step.event, after.log, step.outputs)
         if log is None or step.installs:
             return ()

@@ -277,6 +277,12 @@ QUANTITIES: Mapping[str, Quantity] = {
         lambda step: [step.after.evidence.highest_commit or 0],
         evidence="highest_commit",
     ),
+    "evidence.deferred_commit": Quantity(
+        "index",
+        "current_term role log",
+        lambda step: [step.after.evidence.deferred_commit or 0],
+        evidence="deferred_commit",
+    ),
     "commit.term": Quantity("term", "log commit_index", _commit_term),
     "commit.is_on_half": Quantity(
         "truth", "current_term log commit_index", _commit_is_on_half, "even_servers"

@@ -5,10 +5,11 @@ confirms only reads that began before it. And TimeoutNow ends a lease. So each o
 answer to a read, is a step of its own, which leaves the state as it is. So is each request for a
 read index, and each reply to one.
 
-Three simplifications lose nothing:
+Four simplifications lose nothing:
 
 - *Rounds travel alone*, in an empty AppendEntries and in a rejection. A message that also carries
   entries, or an acknowledgement, allows no more than the two that it combines.
+- *Every round is answered.* A server that leaves one unanswered might as well not have received it.
 - *One read.* No rule allows anything because of another read. So a run that violates
   LinearizableReads does so without all reads but one.
 - *Requests and replies are of term 1.* No rule reads their terms, and a server may enter a later

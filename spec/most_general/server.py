@@ -134,7 +134,7 @@ class MostGeneralServer:
         self._evidence = MESSAGE_EVIDENCE.union(APPLY_EVIDENCE, on_apply, *read) - unused
         if "confirmed_index" in self._evidence:
             self._evidence |= {"confirmed_earlier"}  # a crash may return it to an earlier term
-        self.initial_evidence = NO_EVIDENCE.recording(self._evidence)
+        self.initial_evidence = NO_EVIDENCE.recording(self._evidence, sees_answers=False)
         self._spontaneous = cache(self._find_spontaneous)
         self._stages = [
             (with_each, [rule for rule in of_states if _settled_by(rule) == number])

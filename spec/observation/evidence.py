@@ -110,6 +110,9 @@ class Evidence:
     highest_commit: Index | None = None
     """The highest ``leaderCommit`` that a leader has sent it while that leader's term was current,
     whether or not the log matched. Only departures read it; None unless one does."""
+    deferred_commit: Index | None = None
+    """The highest index that it could have committed, but had not, when it left a term or ceased to
+    lead; 0 after a restart. Likewise."""
     earlier_leaders: frozenset[NodeId] | None = None
     """The servers that may have led an earlier term, by their messages of that term. Likewise."""
     reads: ReadEvidence | None = None
@@ -133,10 +136,13 @@ class Evidence:
         left_out = {name: value for name, value in initial if getattr(self, name) != value}
         return replace(self, **left_out) if left_out else self
 
-    def recording(self, names: frozenset[str]) -> Evidence:
-        """This initial evidence, with those of ``names`` that are only recorded on demand."""
+    def recording(self, names: frozenset[str], *, sees_answers: bool = True) -> Evidence:
+        """This initial evidence, with those of ``names`` that are only recorded on demand. Unless
+        the observer ``sees_answers``, a lease may depend on every round that arrives."""
         starts = {name: each.start for name, each in EXPIRING_VARIABLES.items()}
-        starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": LeaseEvidence()}
+        lease = LeaseEvidence(is_unanswered=False if sees_answers else None)
+        starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": lease}
+        starts |= {"deferred_commit": 0}
         starts |= {"effective_index": self.applied_unseen, "earlier_leaders": frozenset()}
         return replace(self, **{name: starts[name] for name in names & starts.keys()})
 
@@ -155,6 +161,7 @@ class Evidence:
             earlier = earlier.union(self.leaders, senders)
         return Evidence(
             highest_commit=self.highest_commit,
+            deferred_commit=self.deferred_commit,
             earlier_leaders=earlier,
             reads=self.reads and self.reads.in_next_term(),
             lease=self.lease and self.lease.in_next_term(),
@@ -187,6 +194,8 @@ class Evidence:
         if not {*(self.earlier_leaders or ())} >= {*(other.earlier_leaders or ())}:
             return False
         if self.effective_index != other.effective_index:
+            return False
+        if (self.deferred_commit or 0) < (other.deferred_commit or 0):
             return False
         if self.reads and other.reads and not self.reads.includes(other.reads):
             return False

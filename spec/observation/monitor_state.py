@@ -100,6 +100,21 @@ class MonitorState:
         """The state that a crash would keep."""
         return self.state.persistent if self.disk is None else self.disk.durable
 
+    @property
+    def last_written(self) -> Index:
+        """The last index up to which the log is durable."""
+        log = self.state.log
+        return log.last_index if self.disk is None else last_common_index(log, self.durable.log)
+
+    @property
+    def committable_index(self) -> Index:
+        """The highest index that the evidence of this term lets it commit (§5.3, §5.4.2)."""
+        evidence, log = self.evidence, self.state.log
+        if not isinstance(self.state.role, Leader):
+            return min(evidence.confirmed_index, evidence.leader_commit)
+        held = self.members.reached_by_quorum({**evidence.match_index, self.id: self.last_written})
+        return held if log.term_at(held) == self.state.current_term else 0
+
     def after_crash(self) -> MonitorState:
         """The server without what a crash loses, and without the evidence about that."""
         if self.disk is None or self.disk.durable == self.state.persistent:
@@ -189,12 +204,13 @@ def updated_evidence(
     if evidence.effective_index is not None:
         effective = min(max([before.settled_index, *applied]), after.commit_index)
         evidence = changed(evidence, effective_index=max(effective, log.snapshot_index))
+    if evidence.deferred_commit is not None:
+        evidence = changed(evidence, deferred_commit=_deferred_commit(before, event, after))
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
         evidence = _with_replaced_log(evidence, before, log)
-        if evidence.confirmed_earlier or not is_same_term:
-            evidence = _with_confirmed_earlier(evidence, before, after.current_term)
+        evidence = _with_confirmed_earlier(evidence, before, after.current_term)
     if evidence.reads or evidence.lease:
         members = before.members
         keeps_members = log is state.log and evidence.effective_index is None
@@ -216,6 +232,17 @@ def updated_evidence(
     election_step = elections.ElectionStep(event, message, after, sent, asked, removes)
     evidence = _without_removed(_with_expiring(evidence, election_step), before, after)
     return _with_event(evidence, taken_part(event, log), after, is_same_term=is_same_term)
+
+
+def _deferred_commit(before: MonitorState, event: ObservedEvent, after: NodeState) -> Index:
+    state, deferred = before.state, before.evidence.deferred_commit or 0
+    if isinstance(event, Restart):
+        return 0
+    steps_down = isinstance(state.role, Leader) and not isinstance(after.role, Leader)
+    if state.current_term == after.current_term and not steps_down:
+        return deferred
+    deferred = max(deferred, before.committable_index)
+    return deferred if deferred > state.commit_index else 0
 
 
 def _without_removed(evidence: Evidence, before: MonitorState, after: NodeState) -> Evidence:
@@ -306,6 +333,8 @@ def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> 
 
 def _with_confirmed_earlier(evidence: Evidence, before: MonitorState, term: Term) -> Evidence:
     known, state = evidence.confirmed_earlier, before.state
+    if not known and term == state.current_term:
+        return evidence
     if confirmed := before.evidence.confirmed_index:
         known += (PersistentState(state.current_term, log=state.log.truncate_from(confirmed + 1)),)
     kept = (each for each in known if before.durable.current_term <= each.current_term < term)

@@ -38,7 +38,7 @@ from raft_ref.types import (
     RoleName,
     role_name,
 )
-from spec.extensions.disk.evidence import Released, holds_base, last_common_index
+from spec.extensions.disk.evidence import Released, holds_base
 from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import MonitorState, updated_evidence
@@ -287,15 +287,7 @@ class ObservedStep:
         there (dissertation §10.2.1), and those that have acknowledged it."""
         match_index = self.after.evidence.match_index
         holders = frozenset(server for server, match in match_index.items() if match >= index)
-        return holders | {self.after.id} if index <= self._last_written else holders
-
-    @property
-    def _last_written(self) -> Index:
-        """The last index up to which the log is durable."""
-        log = self.after.state.log
-        if self.after.disk is None:
-            return log.last_index
-        return last_common_index(log, self.after.durable.log)
+        return holders | {self.after.id} if index <= self.after.last_written else holders
 
     @property
     def counted(self) -> range:
@@ -306,7 +298,7 @@ class ObservedStep:
         acknowledged = {min(match, last) for match in after.evidence.match_index.values()}
         held = (
             index
-            for index in sorted({0, self._last_written} | acknowledged, reverse=True)
+            for index in sorted({0, self.after.last_written} | acknowledged, reverse=True)
             if members.is_quorum(self.holders(index))
         )
         return range(after.state.commit_index, next(held, -1) + 1)

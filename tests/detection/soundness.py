@@ -44,15 +44,12 @@ IS_A_BUG_WITH = {
     "campaign-waits-for-apply": {"snapshots"},
 }
 """The features with which a control is unsafe."""
-IS_ACCUSED_WITH = {"candidate-does-not-step-down": {"lease_reads"}}
-"""A known false accusation, which docs/explanation/rules.md lists."""
 
 
 class WithAllFeatures(CoreSubject):
     def _features(self) -> frozenset[str]:
         others = VARIANT_FEATURES - self._variant if self._variant is not None else set()
-        name = self.mutant or ""
-        wrong = {*IS_A_BUG_WITH.get(name, ()), *IS_ACCUSED_WITH.get(name, ())}
+        wrong = IS_A_BUG_WITH.get(self.mutant or "", set())
         return supported((super()._features() | ALL_FEATURES - {ASYNC_DISK}) - others - wrong)
 
 

@@ -46,7 +46,7 @@ def test_all_evidence_is_accounted_for():
     on_demand = "highest_commit effective_index reads lease in_contact silent_peers"
     settled = "sent_timeout_now transfer_abandoned"
     unaffected = "votes_granted pre_votes applied_unseen snapshot_at_start replaced_log"
-    of_others = "late_pre_votes earlier_leaders confirmed_earlier unknown_messages"
+    of_others = "late_pre_votes earlier_leaders confirmed_earlier unknown_messages deferred_commit"
     names = f"{updated} {on_demand} {settled} {unaffected} {of_others}"
     assert {each.name for each in fields(Evidence)} == set(names.split())
 

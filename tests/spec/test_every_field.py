@@ -168,6 +168,7 @@ EVIDENCE_OF_ALL = Evidence(
     sent_timeout_now=True,
     transfer_abandoned=True,
     highest_commit=3,
+    deferred_commit=2,
     earlier_leaders=frozenset({1}),
     effective_index=2,
     reads=ReadEvidence(answered=IndexMap(((1, 2),))),
@@ -198,6 +199,7 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
+            | {"deferred_commit"}
             | {"highest_commit", "earlier_leaders", "effective_index", "confirmed_earlier"}
         )
         == EVIDENCE_OF_ALL

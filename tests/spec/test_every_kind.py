@@ -142,6 +142,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         *EXPIRING_EVIDENCE,
         *READ_EVIDENCE,
         "highest_commit",
+        "deferred_commit",
         "earlier_leaders",
         "effective_index",
         "replaced_log",

@@ -8,7 +8,7 @@ from operator import attrgetter
 
 import pytest
 
-from raft_ref import AppendEntries, Apply, Compact, Entry, HeartbeatTimeout, Log, Receive
+from raft_ref import AppendEntries, Apply, Entry, HeartbeatTimeout, Log, Receive
 from spec.extensions.reads.evidence import ALL_ROUNDS, PendingRead
 from spec.extensions.snapshots.compaction import before_compaction
 from tests.support.arbitrary_observations import EVERYONE, ObservedFacts, observed_facts
@@ -258,6 +258,5 @@ def test_compacted_entries_are_put_back_if_and_only_if_each_was_seen() -> None:
         is_seen = first < base and (base <= held or sent <= held or applies)
         found = before_compaction(before, event, whole.compacted(base), outputs)
         assert found == (whole.compacted(first) if is_seen else None), (before, event, base)
-        assert before_compaction(before, Compact(base), whole.compacted(base), outputs) is None
         other = replace(whole.compacted(base), snapshot_term=9)
         assert before_compaction(before, event, other, outputs) is None

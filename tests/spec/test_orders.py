@@ -55,6 +55,7 @@ BASE = Evidence(reads=ReadEvidence(), lease=LeaseEvidence())
         ({"match_index": IndexMap(((2, 1),))}, True),
         ({"confirmed_index": 1}, True),
         ({"highest_commit": 1}, True),
+        ({"deferred_commit": 1}, True),
         ({"earlier_leaders": frozenset({2})}, True),
         ({"reads": ReadEvidence(received=1)}, True),
         ({"reads": ReadEvidence(received=1, sent=1)}, False),

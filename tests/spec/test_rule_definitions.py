@@ -142,7 +142,13 @@ def _(s):
 def _(s):
     promised = s.now.lease.promised_term
     is_new = (s.new.term, s.new.vote) != (s.old.term, s.old.vote)
-    return promised and s.new.term > promised and s.new.vote and is_new
+    return (
+        promised
+        and not s.now.lease.is_unanswered
+        and s.new.term > promised
+        and s.new.vote
+        and is_new
+    )
 
 
 def is_early(s: ObservedFacts, *, after_transfer: bool) -> bool:

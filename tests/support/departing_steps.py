@@ -83,7 +83,22 @@ def with_read_at(index: int):
     return stays(leader, HeartbeatTimeout(), ReadReady(1, index), reads=reads, highest_applied=1)
 
 
+def commits_late(before, after, **known):
+    """With the entry deferred, and without."""
+    return [
+        step(before, HeartbeatTimeout(), after, evidence=Evidence(deferred_commit=index, **known))
+        for index in (1, 0)
+    ]
+
+
+FOLLOWING = server(2, log=(A,)), server(2, log=(A,), commit=1)
+LEADING = server(2, 1, LEADER, (A,)), server(2, 1, LEADER, (A,), commit=1)
+
 STEPS = {
+    "commits-what-was-confirmed-earlier": commits_late(*FOLLOWING, leader_commit=1),
+    "commits-what-was-claimed-earlier": commits_late(*FOLLOWING, confirmed_index=1),
+    "commits-what-was-counted-earlier": commits_late(*LEADING),
+    "commits-older-entries-known-earlier": commits_late(*LEADING, match_index=IndexMap(((2, 1),))),
     "records-the-leader-as-its-vote": [
         step(server(), append(), server(vote=vote)) for vote in (2, 3)
     ],

@@ -107,10 +107,12 @@ def belief_amid(step: TraceStep, chains: Chains) -> Belief:
     return replace(seen, evidence=past)
 
 
-def recording(first: Belief, names: frozenset[str], servers: frozenset[NodeId]) -> Belief:
+def recording(
+    first: Belief, names: frozenset[str], servers: frozenset[NodeId], sees_answers: bool
+) -> Belief:
     """A first belief whose evidence also has the variables ``names``. Before the trace, any of the
     ``servers`` may have granted a pre-vote, or have led a term."""
-    evidence = first.evidence.recording(names)
+    evidence = first.evidence.recording(names, sees_answers=sees_answers)
     if "pre_votes" in names and (evidence.unknown_messages or first.role == "pre_candidate"):
         evidence = replace(evidence, pre_votes=servers)
     if "earlier_leaders" in names and first.current_term > 0:

@@ -1,18 +1,21 @@
-"""Controls for what real implementations do around their core: they apply on a thread of their own,
-and shut down once they are removed."""
+"""Controls for what real implementations do around their core: they commit and apply on threads of
+their own, and shut down once they are removed."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from model_check.raft.bounds import following
 from model_check.raft.mutants.apply import APPLYING
 from model_check.raft.mutants.mutant import control
 from raft_ref import (
+    AppendEntries,
     Apply,
     Config,
     Event,
     Follower,
+    Index,
+    Message,
     NodeState,
     ReadLost,
     ReadReady,
@@ -24,9 +27,10 @@ from raft_ref import (
 )
 from raft_ref.members import members, members_as_of
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
-from spec.observation.observed_step import ShutDown
+from spec.observation.observed_step import ShutDown, becomes_leader
 
 _STEP = node.step
+_HANDLE_MESSAGE = node.handle_message
 
 
 @control(
@@ -51,6 +55,43 @@ def applies_in_next_step(config: Config, state: NodeState, event: Event) -> Tran
     others = (each for each in taken.outputs if not isinstance(each, Apply))
     lagging = replace(taken.state, last_applied=owed.state.last_applied)
     return Transition(lagging, (*owed.outputs, *others))
+
+
+@dataclass(frozen=True, slots=True)
+class _Deferring(NodeState):
+    """The state of a server that has yet to raise its commit index."""
+
+    due: Index = 0
+
+
+def _deferring(state: NodeState, due: Index) -> NodeState:
+    fields = state.persistent, state.role, state.commit_index, state.last_applied
+    if due > state.commit_index:
+        return _Deferring(*fields, due, forwarding=state.forwarding)
+    return NodeState(*fields, forwarding=state.forwarding)
+
+
+@control(
+    node.handle_message,
+    rule="AppendEntries RPC, receiver implementation, rule 5 (§5.3)",
+    seen_in="no report known: a commit index that a callback or another thread raises",
+    bounds=following("timeout 1, request 1, heartbeat 1, timeout 2, request 2"),
+)
+def commits_with_next_message(config: Config, state: NodeState, message: Message) -> Transition:
+    """A follower raises its commit index to ``leaderCommit`` only when the next message arrives.
+
+    By then it may be in another term, or even be the leader. The entries are committed all the
+    same, and have stayed in its log.
+    """
+    owed = state.due if isinstance(state, _Deferring) else 0
+    handled = _HANDLE_MESSAGE(config, state, message)
+    due = handled.state.commit_index
+    if isinstance(message, AppendEntries):
+        handled = _HANDLE_MESSAGE(config, state, replace(message, leader_commit=0))
+    if becomes_leader(state, handled.state):  # or one step might both elect and depose it
+        return replace(handled, state=_deferring(handled.state, owed))
+    caught_up = commit.advance_commit(handled.state, max(owed, handled.state.commit_index))
+    return Transition(_deferring(caught_up.state, due), (*handled.outputs, *caught_up.outputs))
 
 
 def _knows_its_removal(config: Config, state: NodeState) -> bool:

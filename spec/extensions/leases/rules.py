@@ -42,8 +42,11 @@ def lease_grant(step: ObservedStep) -> Mismatch | None:
     implemented_by=leases.protects_lease,
 )
 def lease_kept(step: ObservedStep) -> Mismatch | None:
-    """For the minimum election timeout after it receives a round, even across a restart, a server
-    does not vote in a later term, unless it learns of a transfer or a later leader."""
+    """For the minimum election timeout after it receives a round that it answers, even across a
+    restart, a server does not vote in a later term, unless it learns of a transfer or a later
+    leader."""
+    if _lease(step).is_unanswered:
+        return None
     promised, before, after = _lease(step).promised_term, step.before.state, step.after.state
     is_new = not step.keeps_term or before.voted_for != after.voted_for
     if promised is None or after.current_term <= promised or after.voted_for is None or not is_new:

@@ -79,21 +79,32 @@ class LeaseEvidence:
     """Whether it has entered this term on a TimeoutNow of the previous one."""
     promised_term: Term | None = None
     """The term of the leader whose lease may depend on it. This outlasts terms and restarts."""
+    is_unanswered: bool | None = False
+    """Whether it has only received rounds of that term, so that no lease depends on it yet. None
+    if its answers are not observed: then every round counts as answered."""
 
     def in_next_term(self) -> LeaseEvidence:
         """The evidence when the term changes."""
-        return LeaseEvidence(promised_term=self.promised_term)
+        return LeaseEvidence(promised_term=self.promised_term, is_unanswered=self.is_unanswered)
+
+    def awaits_answer(self, promised: Term | None, *, answers: bool) -> bool | None:
+        """`is_unanswered` after a step that leaves the ``promised`` term, and ``answers`` a round
+        of it or not."""
+        if self.is_unanswered is None:
+            return None
+        is_new = promised != self.promised_term
+        return promised is not None and not answers and (is_new or self.is_unanswered)
 
     def after_crash(self, disk: AsyncDisk) -> LeaseEvidence:
         """The evidence after a crash. No lease depends on a server whose answer was still waiting
         for the leader's term to be written."""
-        is_unanswered = any(
+        has_waited = any(
             each.round and self.promised_term == each.term > disk.durable.current_term
             for write in disk.writes
             for each in write.messages
             if isinstance(each, AppendEntriesReply)
         )
-        return replace(self, promised_term=None) if is_unanswered else self
+        return replace(self, promised_term=None) if has_waited else self
 
     def updated(self, step: ReadStep) -> LeaseEvidence:
         """The evidence after a step."""
@@ -110,12 +121,15 @@ class LeaseEvidence:
             expired = ALL_ROUNDS
         transfers = any(isinstance(each, TimeoutNow) for each in step.sent)
         promised = self._promised_after(step)
+        replies = (each for each in step.sent if isinstance(each, AppendEntriesReply))
+        answers = any(each.round and each.term == promised for each in replies)
         return changed(
             self,
             expired=expired,
             has_transferred=self.has_transferred or transfers,
             is_transferee=is_transferee,
             promised_term=promised,
+            is_unanswered=self.awaits_answer(promised, answers=answers),
         )
 
     def is_released_by(self, message: Message) -> bool:

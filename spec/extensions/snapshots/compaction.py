@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from raft_ref.events import Apply, Compact, Receive
+from raft_ref.events import Apply, Receive
 from raft_ref.messages import AppendEntries
 from raft_ref.types import Log
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -17,10 +17,10 @@ def before_compaction(
     """The log ``after`` a step, with the entries that the step has compacted put back.
 
     These were in the log ``before``, came with the event, or were appended and applied at once.
-    None if they do not lead to the new base, or the step may be a compaction alone.
+    None if they do not lead to the new base.
     """
     first, last = before.snapshot_index + 1, after.snapshot_index
-    if last < first or isinstance(event, Compact | UnknownMessage):
+    if last < first or isinstance(event, UnknownMessage):
         return None
     if isinstance(after, SharedLog) and after.chain.term_at(first - 1) == before.snapshot_term:
         return SharedLog(after.chain, first - 1)  # it has only hidden them

@@ -28,6 +28,11 @@ CASES = {
         "expect commit 2 = 1",
         "commits-up-to-a-read-index",
     ),
+    "commits-with-next-message": (
+        "timeout 1; settle; request 1; settle; heartbeat 1; settle; expect commit 2 = 0; "
+        "timeout 3; deliver RequestVote 3 -> 2; expect commit 2 = 1",
+        "commits-what-was-claimed-earlier",
+    ),
     "read-index-passed-on": (
         f"{READS}timeout 1; settle; timeout 2; settle 1 2; request 2; settle 1 2; read 3; "
         "settle 1 3; settle 1 2; deliver raft.ReadIndexReply 1 -> 3",

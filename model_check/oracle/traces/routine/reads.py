@@ -40,7 +40,6 @@ class RoutineReads:
         expired = lease.expired if lease else 0
         answered = dict(reads.answered.items())
         self._rounds: Rounds = reads.sent, reads.received, answered, reads.confirmed, expired
-        self._promised = lease.promised_term if lease else None
         self._commit, self._steps = reads.commit_index, 0
         self._pending = {each.id: (0, each) for each in reads.pending}
         """By id: the number of steps that were taken before a read began, and the read as then."""
@@ -76,11 +75,8 @@ class RoutineReads:
             self._commit = max(self._commit, step.commit_index)
             if self._needs_no_round(rounds):
                 self._leased = self._steps
-        elif self._promised != term and step.received is not None:
-            if step.received.round:
-                self._promised = term
-            elif self._promised is not None and self._promised < term:
-                self._promised = None
+        elif (lease := self._lease) and (lease.promised_term != term or lease.is_unanswered):
+            self._lease = _with_promise(lease, step, term)
 
     def _begun(self, read: int) -> tuple[int, PendingRead]:
         asked = self._first.last_request
@@ -157,4 +153,15 @@ class RoutineReads:
     def lease(self) -> LeaseEvidence | None:
         """Likewise."""
         lease = self._lease
-        return lease and replace(lease, expired=self._rounds[4], promised_term=self._promised)
+        return lease and replace(lease, expired=self._rounds[4])
+
+
+def _with_promise(lease: LeaseEvidence, step: PlainStep, term: Term) -> LeaseEvidence:
+    """The evidence of a follower after a step of ``term``."""
+    promised = lease.promised_term
+    if step.received is not None and promised != term:
+        is_over = promised is not None and promised < term
+        promised = term if step.received.round else None if is_over else promised
+    answers = promised == term and any(each.round for each in step.sent)
+    is_unanswered = lease.awaits_answer(promised, answers=answers)
+    return changed(lease, promised_term=promised, is_unanswered=is_unanswered)
