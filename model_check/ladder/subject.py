@@ -121,6 +121,8 @@ class Subject(ABC, Generic[F]):
     fallbacks: Fallbacks = FALLBACKS
     tolerated: tuple[RungFault[F], ...] = ()
     """The faults because of which `profile` has some of the fallbacks."""
+    uncombined: tuple[tuple[str, Profile], ...] = ()
+    """Each rule or property that a profile would clear, but not beside the fallbacks in force."""
     _start: Profile | None = None
     """The profile without those, once it has some."""
 
@@ -148,6 +150,7 @@ class Subject(ABC, Generic[F]):
         """Take over what a copy has found out about the subject while it ran a rung."""
         for fault in other.tolerated:
             self.clears(fault)
+        self.uncombined = tuple(dict((*self.uncombined, *other.uncombined)).items())
 
     def adopted(self, result: RungResult[F], other: Self) -> RungResult[F]:
         """The ``result`` of a copy, after `learn_from`. A fault that the copy has cleared counts
@@ -239,6 +242,10 @@ class Subject(ABC, Generic[F]):
         found = clearing(start, self.fallbacks, accusations)
         if found is not None and found != self.profile:
             self._start, self.profile, self.tolerated = start, found, faults
+        name = fault.names[0]
+        is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
+        if is_unexplained and (alone := clearing(start, self.fallbacks, accusations[-1:])):
+            self.uncombined += ((name, alone),)
         return found is not None
 
     def complete(

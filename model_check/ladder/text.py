@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
@@ -15,7 +16,7 @@ from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import Depth, Rung, SubjectKind
-from model_check.ladder.subject import F, RungResult
+from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb, duration_text
 from model_check.oracle.cost import Cost
 from model_check.oracle.foreign.finding import Finding, verdict_on
@@ -171,6 +172,19 @@ def notes_on_profile(result: Climb[F]) -> Iterator[str]:
             "--profile paper shows such a run as a finding"
         )
     yield from notes_on_departures(result.subject.profile)
+    yield from notes_on_uncombined(result.subject)
+
+
+def notes_on_uncombined(subject: Subject[F]) -> Iterator[str]:
+    """The findings that only stand because two departures were not explored together."""
+    for name, alone in subject.uncombined:
+        both = (*subject.profile.safety_departures, *alone.safety_departures)
+        ids = json.dumps([*dict.fromkeys(each.id for each in both)])
+        yield (
+            f"note: {name} is broken in a way that is known to be safe, but not together with the "
+            f"other departures; to explore that, put includes = {ids} "
+            "into raft-ref.toml, and run raft-ref rules sufficient --departure raft-ref.toml"
+        )
 
 
 def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> VerdictText:
