@@ -11,8 +11,11 @@ from __future__ import annotations
 import asyncio
 import json
 import logging
+import traceback
 from collections import deque
 from collections.abc import Callable, Coroutine
+from functools import cache
+from hashlib import sha256
 from typing import Any
 
 import consensual.core.raft.node as library
@@ -30,6 +33,10 @@ HEARTBEAT = 5
 NOW = 1000.0
 
 
+class TaskError(Exception):
+    """An exception has ended a task of the library."""
+
+
 class StoppedLoop(asyncio.AbstractEventLoop):
     """An event loop whose clock stands still, so none of its timers fires."""
 
@@ -38,7 +45,7 @@ class StoppedLoop(asyncio.AbstractEventLoop):
         self._errors: list[BaseException] = []
 
     def run(self) -> None:
-        """Run until every task waits. Raises the first exception that ended a task."""
+        """Run until every task waits. Raises `TaskError` if an exception has ended one."""
         asyncio._set_running_loop(self)
         try:
             while self._ready:
@@ -47,7 +54,9 @@ class StoppedLoop(asyncio.AbstractEventLoop):
         finally:
             asyncio._set_running_loop(None)
         if self._errors:
-            raise self._errors[0]
+            error = self._errors[0]  # its text may be a whole cluster
+            place = traceback.extract_tb(error.__traceback__)[-1]
+            raise TaskError(f"{type(error).__name__} in {place.name}:{place.lineno}") from error
 
     def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> Any:
         self._ready.append(asyncio.Handle(callback, arguments, self, context))
@@ -90,6 +99,7 @@ class ConsensualServer(AdapterServer):
             raise Unsupported("there are no options")
         self._node, self._loop, self._outbox = node, StoppedLoop(), list[Json]()
         self._calls: dict[int, asyncio.Future[Json]] = {}
+        self._translated: dict[int, tuple[Any, Json, str]] = {}
         self._made = self._reported = 0
         self._vote: str | None = None
         self.urls: Any = ()
@@ -195,7 +205,17 @@ class ConsensualServer(AdapterServer):
         return not self._raft._cluster.id and self._raft._role.term > 0 and bool(self._log())
 
     def _log(self) -> list[Json]:
-        return [_entry(record.as_json()) for record in self._raft._history.log]
+        return [entry for _, entry, _ in self._records()]
+
+    def _records(self) -> list[tuple[Any, Json, str]]:
+        """Each record of the log, with its entry and its text. Records do not change."""
+        log = self._raft._history.log
+        for record in log:
+            if id(record) not in self._translated:
+                fields = record.as_json()
+                text = json.dumps(fields, sort_keys=True)
+                self._translated[id(record)] = record, _entry(fields), text
+        return [self._translated[id(record)] for record in log]
 
     def applied(self) -> list[Json]:
         """The library applies entries as it commits them."""
@@ -221,10 +241,11 @@ class ConsensualServer(AdapterServer):
         raft, role, history = self._raft, self._raft._role, self._raft._history
         votes = [getattr(role, f"{each}_nodes_ids", ()) for each in ("supporters", "rejectors")]
         progress = [getattr(history, f"{each}_lengths", {}) for each in ("accepted", "sent")]
+        log = sha256("".join(text for _, _, text in self._records()).encode()).hexdigest()
         return json.dumps(
             [
                 [role.kind, role.term, role.leader_node_id, self._vote],
-                [[each.as_json() for each in history.log], raft._commit_length],
+                [log, raft._commit_length],
                 [[sorted(each) for each in votes], progress, raft._cluster.as_json()],
                 [raft._reelection_task.cancelled(), raft._election_task.done()],
                 [raft._last_heartbeat_time, self._made, sorted(self._calls)],
@@ -233,6 +254,7 @@ class ConsensualServer(AdapterServer):
         )
 
 
+@cache
 def _url(node: int) -> URL:
     """Only a name: nothing connects to it."""
     return URL.build(scheme="http", host="127.0.0.1", port=node)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import logging
 import pickle
+from functools import lru_cache
 from typing import Any
 
 from pyraftlog import message as wire
@@ -44,10 +45,13 @@ class Memory(Storage):  # type: ignore[misc]  # the library has no types
 
     def fields(self) -> Json:
         """The persisted fields. Unlike their pickles, they are equal for equal states."""
-        if self._content is None:
-            return {}
-        state = pickle.loads(self._content)  # noqa: S301 - our own
-        return {name: _plain(value) for name, value in state.__getstate__().items()}
+        return {} if self._content is None else _fields_in(self._content)
+
+
+@lru_cache(maxsize=1 << 8)
+def _fields_in(content: bytes) -> Json:
+    state = pickle.loads(content)  # noqa: S301 - our own
+    return {name: _plain(value) for name, value in state.__getstate__().items()}
 
 
 class Outbox:
@@ -151,7 +155,7 @@ class PyraftlogServer(AdapterServer):
         unread = UNREAD | {name for name, role in OF_ROLE.items() if role != self._node.state.role}
         fields = {**vars(self._node), **vars(self._node.state)}
         read = [(name, _plain(fields[name])) for name in sorted(fields.keys() - unread)]
-        return repr([*read, self._disk.fields(), self.state()["snapshot_term"]])
+        return repr([*read, self._disk.fields(), self._terms[self._node.state.log.offset]])
 
     def _send_to_all(self) -> None:
         """Do what the threads of a leader do after their timeouts."""

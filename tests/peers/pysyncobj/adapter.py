@@ -11,6 +11,7 @@ from __future__ import annotations
 import ast
 import logging
 import pickle
+from functools import lru_cache
 from typing import Any
 
 import pysyncobj.syncobj
@@ -168,7 +169,7 @@ class PySyncObjServer(AdapterServer):
 
     def deliver(self, source: int, payload: str) -> list[Json]:
         """A server refuses the connections of strangers, but is told of its leader."""
-        message, role = ast.literal_eval(payload), self._role()
+        message, role = _message(payload), self._role()
         if Node(source) in self._get("otherNodes") or message["type"] == "append_entries":
             self._outbox.receive(Node(source), message)
         if "serialized" in message and message["term"] == self._get("raftCurrentTerm"):
@@ -191,8 +192,9 @@ class PySyncObjServer(AdapterServer):
 
     def applied(self) -> list[Json]:
         first, self._reported = self._reported, self._get("raftLastApplied")
+        if self._reported <= first:  # the first entry is applied from the start
+            return []
         done = [it for it in self._log() if (first if first > 1 else 0) < it[1] <= self._reported]
-        done = done if self._reported > first else []  # the first entry is applied from the start
         return [entry | {"index": it[1]} for it, entry in zip(done, _entries(done), strict=True)]
 
     def state(self) -> Json:
@@ -211,11 +213,9 @@ class PySyncObjServer(AdapterServer):
         return state
 
     def fingerprint(self) -> str:
-        unread = UNREAD | {name for name, role in OF_ROLE.items() if role != self._role()}
-        if self._features:
-            unread -= {"otherNodes"} | (READ_BY_LEADERS if self._role() == "leader" else set())
-        fields = {name.removeprefix(PRIVATE): value for name, value in vars(self._raft).items()}
-        read = [(name, _plain(fields[name])) for name in sorted(fields.keys() - unread)]
+        fields = vars(self._raft)
+        names = _read_fields((*fields,), self._role(), has_features=bool(self._features))
+        read = [(name, _plain(fields[private])) for name, private in names]
         # The journal on disk equals that in memory. The metadata does not: the commit index is
         # stored only with the next new term or vote.
         stored = _plain(MemoryMeta.contents.get(self._meta)), self._get("serializer").content
@@ -259,6 +259,18 @@ UNREAD = {
 """Fields without influence on the server's future behaviour."""
 
 
+@lru_cache
+def _read_fields(
+    fields: tuple[str, ...], role: str, *, has_features: bool
+) -> list[tuple[str, str]]:
+    """Those that a server reads in ``role``, each without and with its prefix."""
+    unread = UNREAD | {name for name, reader in OF_ROLE.items() if reader != role}
+    if has_features:
+        unread -= {"otherNodes"} | (READ_BY_LEADERS if role == "leader" else set())
+    names = sorted((each.removeprefix(PRIVATE), each) for each in fields)
+    return [each for each in names if each[0] not in unread]
+
+
 def _chosen(options: dict[str, str]) -> tuple[dict[str, int], list[str]]:
     """The settings of the library, and the features. Without options, all are on."""
     switches = {name: value for name, value in options.items() if name != BATCH}
@@ -270,6 +282,8 @@ def _chosen(options: dict[str, str]) -> tuple[dict[str, int], list[str]]:
 
 def _plain(value: Any) -> Any:
     """``value`` in a form whose text is the same for equal values."""
+    if value is None or isinstance(value, int):
+        return value
     if isinstance(value, Node):
         return value.id
     if isinstance(value, Journal):
@@ -282,9 +296,18 @@ def _plain(value: Any) -> Any:
 
 
 def _entries(entries: list[Any]) -> list[Json]:
-    return [
-        {"term": entry[2], "command": _command(entry[0])} | _members(entry[0]) for entry in entries
-    ]
+    return [_entry(entry[0], entry[2]) for entry in entries]
+
+
+@lru_cache(maxsize=1 << 12)
+def _entry(data: bytes, term: int) -> Json:
+    return {"term": term, "command": _command(data)} | _members(data)
+
+
+@lru_cache(maxsize=1 << 12)
+def _message(payload: str) -> Any:
+    """The library does not change a message."""
+    return ast.literal_eval(payload)
 
 
 def _members(data: bytes) -> Json:

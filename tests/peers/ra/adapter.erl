@@ -23,7 +23,7 @@ loop({ok, Line}, Cluster) ->
     {Fields, Next} =
         try answer(binary_to_atom(Type), Request, Cluster)
         catch throw:{unsupported, Text} -> {failure(10, Text), Cluster};
-              _:Why:Stack -> {failure(13, io_lib:format("~0P", [{Why, hd(Stack)}, 20])), Cluster}
+              _:Why:Stack -> {failure(13, place(Why, Stack)), Cluster}
         end,
     Reply = maps:merge(#{type => <<Type/binary, "_ok">>, in_reply_to => Id}, Fields),
     ok = file:write(standard_io, [jiffy:encode(Reply), $\n]),
@@ -98,5 +98,12 @@ message(From, To, Made, {Asked, Round}, S) ->
       payload => base64:encode(term_to_binary(Message, [deterministic]))}.
 
 with_view(S, Reply) -> Reply#{state => server:state(S), fingerprint => server:fingerprint(S)}.
+
+%% The kind of an error, and where it was raised. Its details may be the whole state.
+place(Why, Stack) when is_tuple(Why) -> place(element(1, Why), Stack);
+place(Why, [{Module, _, _, _} | Callers]) when Module =:= erlang; Module =:= maps ->
+    place(Why, Callers);
+place(Why, [{Module, Function, _, Where} | _]) ->
+    io_lib:format("~0p in ~s:~s:~0p", [Why, Module, Function, proplists:get_value(line, Where)]).
 
 failure(Code, Text) -> #{type => error, code => Code, text => unicode:characters_to_binary(Text)}.

@@ -32,9 +32,12 @@ has(Feature, #s{setup = #{features := Features}}) -> lists:member(Feature, Featu
 %% The outputs of an event, and the server after it. An output is a message, as {To, Message}, or an
 %% answer, as {read, Number}.
 event(restart, #s{ra = #{log := Log}} = S) -> {[], start(Log, S)};
+event(persist, #s{name = stop, ra = #{log := Log} = Ra} = S) ->
+    {_, Flushed} = ra_log:flush(Log),
+    {[], S#s{ra = Ra#{log := ra_log:init(#{before => Flushed})}}};
 event(persist, #s{ra = #{log := Log} = Ra} = S) ->
     {Written, Flushed} = ra_log:flush(Log),
-    handle([Each || S#s.name =/= stop, Each <- Written], none, S#s{ra = Ra#{log := Flushed}});
+    handle(Written, none, S#s{ra = Ra#{log := Flushed}});
 event(_, #s{name = stop} = S) -> {[], S};
 event(election_timeout, #s{node = Node, setup = #{voters := Voters}, leads = false} = S) ->
     %% A new server sets no timer until it has a log.
@@ -98,8 +101,10 @@ handle([Event | Later], From, S0) ->
     {Sent, S} = handle(Next ++ Later, From, lists:foldl(fun with_sender/2, S2, Effects)),
     {outputs(Effects, From, S2) ++ Sent, S}.
 
+%% A former leader may still take itself for the leader, and tell itself of a write. That reply has
+%% its own term, so a follower ignores it.
 outputs(Effects, From, S) ->
-    Send = fun(To, Message) -> [{messages:number(To), Message}] end,
+    Send = fun(To, Message) -> [{messages:number(To), Message} || To =/= messages:id(S#s.node)] end,
     lists:flatmap(fun({send_rpc, To, {heartbeat_rpc, _, _, _} = Message}) ->
                           Send(To, {round, rounds(S), Message});
                      ({send_rpc, To, Message}) -> Send(To, Message);
