@@ -215,6 +215,7 @@ class _ConformanceCheck:
                     self._find_failure(kind)
         if not self._runs_in_order():
             with deadline.phase("confirming what was learnt"):
+                self._node.avoids_failures = True  # those that are known already
                 unchecked = foreign_system(self._node, space, ())
                 for run in _random_runs(unchecked, self._setup.confirmed_walks):
                     deadline.check()

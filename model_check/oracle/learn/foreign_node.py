@@ -51,6 +51,8 @@ class ForeignNode(ForeignServers):
         self.failing: str | None = None
         """The kind of failure that counts as a violation. Steps that fail otherwise have no effect.
         """
+        self.avoids_failures = False
+        """Whether steps that fail are not enabled at all, as in runs that a process must repeat."""
         self.failures: dict[str, str] = {}
         """The description of the first failure of each kind."""
 
@@ -104,6 +106,8 @@ class ForeignNode(ForeignServers):
         forwarded command once the leader's log is full, nor a read or heartbeat that begins a round
         too many. Nor is a refused change, which would only use up a limit."""
         outcome = self.step(node, state, event)
+        if self.avoids_failures and self._learner.step((node, state, event)).failure is not None:
+            return ()
         if self._skips_refusals and isinstance(event, ChangeRequest) and outcome == Outcome(state):
             return ()
         is_extra_round = self._most_rounds <= state.reads.round < outcome.state.reads.round
