@@ -80,8 +80,12 @@ def with_costs(
     except KeyboardInterrupt as interrupt:
         costs.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
     except AdapterFailed as failed:
-        costs.stopped_by = f"the adapter has failed: {printable(failed.reason)}"
+        costs.stopped_by = _because_of(failed)
     return replace(result, costed=costs.findings(fail_on))
+
+
+def _because_of(failed: AdapterFailed) -> str:
+    return f"the adapter has failed: {printable(failed.reason)}"
 
 
 @dataclass(frozen=True, eq=False)
@@ -93,7 +97,7 @@ class _Case(Generic[F]):
     breaches: Sequence[RuleViolation]
     is_of_rung: bool
     follows_harm: bool
-    """Whether it is of a rule that is broken only after a property."""
+    """Whether it is of a rule, a failure or a stall that comes only after a violated property."""
 
     @property
     def name(self) -> str:
@@ -138,14 +142,17 @@ class _Costs(Generic[F]):
         self._taken: list[tuple[frozenset[str], int]] = []
         """The culprits and the steps of each search."""
         self._done: set[str] = set()
-        """The names of the causes whose own search is completed."""
+        """The names of the causes whose own search has ended."""
+        self._failed: dict[str, str] = {}
+        """By such a name, why the adapter has ended a search. The others are still made."""
         self.stopped_by: str | None = None
         self._is_blind = result.unjudged.keys() >= {LOSS, DIVERGENCE}
 
     def _case(self, fault: RungFault[F], *, is_of_rung: bool) -> _Case[F]:
         run, steps, checker = self._subject.observed(fault.finding)
         breaches = [*rule_violations(run.initial, steps, checker)]
-        is_late = fault.names[0] in RULES_BY_ID and follows_harm(run.initial, steps, checker)
+        is_harm = fault.names[0] in SAFETY and fault.names[0] not in RULES_BY_ID
+        is_late = not is_harm and follows_harm(run.initial, steps, checker)
         return _Case(fault, guide_of(run, steps), breaches, is_of_rung, is_late)
 
     # --- causes --------------------------------------------------------------------------------
@@ -199,7 +206,8 @@ class _Costs(Generic[F]):
         names, cases = cause.names, cause.cases
         why = None
         if cause.is_open:
-            why = None if self._is_searched(cause) else self.stopped_by
+            why = next(filter(None, map(self._failed.get, names)), None)
+            why = why or (None if self._is_searched(cause) else self.stopped_by)
             why = why or ("the adapter does not show what is committed" if self._is_blind else None)
         return Cost(
             rules=tuple(name for name in names if name in RULES_BY_ID),
@@ -267,6 +275,8 @@ class _Costs(Generic[F]):
         with planned.started(self._subject, self._before_move) as search:
             try:
                 self._take_runs(search, planned.own, planned.steps)
+            except AdapterFailed as failed:
+                self._failed |= dict.fromkeys(planned.own, _because_of(failed))
             finally:
                 self._taken.append((planned.own, search.steps))
 

@@ -237,6 +237,8 @@ class Subject(ABC, Generic[F]):
 
     def clears(self, fault: RungFault[F]) -> bool:
         """Put a profile in force that tolerates ``fault`` as well, if the fallbacks give one."""
+        if not (self.may_clear(fault.names[0]) or fault.names[0] in self.profile.weakened):
+            return False  # or else all choices for the earlier faults would be tried
         start, faults = self._start or self.profile, (*self.tolerated, fault)
         accusations = [Accusation(it.names[0], partial(self.obeys, it.finding)) for it in faults]
         found = clearing(start, self.fallbacks, accusations)

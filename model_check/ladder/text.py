@@ -104,11 +104,16 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
 
 
 def _names(rungs: Iterable[Rung]) -> str:
-    """The names of ``rungs``; of many guided ones in a row, only the first and the last."""
+    """The names of ``rungs``; of many guided ones without a gap, only the first and the last."""
+
+    def series(placed: tuple[int, Rung]) -> int | None:
+        place, rung = placed
+        return int(rung.name.rpartition("-")[2]) - place if rung.steps else None
+
     parts: list[str] = []
-    for is_guided, group in groupby(rungs, lambda rung: bool(rung.steps)):
-        names = [each.name for each in group]
-        parts += [f"{names[0]} to {names[-1]}"] if is_guided and len(names) > 2 else names
+    for offset, group in groupby(enumerate(rungs), series):
+        names = [each.name for _, each in group]
+        parts += [f"{names[0]} to {names[-1]}"] if offset is not None and names[2:] else names
     return ", ".join(parts)
 
 
@@ -149,12 +154,13 @@ def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
 
 def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
     """The findings that were not shortened, and the `notes_on_profile`."""
-    for fault in result.findings:
-        if not fault.is_shortened:
-            yield (
-                f"note: the run to {fault.names[0]} was not shortened to the end, and may have "
-                "actions that it does not need"
-            )
+    long = [each.names[0] for each in result.findings if not each.is_shortened]
+    if names := ", ".join(dict.fromkeys(long)):
+        runs = "a run to each of" if ", " in names else "a run to" if long[1:] else "the run to"
+        yield (
+            f"note: {runs} {names} was not shortened to the end, and may have actions that it "
+            "does not need"
+        )
     if result.is_tolerated:
         note = f"note: no finding is bad enough for --fail-on {result.costs[0].fail_on}"
         doubt = result.doubt_of_tolerance
@@ -166,9 +172,9 @@ def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
 
 def notes_on_profile(result: Climb[F]) -> Iterator[str]:
     """The tolerated departures, and why, if the user has not asked for them."""
-    for fault in result.subject.tolerated:
+    for name in dict.fromkeys(each.names[-1] for each in result.subject.tolerated):
         yield (
-            f"note: a run breaks {fault.names[-1]} in a way that is known to be safe; "
+            f"note: a run breaks {name} in a way that is known to be safe; "
             "--profile paper shows such a run as a finding"
         )
     yield from notes_on_departures(result.subject.profile)

@@ -76,7 +76,8 @@ def blamed(
     """The rules that are to blame if a run with these ``breaches`` violates ``name`` at its end.
 
     ``elsewhere`` has the rules that other runs had broken before they violated it. A rule that is
-    broken ``after_harm`` may follow from any earlier breach.
+    broken ``after_harm`` may follow from any earlier breach; a failure or a stall then has the
+    culprits of that harm.
     """
     routine = () if after_harm else routine
     occurs_alone = any(all(_is_incidental(rule, routine) for rule in each) for each in elsewhere)
@@ -96,7 +97,7 @@ def blamed(
         found = (
             [sources[0], last] if sources else [it for it in breaches if it.action == last.action]
         )
-    elif name in SAFETY:
+    elif name in SAFETY or (after_harm and not occurs_alone):
         of_safety = [each for each in breaches if not each.rule.serves_liveness]
         found = [each for each in of_safety if each.rule.id not in routine] or of_safety
     else:  # a healing phase, or the way to a crash, may break the rules of other causes, too

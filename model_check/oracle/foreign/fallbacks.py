@@ -13,6 +13,7 @@ from model_check.oracle.setup import ForeignSetup, foreign_checker
 from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
 from spec.monitor.profiles import Profile
 from spec.monitor.run import rule_violations
+from spec.rules import RULES_BY_ID
 
 R = TypeVar("R")
 
@@ -29,10 +30,12 @@ def is_cleared(
     """Whether ``profile`` tolerates the run of ``finding``, as to the rule that it violates."""
     if not fits(profile, setup.features, hidden):
         return False
-    checker = foreign_checker(replace(setup.space, ignored=frozenset()), profile, hidden)
-    rules, run = rules_behind(finding.violation.property, profile), finding.run
-    broken = rule_violations(run.initial, monitored_steps(run), checker)
-    return not any(each.rule.id in rules for each in broken)
+    others = frozenset(RULES_BY_ID) - rules_behind(finding.violation.property, profile)
+    run, checker = (
+        finding.run,
+        foreign_checker(replace(setup.space, ignored=others), profile, hidden),
+    )
+    return not any(rule_violations(run.initial, monitored_steps(run), checker))
 
 
 def accusation_in(finding: Finding, setup: ForeignSetup, hidden: frozenset[str]) -> Accusation:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from typing import cast
 
 from model_check.kernel.actions import Action
@@ -19,7 +20,7 @@ from model_check.oracle.adapter.observed import (
     observed_event,
 )
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.difference import difference
@@ -97,8 +98,9 @@ class AdapterServers(Servers[ForeignMessage]):
     """
 
     def __init__(self, setup: ForeignSetup, *, shortcuts: bool = False) -> None:
-        self._adapter = setup.adapter
+        self._given, self._adapter = setup, setup.adapter
         self._cluster = self._adapter.start()
+        self._memoized: MemoizedServers | None = None
         self._reader = reader = StepReader.of(self._adapter, self._cluster)
         self._failed: StepFailed | None = None
         """The last failure in this process."""
@@ -115,8 +117,15 @@ class AdapterServers(Servers[ForeignMessage]):
         self.is_transparent = self._adapter.command == core_adapter.COMMAND
 
     def close(self) -> None:
-        """End the process."""
+        """End the processes."""
         self._cluster.close()
+        if self._memoized is not None:
+            self._memoized.close()
+
+    def memoized(self) -> Servers[ForeignMessage] | None:
+        """In a process of their own; None once they were misled."""
+        self._memoized = self._memoized or MemoizedServers(self._given)
+        return None if self._memoized.is_misled else self._memoized
 
     def restore(
         self,
@@ -124,16 +133,19 @@ class AdapterServers(Servers[ForeignMessage]):
         states: Sequence[NodeState],
     ) -> None:
         """Reset the servers and repeat the actions, all in one exchange."""
+        self._on_a_sound_process(partial(self._repeat, actions, states))
+
+    def _on_a_sound_process(self, repeat: Callable[[], None]) -> None:
         if self._failed is None or self._failed.is_alive:
             try:
-                return self._repeat(actions, states)
+                return repeat()
             except AdapterFailed:
                 if self._failed is None:
                     raise
         # A server that has failed may have damaged a process that still runs.
         self._cluster.close()
         self._cluster, self._failed = self._adapter.start(), None
-        return self._repeat(actions, states)
+        return repeat()
 
     def _repeat(
         self,
@@ -153,17 +165,19 @@ class AdapterServers(Servers[ForeignMessage]):
         except StepFailed as failed:
             raise failed.as_adapters_fault() from None
         for node, reply in last.items():
-            expected = cast(ObservedState, states[node - 1])
-            found = self._reader.read_from(self._cluster, node, reply).state
-            if self._shortcuts is None:  # nothing else here depends on fingerprints
-                found = replace(found, fingerprint=expected.fingerprint)
-            if found != expected:
-                raise self._cluster.failed(
-                    f"the servers are not deterministic: after a reset and the same events, server "
-                    f"{node} is in another state: "
-                    f"{difference(ForeignStep(expected), ForeignStep(found))}",
-                    reply,
-                )
+            self._require_state(node, cast(ObservedState, states[node - 1]), reply)
+
+    def _require_state(self, node: NodeId, expected: ObservedState, reply: EventReply) -> None:
+        found = self._reader.read_from(self._cluster, node, reply).state
+        if self._shortcuts is None:  # nothing else here depends on fingerprints
+            found = replace(found, fingerprint=expected.fingerprint)
+        if found != expected:
+            raise self._cluster.failed(
+                f"the servers are not deterministic: after a reset and the same events, server "
+                f"{node} is in another state: "
+                f"{difference(ForeignStep(expected), ForeignStep(found))}",
+                reply,
+            )
 
     def occur(
         self, node: NodeId, state: NodeState, event: EnvironmentEvent
@@ -198,3 +212,69 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def reads(self, state: NodeState) -> ReadProgress:
         return cast(ObservedState, state).reads
+
+
+class MemoizedServers(AdapterServers):
+    """Servers that take each step once, and afterwards recall it by the fingerprint before it.
+
+    A server in the process stays behind while its steps are recalled. Before a new step, it catches
+    up, or is reset and takes a shortcut.
+    """
+
+    _shortcuts: Shortcuts
+    restores_at_once = True
+
+    def __init__(self, setup: ForeignSetup) -> None:
+        super().__init__(setup, shortcuts=True)
+        self._known: dict[tuple[NodeId, str, ForeignEvent], Stepped[ForeignMessage]] = {}
+        self._ahead: dict[NodeId, tuple[str, tuple[ForeignEvent, ...]]] = {}
+        """A fingerprint, and the events that lead there from where the server in the process is."""
+        self.is_misled = False
+        """Whether the adapter has seemed to fail, as it does if its fingerprints omit something."""
+
+    def restore(
+        self,
+        actions: Sequence[Action[EnvironmentEvent, ForeignMessage]],
+        states: Sequence[NodeState],
+    ) -> None:
+        """Nothing happens until a step is new."""
+
+    def _step(
+        self, node: NodeId, state: ObservedState, event: ForeignEvent
+    ) -> Stepped[ForeignMessage]:
+        key, before = (node, state.fingerprint, event), state.fingerprint
+        if (stepped := self._known.get(key)) is not None:
+            after, ahead = _fingerprint_after(stepped), self._ahead.get(node)
+            if after != before and ahead is not None and ahead[0] == before:
+                self._ahead[node] = after, (*ahead[1], event)
+            return stepped
+        try:
+            if self._ahead.get(node) != (before, ()):
+                self._on_a_sound_process(partial(self._catch_up, node, state))
+            stepped = self._known[key] = super()._step(node, state, event)
+        except AdapterFailed:
+            self.is_misled = True
+            raise
+        if stepped.failure is None:
+            self._ahead[node] = _fingerprint_after(stepped), ()
+        else:
+            self._ahead.clear()
+        return stepped
+
+    def _catch_up(self, node: NodeId, state: ObservedState) -> None:
+        way = self._shortcuts.to(node, state.fingerprint)
+        others, self._ahead = self._ahead, {}  # after an error, no server's state is known
+        end, missed = others.pop(node, (None, ()))
+        is_near = end == state.fingerprint and len(missed) <= len(way)
+        events = missed if is_near else way
+        self.waste += len(events) + (not is_near)
+        try:
+            *_, reply = self._cluster.perform(node, events, from_start=not is_near)
+        except StepFailed as failed:
+            raise failed.as_adapters_fault() from None
+        self._require_state(node, state, reply)
+        self._ahead = others
+
+
+def _fingerprint_after(stepped: Stepped[ForeignMessage]) -> str:
+    return cast(ObservedState, stepped.step.after).fingerprint

@@ -66,8 +66,10 @@ class Servers(ABC, Generic[M]):
     """Whether a server that was removed must never be added again."""
     is_transparent = False
     """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
+    restores_at_once = False
+    """Whether `restore` repeats no steps."""
     waste = 0
-    """The time that failures have taken so far, in steps."""
+    """The time that failures have taken so far, and catching up on recalled steps; in steps."""
 
     def drawn(self, chance: Random) -> Servers[M]:
         """The servers for a new run; with other features, if these can be chosen."""
@@ -76,6 +78,11 @@ class Servers(ABC, Generic[M]):
     def simpler(self) -> Sequence[Servers[M]]:
         """The same servers with one feature less, if that can be chosen."""
         return ()
+
+    def memoized(self) -> Servers[M] | None:
+        """The same servers, but faster on steps that they have taken before, and wrong if their
+        states omit something. None if no such are faster. They end with these."""
+        return None
 
     def backlog(self, state: NodeState) -> int:
         """The number of items that wait for the thread of a server that applies."""

@@ -8,11 +8,12 @@ message of the same kind on the link takes its place.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
-from contextlib import suppress
+from contextlib import contextmanager
 from itertools import pairwise, takewhile
 from typing import Generic
 
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.node import ExternalFailure
 from model_check.kernel.shortening import Shortening, shorten
 from model_check.oracle.guided.healing import heal
 from model_check.oracle.guided.run import Run, RunMove, Sending
@@ -21,6 +22,9 @@ from raft_ref import ElectionTimeout, NodeId, Receive
 
 LONG = 60
 """If steps are scarce, a run of more moves first loses all those without an effect."""
+FOR_ELECTIONS = 0.3
+"""The share of scarce steps for the first removal of whole elections. A long run has so many pairs
+of them that none would be left for the rest."""
 
 
 def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
@@ -34,13 +38,47 @@ def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
 
 def shortened_within(run: Run[M], steps: int | None, deadline: Deadline) -> tuple[Run[M], bool]:
     """`shortened`, with about so many steps of the servers; and whether these have sufficed."""
+    recalled = _shortened_from_memory(run, steps, deadline) if steps else None
+    shortest, is_minimal = recalled or _shortened(run, steps, deadline)
+    if shortest is run or shortest.stall is None or run.servers.is_transparent:
+        return shortest, is_minimal
+    with deadline.finishing():  # so far, a cycle of fingerprints has counted as a stall
+        before = Run.of(run.servers, (each.action for each in _moves(shortest)))
+        healing = heal(before, shortest.stall.down)
+    return (run, False) if healing.stall is None else (healing.run, is_minimal)
+
+
+def _shortened_from_memory(
+    run: Run[M], steps: int, deadline: Deadline
+) -> tuple[Run[M], bool] | None:
+    """Shorten ``run`` on `Servers.memoized`. None unless its own servers repeat the result."""
+    try:
+        if deadline.ended or (memoized := run.servers.memoized()) is None:
+            return None
+        start = run.copy()
+        start.servers = memoized
+        shortest, is_minimal = _shortened(start, steps, deadline)
+    except ExternalFailure:  # if the adapter is at fault, that shows again
+        return None
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)
+        return None
+    if shortest is start:
+        return None
+    with deadline.finishing():
+        repeated = _Retaking[M](lambda: None, None).on(run.servers, shortest)
+    return None if repeated is None else (repeated, is_minimal)
+
+
+def _shortened(run: Run[M], steps: int | None, deadline: Deadline) -> tuple[Run[M], bool]:
     retaking = _Retaking[M](deadline.check, steps)
 
     def order(shortening: Shortening[Run[M]]) -> None:
         shortening.leave_out(())
         if steps and shortening.length > LONG and (idle := retaking.idle(shortening.shortest)):
             shortening.leave_out(idle)
-        _leave_out_elections(shortening)
+        with retaking.within(FOR_ELECTIONS):
+            _leave_out_elections(shortening)
         size = shortening.length // 4
         while size > 1:
             _leave_out(shortening, size)
@@ -56,17 +94,11 @@ def shortened_within(run: Run[M], steps: int | None, deadline: Deadline) -> tupl
             pass
 
     def within_steps(shortening: Shortening[Run[M]]) -> None:
-        with suppress(_OutOfSteps):
+        with retaking.within(1):
             order(shortening)
 
     shortest = shorten(run, retaking.without, within_steps, length=_length, deadline=deadline)
-    is_minimal = deadline.ended is None and not retaking.is_exhausted
-    if shortest is run or shortest.stall is None or run.servers.is_transparent:
-        return shortest, is_minimal
-    with deadline.finishing():  # so far, a cycle of fingerprints has counted as a stall
-        before = Run.of(run.servers, (each.action for each in _moves(shortest)))
-        healing = heal(before, shortest.stall.down)
-    return (run, False) if healing.stall is None else (healing.run, is_minimal)
+    return shortest, deadline.ended is None and not retaking.is_exhausted
 
 
 def _moves(run: Run[M]) -> list[RunMove[M]]:
@@ -119,16 +151,31 @@ class _OutOfSteps(Exception):
 
 
 class _Retaking(Generic[M]):
-    """Takes the shortest run so far again, until so many ``steps`` are taken or repeated.
+    """Takes the shortest run so far again, until so many ``steps`` are taken.
     ``before_each`` is called before each move."""
 
     def __init__(self, before_each: Callable[[], None], steps: int | None) -> None:
         self._before_each = before_each
-        self._most_steps, self._steps = steps, 0
+        self._most_steps, self._steps, self._share = steps, 0, 1.0
         self._first_waste: int | None = None
         self.is_exhausted = False
         self._prefixes: list[Run[M]] = []
         """The run that was returned last, before each of its moves."""
+
+    @contextmanager
+    def within(self, share: float) -> Iterator[None]:
+        """End the block once this share of all steps is taken. It `is_exhausted` by the last."""
+        outer, self._share = self._share, share
+        try:
+            yield
+            self.is_exhausted = False
+        except _OutOfSteps:
+            self.is_exhausted = True
+        finally:
+            self._share = outer
+
+    def on(self, servers: Servers[M], run: Run[M]) -> Run[M] | None:
+        return self._take(run, servers, ())
 
     def without(self, run: Run[M], places: Collection[int]) -> Run[M] | None:
         return self._take(run, run.servers, places)
@@ -162,7 +209,7 @@ class _Retaking(Generic[M]):
         prefixes = self._prefixes[:shared]
         run = (self._prefixes[shared] if shared else Run(servers, only=old.violated)).resume()
         places = {place: place for place in range(shared)}
-        self._steps += shared
+        self._steps += 0 if servers.restores_at_once else shared
         for place in range(shared, len(_moves(old))):
             self._before_each()
             for each in () if place in without else _similar(run, old.moves[place], places):
@@ -190,8 +237,7 @@ class _Retaking(Generic[M]):
         if self._first_waste is None:
             self._first_waste = servers.waste
         spent = self._steps + servers.waste - self._first_waste
-        if self._most_steps is not None and spent >= self._most_steps:
-            self.is_exhausted = True
+        if self._most_steps is not None and spent >= self._most_steps * self._share:
             raise _OutOfSteps
 
 

@@ -41,11 +41,18 @@ class RunRow(NamedTuple):
     outputs: list[str]
 
 
-def as_table(run: AnyReplay) -> Table:
-    """A run with one row for each action."""
+def as_table(run: AnyReplay, most: int | None = None) -> Table:
+    """A run with one row for each action; of more than ``most``, only for those at both ends."""
     columns = ("", "what happens", "what changes", "what the server puts out")
     table = Table(*columns, show_lines=True)
+    count = len(run.moments)
+    omitted = range(0) if most is None else range(most // 2 + 1, count - most // 2 + 1)
     for number, row in enumerate(rows_of(run), start=1):
+        if len(omitted) > 1 and number in omitted:
+            if number == omitted[0]:
+                words = f"... actions {number} to {omitted[-1]}; --html and --json have all"
+                table.add_row("", Text(words))
+            continue
         cells = (row.happens, "\n".join(row.changes), "\n".join(row.outputs))
         table.add_row(str(number), *map(Text, cells))
     return table

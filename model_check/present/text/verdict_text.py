@@ -30,6 +30,9 @@ from model_check.present.text.tables import show_table
 from raft_ref.entry.github import annotation
 from spec.describe import describe_undecidable
 
+MOST_ACTIONS = 100
+"""Those that a terminal shows of a run, unless it is the first."""
+
 
 @dataclass(frozen=True, kw_only=True)
 class VerdictText:
@@ -111,7 +114,7 @@ def show_findings(text: VerdictText, rendering: Rendering) -> None:
         if rendering == "table":
             if is_first:
                 click.echo()
-            show_table(as_table(finding.run))
+            show_table(as_table(finding.run, None if is_first else MOST_ACTIONS))
         elif rendering == "mermaid":  # a file holds one diagram: the others are beside it
             click.echo(as_mermaid(finding.run), nl=False, err=not is_first)
     if rendering == "pytest" and text.findings:
