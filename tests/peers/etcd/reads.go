@@ -46,6 +46,9 @@ func (s *server) stampRounds(made []raftpb.Message, received raftpb.Message) {
 	for i, m := range made {
 		switch {
 		case m.Type == raftpb.MsgHeartbeat && len(m.Context) > 0:
+			if s.round == 0 { // for a read that the library has postponed in an earlier term
+				s.round = 1
+			}
 			made[i].Index = s.round
 		case m.Type == raftpb.MsgHeartbeatResp && m.Term == received.Term:
 			made[i].Index = received.Index

@@ -127,6 +127,14 @@ def test_etcd_answers_a_stale_read_only_if_a_forwarded_one_arrives_twice(build: 
     assert played(once, build("etcd"), PROFILES["etcd"]).verdict == "played"
 
 
+def test_etcd_may_answer_a_read_of_an_earlier_term_after_new_heartbeats(build: Build) -> None:
+    text = (PEERS / "etcd/read-of-an-earlier-term.txt").read_text("utf-8")
+    result = played(text, build("etcd"), PROFILES["etcd"])
+    sent = (each for it in result.replay.run.moments if it.outcome for each in it.outcome.messages)
+    assert result.verdict == "played"
+    assert "raft.ReadIndexReply" in {each.kind for each in sent}
+
+
 def test_etcd_panics_if_it_campaigns_with_an_unwritten_snapshot(build: Build) -> None:
     text = (PEERS / "etcd/campaign-with-snapshot.txt").read_text("utf-8")
     (finding,) = played(text, build("etcd")).replay.findings
