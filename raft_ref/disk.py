@@ -9,7 +9,11 @@ A production server keeps working meanwhile. Its persistent state is then in one
 - *durable*: the disk has completed the write. A crash keeps this state, and nothing else.
 
 Only the outputs wait. The driver calls `submit` after each step, and `complete` when the disk
-reports that a write is done. Here the outputs are messages. Other outputs wait in the same way.
+reports that a write is done. Here the outputs are messages. Other outputs must wait as long:
+a sole voter commits an entry in the step that appends it, and a crash may still undo that step.
+
+No output of an undone step has then left the server. So a run without these steps is a run with a
+synchronous disk, which is how ``raft-ref prove`` covers this module.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ from model_check.cli.prove_core import (
 )
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.proof.core.scope import PROVED_FEATURES
+from model_check.proof.core.scope import FIXED_FEATURES, PROVED_FEATURES
 from model_check.proof.core.text import theorem_lines
 from model_check.proof.execution import EXECUTION, SERVERS
 from model_check.proof.extended_replay import ExtendedReplay, TakenAction
@@ -105,8 +105,8 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
 @click.option(
     "--extended/--no-extended",
     default=None,
-    help="Whether to prove the rules also for asynchronous disks and membership changes. By "
-    "default yes, unless all that is left out belongs to the proof without these.",
+    help="Whether to prove the core and the rules also for asynchronous disks and membership "
+    "changes. By default yes, unless all that is left out belongs to the proof without these.",
 )
 @click.option(
     "--rules-only",
@@ -138,7 +138,7 @@ def prove_command(
 
     For any number of servers and terms, and any log length. First, every step of the core obeys the
     rules (raft-ref prove core). Second, invariants hold initially, every step that obeys the rules
-    preserves them, and they imply the properties. The second part also holds for asynchronous disks
+    preserves them, and they imply the properties. Both parts hold for asynchronous disks, too,
     and for changes of members that take effect on append. Needs raft-ref[proof].
 
     Exit codes: 0 proved: every obligation is; 1 violated: a run of the core breaks a rule; 2 usage;
@@ -146,7 +146,7 @@ def prove_command(
     """
     if subcommand_follows(context):
         return 0
-    solvers, features = solvers_of(solver), frozenset(PROVED_FEATURES)
+    solvers = solvers_of(solver)
     _require_solvers(solvers)
     require_writable(json_path)
     if rules_only and (mutant or core):
@@ -157,7 +157,13 @@ def prove_command(
     deadline = deadline_of(max_seconds)
     of_core = None
     if mutant or core or not (rules_only or properties or rules or invariants):
-        of_core = core_proof(subject, features, solvers, jobs, deadline, seed)
+        features, is_whole = (
+            frozenset(PROVED_FEATURES if further else FIXED_FEATURES),
+            bool(further),
+        )
+        of_core = core_proof(
+            subject, features, solvers, jobs, deadline, seed, is_asynchronous=is_whole
+        )
     proof = ProofResult((), 0, 0)
     if of_core is None or (of_core.verdict != "violated" and deadline.ended is None):
         with live_status("generating the obligations") as update:

@@ -23,7 +23,13 @@ from model_check.proof.core.paths import (
 )
 from model_check.proof.core.prove import CoreProof, in_order, prove_core
 from model_check.proof.core.report import ProveCoreReport, core_part, paths_report
-from model_check.proof.core.scope import PROVED_FEATURES, cases_of
+from model_check.proof.core.scope import (
+    CHANGE_FEATURES,
+    FIXED_FEATURES,
+    PROVED_FEATURES,
+    cases_of,
+    without_changes,
+)
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.text import core_lines, paths_lines, pytest_text
 from model_check.proof.core.vectors import has_effect, vector_text
@@ -94,6 +100,8 @@ def core_proof(
     jobs: int,
     deadline: Deadline,
     seed: int,
+    *,
+    is_asynchronous: bool,
 ) -> CoreProof:
     """The proof of the core, with its progress shown."""
     with live_status("interpreting the core") as update:
@@ -101,6 +109,7 @@ def core_proof(
             subject,
             features,
             solvers,
+            is_asynchronous=is_asynchronous,
             jobs=jobs,
             deadline=deadline,
             seed=seed,
@@ -121,6 +130,18 @@ def core_proof(
 )
 @click.option("--figure-2", "is_plain", is_flag=True, help="Prove it with all features off.")
 @click.option(
+    "--fixed-members",
+    "is_fixed",
+    is_flag=True,
+    help="Leave out the features by which members change, which take most of the time.",
+)
+@click.option(
+    "--disk",
+    type=click.Choice(["sync", "async"]),
+    help="async: prove it also with the asynchronous disk of raft_ref.disk. That is the default "
+    "without --figure-2 and --feature, and for a mutant of the disk.",
+)
+@click.option(
     "--show",
     type=click.Choice(["text", "pytest"]),
     default="text",
@@ -137,6 +158,8 @@ def core_command(
     core: str | None,
     features: tuple[str, ...],
     is_plain: bool,
+    is_fixed: bool,
+    disk: str | None,
     show: str,
     solver: SolverChoice,
     jobs: int,
@@ -155,11 +178,17 @@ def core_command(
     """
     if is_plain and features:
         raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
+    if is_fixed and (named := [name for name in features if name in CHANGE_FEATURES]):
+        raise click.UsageError(f"--fixed-members turns {named[0]} off: leave it out, or that")
+    if "auto_leave" in features and "joint_consensus" not in features:
+        raise click.UsageError("auto_leave needs joint_consensus: add --feature joint_consensus")
     solvers, subject = solvers_of(solver), subject_of(mutant, core)
     require_installed(missing(solvers))
     require_writable(json_path)
     chosen = frozenset(() if is_plain else features or PROVED_FEATURES)
-    proof = core_proof(subject, chosen, solvers, jobs, deadline_of(max_seconds), seed)
+    chosen, deadline = without_changes(chosen) if is_fixed else chosen, deadline_of(max_seconds)
+    is_async = disk == "async" if disk else subject.is_of_disk or not (is_plain or features)
+    proof = core_proof(subject, chosen, solvers, jobs, deadline, seed, is_asynchronous=is_async)
     report = ProveCoreReport(
         verdict=proof.verdict, solvers=solvers, seed=seed, core=core_part(proof)
     )
@@ -182,7 +211,7 @@ def core_command(
 @click.option(
     "--feature",
     "features",
-    type=click.Choice(PROVED_FEATURES),
+    type=click.Choice(FIXED_FEATURES),
     multiple=True,
     help="Include the paths with this feature on; may be given several times, and each multiplies "
     "their number. By default, those of Figure 2.",
@@ -220,7 +249,7 @@ def paths_command(
     require_installed(missing(("z3",)))
     require_writable(json_path, path)
     chosen, deadline = (
-        frozenset(PROVED_FEATURES if is_of_all else features),
+        frozenset(FIXED_FEATURES if is_of_all else features),
         deadline_of(max_seconds),
     )
     every = questions_for(chosen) if is_of_all else map(PathQuestion, cases_of(chosen))

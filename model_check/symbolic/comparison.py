@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from dataclasses import fields, replace
+from functools import partial
 from typing import Any
 
-from model_check.symbolic.binders import for_all
+from model_check.symbolic.binders import for_all, precedes
 from model_check.symbolic.classes import (
     ORDER_METHODS,
     is_generated,
@@ -19,12 +20,14 @@ from model_check.symbolic.sequences import (
     by_cases,
     described,
     fixed,
+    for_some,
     has_elements,
     length,
 )
 from model_check.symbolic.terms import FALSE, INDEXES, SERVERS, TRUE, Sym, conjunction, term_of
 from model_check.symbolic.values import (
     OutsideSubset,
+    Stretch,
     SymChoice,
     SymConstant,
     SymDict,
@@ -34,6 +37,7 @@ from model_check.symbolic.values import (
     SymSet,
     SymText,
     SymValue,
+    sequence,
     tuple_of,
 )
 
@@ -110,6 +114,20 @@ def _equal_sequences(one: SymSequence, other: SymSequence) -> Sym:
     return size.equals(length(other)) & for_all(
         INDEXES, lambda it: ((it >= 0) & (it < size)).implies(equal(at(one, it), at(other, it)))
     )
+
+
+def without_repetitions(items: SymSequence) -> SymSequence:
+    """The elements that equal no earlier one."""
+    parts = []
+    for number, each in enumerate(items.parts):
+        own, earlier = each.opened() if isinstance(each, Stretch) else each, items.parts[:number]
+        if isinstance(own, Stretch):
+            other = own.opened()
+            is_earlier = precedes(own.key, own.rank, other.key, own.key)
+            earlier += (replace(other, when=other.when & is_earlier),)
+        is_repeated = for_some(SymSequence(earlier), partial(equal, own.value))
+        parts.append(replace(own, when=own.when & ~is_repeated))
+    return sequence(parts)
 
 
 def identical(one: SymValue, other: SymValue) -> Sym:

@@ -12,7 +12,7 @@ from typing import Any
 from model_check.symbolic import operators, sequences
 from model_check.symbolic.classes import is_generated
 from model_check.symbolic.comparison import equal, identical, is_below
-from model_check.symbolic.library import TEXT, formatted
+from model_check.symbolic.library import formatted
 from model_check.symbolic.loops import flat_map
 from model_check.symbolic.objects import answer_of, elements_of, formula, lazily, table_of, truth
 from model_check.symbolic.scopes import NameScope, bind
@@ -21,6 +21,7 @@ from model_check.symbolic.source import FunctionNode, facts_of
 from model_check.symbolic.terms import FALSE, TRUE, Sym, term_of
 from model_check.symbolic.values import (
     EMPTY,
+    TEXT,
     OutsideSubset,
     SequencePart,
     Single,

@@ -68,11 +68,15 @@ def _is_standard(thing: object) -> bool:
 def _call_function(
     machine: SymbolicMachine, function: FunctionType, arguments: SymArguments
 ) -> SymValue:
-    machine.called.add(function)
     node = definition_of(function.__code__)
     defaults = [lifted(each) for each in function.__defaults__ or ()]
     named = {name: lifted(each) for name, each in (function.__kwdefaults__ or {}).items()}
     values = bind(node.args, defaults, named, arguments)
+    if (summary := machine.summaries.get(function)) is not None:
+        given = [values[each.arg] for each in (*node.args.posonlyargs, *node.args.args)]
+        if len(given) == len(values) and (run := summary(given)) is not None:
+            return run()
+    machine.called.add(function)
     scope = NameScope(machine, function).open({*facts_of(node).names, YIELDED}, values)
     return called(scope, node, partial(run_body, node))
 

@@ -281,8 +281,8 @@ class Laws:
             return
         if all(argument in self._arguments[domain] for domain, argument in arguments):
             self.inputs.append(term)
-        if self._universe and term.is_bool and function.domains == (SERVERS,):
-            self._add(term.implies(disjunction(map(term.args[0].equals, self._universe))), age)
+        if self._universe and term.is_bool and function.domains[-1:] == (SERVERS,):
+            self._add(term.implies(disjunction(map(term.args[-1].equals, self._universe))), age)
 
     def _note(self, domain: str, argument: Sym, age: Age) -> None:
         if age.generation <= self._effort and argument not in self._arguments[domain]:

@@ -17,6 +17,7 @@ from typing import Any, TypeVar
 
 from model_check.symbolic import mixins, reductions, sequences
 from model_check.symbolic.classes import is_frozen_dataclass, is_generated, is_unique, overrides
+from model_check.symbolic.comparison import without_repetitions
 from model_check.symbolic.loops import flat_map
 from model_check.symbolic.machine import SymbolicMachine
 from model_check.symbolic.objects import (
@@ -35,11 +36,13 @@ from model_check.symbolic.terms import (
     FALSE,
     ONE,
     ZERO,
+    Sym,
     maximum,
     term_of,
 )
 from model_check.symbolic.values import (
     EMPTY,
+    TEXT,
     OutsideSubset,
     PythonRaises,
     Single,
@@ -47,15 +50,18 @@ from model_check.symbolic.values import (
     SymArguments,
     SymCallable,
     SymConstant,
+    SymDict,
+    SymIterator,
     SymKeywords,
     SymObject,
-    SymOpaque,
     SymReference,
     SymSequence,
     SymText,
     SymValue,
     children,
+    is_plain,
     lifted,
+    options_of,
     sequence,
     text_of,
     tuple_of,
@@ -65,8 +71,6 @@ _F = TypeVar("_F", bound=Callable[..., SymValue])
 
 LIBRARY: dict[object, Callable[..., SymValue]] = {}
 """By the function or class of Python."""
-
-TEXT = SymOpaque("a text that is formatted")
 
 
 def _stands_for(*things: object) -> Callable[[_F], _F]:
@@ -163,6 +167,26 @@ LIBRARY[set] = lambda machine, items=EMPTY, /: machine.allocate(
     sequences.as_set(elements_of(machine, items), set)
 )
 LIBRARY[dict] = lambda machine, items=NO_KEYS, /: machine.allocate(table_of(machine, items))
+
+
+@_stands_for(dict.fromkeys)
+def _fromkeys(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
+    """The usual way to drop repeated elements. The result can only be iterated over."""
+
+    def check(each: Any) -> None:
+        is_own = isinstance(each, SymObject) and not is_generated(each.kind, "__hash__")
+        if is_own or isinstance(each, SymDict) or getattr(each, "kind", None) in (list, set):
+            raise OutsideSubset(f"the hash of {described(each)}")
+        for inner in children(each):
+            check(inner)
+
+    elements = elements_of(machine, items)
+    values = (it for each in elements.parts for _, it in options_of(each.value))
+    if not is_plain(elements) or not all(isinstance(it, Sym | SymObject) for it in values):
+        raise OutsideSubset("dict.fromkeys of anything but numbers and dataclasses")
+    check(elements)
+    distinct = without_repetitions(elements)
+    return SymIterator(lambda: distinct, None)
 
 
 @_stands_for(range)

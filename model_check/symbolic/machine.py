@@ -36,6 +36,8 @@ from model_check.symbolic.values import (
 
 CellValues: TypeAlias = Mapping[StoreCell, SymValue]
 Thunk: TypeAlias = Callable[[], SymValue]
+Summary: TypeAlias = Callable[[Sequence[SymValue]], Thunk | None]
+"""Given the arguments of a call: what stands for the body of the function; None if nothing does."""
 ExitKind: TypeAlias = Literal["return", "break", "continue", "raise"]
 
 
@@ -120,6 +122,8 @@ class SymbolicMachine:
         self.stack: list[object] = []
         self.called: set[FunctionType] = set()
         """The functions of the program that were interpreted."""
+        self.summaries: dict[object, Summary] = {}
+        """By function of the program. Whoever adds one must prove that it is right."""
         self.loops = 0
         self._functions: dict[Hashable, SymFunction] = {}
 

@@ -165,6 +165,8 @@ def constant_member(machine: SymbolicMachine, thing: object, name: str) -> SymVa
     """An attribute of a module, a class, a member of an enumeration, or a ``dict``."""
     if isinstance(thing, ModuleType) and hasattr(thing, name):
         return lifted(getattr(thing, name))
+    if thing is dict and name == "fromkeys":
+        return SymConstant(dict.fromkeys)
     if isinstance(thing, type) and has_plain_metaclass(thing):
         return lifted(thing.__name__) if name == "__name__" else _of_class(machine, thing, name)
     is_member = type(thing) is EnumType and name in thing.__members__

@@ -36,6 +36,7 @@ from model_check.symbolic.sequences import (
 )
 from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, term_of
 from model_check.symbolic.values import (
+    TEXT,
     OutsideSubset,
     PythonRaises,
     Single,
@@ -226,6 +227,8 @@ def attribute(machine: SymbolicMachine, value: SymValue, name: str) -> SymValue:
             return constant_member(machine, owner.thing, name)
         if owner is None:
             raise PythonRaises(AttributeError)
+        if isinstance(owner, SymText) and name == "join":
+            return SymCallable(partial(_join, machine))
         contents = machine.get(owner.cell) if isinstance(owner, SymReference) else owner
         kind = dict if isinstance(contents, SymDict) else getattr(contents, "kind", None)
         if name not in _METHODS.get(kind, ()):
@@ -233,6 +236,15 @@ def attribute(machine: SymbolicMachine, value: SymValue, name: str) -> SymValue:
         return SymCallable(partial(_method, machine, owner, name))
 
     return machine.cases(value, run)
+
+
+def _join(machine: SymbolicMachine, arguments: SymArguments) -> SymValue:
+    given = fixed(arguments.positional)
+    if given is None or len(given) != 1 or arguments.keywords:
+        raise OutsideSubset("the method join with these arguments")
+    if not all(isinstance(each.value, SymText) for each in elements_of(machine, given[0]).parts):
+        raise OutsideSubset("a join of anything but texts")
+    return TEXT
 
 
 _OF_SETS = (*_SET_METHODS, "issubset", "issuperset", "isdisjoint", "copy")

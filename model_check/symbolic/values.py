@@ -21,6 +21,7 @@ from model_check.symbolic.terms import (
     SymFunction,
     disjunction,
     domain_of,
+    ite,
     maximum,
     term_of,
     variable,
@@ -221,6 +222,7 @@ SymValue: TypeAlias = (
 
 EMPTY = SymSequence()
 UNSET = SymOpaque("a variable that may be unset here, or that was only set in a loop", True)
+TEXT = SymOpaque("a text that is formatted")
 TEXT_LENGTH = SymFunction("length of a text", domains=("text",))
 
 
@@ -243,6 +245,9 @@ def text_length(text: SymText) -> Sym:
     """The number of characters of a text."""
     if text.number.op == "number":
         return term_of(len(text_of(text.number.data) or ""))
+    if text.number.op == "ite":
+        condition, *numbers = text.number.args
+        return ite(condition, *(text_length(SymText(each)) for each in numbers))
     return maximum(TEXT_LENGTH(text.number), ZERO)
 
 

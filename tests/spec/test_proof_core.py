@@ -12,13 +12,14 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.proof.core import goals, paths, prove, refutation
+from model_check.proof.core import case_proofs, goals, paths, prove, refutation
+from model_check.proof.core.case_proofs import CaseResult, OpenGoal, prove_case
 from model_check.proof.core.cases import interpreted
 from model_check.proof.core.goals import CaseGoals
-from model_check.proof.core.prove import CaseResult, CoreProof, OpenGoal, prove_case, prove_core
+from model_check.proof.core.prove import CoreProof, prove_core
 from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import StepGivenUp, first_breach
-from model_check.proof.core.scope import PROVED_FEATURES, cases_of
+from model_check.proof.core.scope import FIXED_FEATURES, cases_of
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.text import theorem_lines
 from model_check.proof.prove import ProofQuestion, ProofResult, discharge
@@ -30,7 +31,7 @@ from spec.proof.guards import GUARDS
 from spec.proof.received import received_obligations
 from tests.support.rewrites import APPEND, HARMFUL, VOTE, Rewrite
 
-CORE, ALL = ProofSubject(), frozenset(PROVED_FEATURES)
+CORE, ALL = ProofSubject(), frozenset(FIXED_FEATURES)
 
 
 def case_named(name, features=()):
@@ -51,6 +52,8 @@ def reported(capsys):
 
 @pytest.fixture
 def one_case(monkeypatch):
+    for name in ("cases_with_changes", "disk_cases"):
+        monkeypatch.setattr(prove, name, lambda _: [])
     for module in (prove, "model_check.cli.prove_core"):
         target = (f"{module}.cases_of",) if isinstance(module, str) else (module, "cases_of")
         monkeypatch.setattr(*target, lambda features: [case_named(VOTE, features)])
@@ -159,12 +162,14 @@ def test_without_time_the_verdict_is_unknown():
 @pytest.mark.parametrize(
     ("mutant", "reason"),
     [
-        ("vote-reply-before-sync", "synchronous disk"),
+        ("vote-sent-before-it-is-durable --disk sync", "synchronous disk"),
+        ("two-changes-at-once --fixed-members", "needs single_server_changes"),
+        ("campaign-with-unapplied-configuration", "needs members_on_apply"),
         ("lease-from-reply-time", "needs lease_reads"),
     ],
 )
 def test_a_bug_outside_the_theorem_is_not_proved(mutant, reason, capsys):
-    assert run(["prove", "core", "--mutant", mutant]) == 4
+    assert run(["prove", "core", "--mutant", *mutant.split()]) == 4
     assert reason in capsys.readouterr().out
 
 
@@ -186,7 +191,7 @@ def test_a_function_of_a_feature_that_is_off_is_not_proved(tmp_path, capsys):
 
 @pytest.mark.usefixtures("one_case")
 def test_a_construct_outside_the_subset_is_refused_with_its_line(tmp_path, capsys, monkeypatch):
-    monkeypatch.setattr(prove, "tested", lambda *_: None)
+    monkeypatch.setattr(case_proofs, "tested", lambda *_: None)
     source = "def is_up_to_date(log, index, term):\n    return term / 1 > log.last_term\n"
     mutant = Rewrite("is_up_to_date", source, VOTE).mutant(tmp_path)
     assert run(["prove", "core", "--figure-2", "--mutant", mutant, "--jobs", "1"]) == 4
@@ -251,7 +256,7 @@ def test_a_step_that_does_not_end_is_given_up(tmp_path, monkeypatch):
             [ElectionTimeout()],
             mutant=rewrite.mutant(tmp_path),
         )
-    monkeypatch.setattr(prove, "tested", lambda *_: None)
+    monkeypatch.setattr(case_proofs, "tested", lambda *_: None)
     assert "not seen to end" in result_of(rewrite, tmp_path).open_goals[0].name
 
 
@@ -302,6 +307,8 @@ def test_the_whole_proof_stops_at_a_violation_by_a_core_of_ones_own(tmp_path, ca
     [
         ["core", "--figure-2", "--feature", "noop"],
         ["core", "--feature", "lease_reads"],
+        ["core", "--feature", "auto_leave"],
+        ["core", "--fixed-members", "--feature", "joint_consensus"],
         ["paths", "--all-features", "--feature", "noop"],
         ["core", "--mutant", "no-such-bug"],
         ["core", "--core", "no_such_module:step"],

@@ -553,6 +553,22 @@ def reads_the_variable_of_a_loop(n, xs, ids):
     return x  # here
 
 
+@within
+def drops_repetitions(n, xs, ids):
+    return tuple(dict.fromkeys((n, *xs, 2, *xs))), len(dict.fromkeys(xs))
+
+
+@within
+def chooses_a_text(n, xs, ids):
+    text = "" if n < 0 else "no" if xs else "maybe"
+    return len(text), bool(text)
+
+
+@outside("dict.fromkeys of anything")
+def drops_repeated_pairs(n, xs, ids):
+    return dict(dict.fromkeys((x, n) for x in xs))  # here
+
+
 @outside("not seen to end")
 def loops_for_ever(n, xs, ids):
     while n != 0:  # here

@@ -12,13 +12,18 @@ but `MalformedEvent` is raised.
   takes the actions of the proof.
 - `invariant` has the local invariant, `further_rules` the rules without a formula, and `goals`
   all goals of a case.
-- `queries` asks a solver, and `prove` goes through the cases.
+- With membership changes, `stages` cuts a step into steps of the rules. `configurations` reads the
+  members of a log, `contracts` says that the core reads the same ones, and `changes` gives the
+  formulas of `spec.proof.extended` their meaning.
+- `disks` reduces the asynchronous disk of `raft_ref.disk` to a synchronous one. `side_cases` lists
+  all cases that are no steps.
+- `queries` asks a solver, `case_proofs` settles one case, and `prove` goes through all.
 
 None of the rest is trusted for a proof:
 
 - `refutation` turns a failed goal into a run: `models` finds a concrete state and event, as usual
   as `wishes` can make them; `history` leads a new server there; and `replay` runs the real step
-  under the real monitor.
+  under the real monitor. Where that cannot work, `random_runs` tries small clusters.
 - `paths` lists every path, `witnesses` finds inputs that take it, and `vectors` writes these as
   test vectors.
 - `report` and `text` give the results as JSON, and for a terminal.

@@ -3,19 +3,29 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
+from model_check.proof.core.contracts import contract_summaries
 from model_check.proof.core.scope import ProofCase
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck, assign_inputs
+from model_check.proof.core.stages import (
+    HEAD,
+    STAGES,
+    StageChain,
+    opaque_outputs,
+    own_outputs,
+    parts_of,
+)
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.views import ConfigView, ServerView, items, part, term
+from model_check.proof.core.views import ConfigView, ServerView, is_a, items, part, term
 from model_check.symbolic.evaluation import Valuation
 from model_check.symbolic.interpreter import new_machine
 from model_check.symbolic.machine import SymbolicMachine
 from model_check.symbolic.objects import special
-from model_check.symbolic.terms import FALSE, SERVERS, ZERO, Sym, SymFunction, conjunction
+from model_check.symbolic.terms import FALSE, SERVERS, TRUE, ZERO, Sym, SymFunction, conjunction
 from model_check.symbolic.values import (
     TEXT_LENGTH,
     SymObject,
@@ -28,6 +38,7 @@ from model_check.symbolic.values import (
 from raft_ref import Config, Event, MalformedEvent, Message, NodeState, Receive, Transition, schema
 from raft_ref.messages import AppendEntries
 from raft_ref.schema import members_of
+from raft_ref.types import Leader, Log
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +63,10 @@ class InterpretedCase:
     result: SymValue
     after: ServerView
     outputs: SymSequence
+    promises: Mapping[str, Sym]
+    """By name: what a stage or the head must do besides, so that they make a whole step."""
+    earlier: SymValue = None
+    """The state before the whole step, if this is a stage that is given it."""
 
     @property
     def message(self) -> SymObject | None:
@@ -68,8 +83,8 @@ class InterpretedCase:
 
         def put(unknown: Sym, arguments: tuple[int, ...], value: Any) -> None:
             tables[unknown.data][arguments] = number_of(value) if isinstance(value, str) else value
-            if unknown.data.domains == (SERVERS,):
-                servers.update(arguments)
+            if unknown.data.domains[-1:] == (SERVERS,):
+                servers.add(arguments[-1])
 
         def read(function: SymFunction, arguments: tuple[int, ...]) -> int:
             if function is TEXT_LENGTH:
@@ -78,6 +93,7 @@ class InterpretedCase:
 
         for value, thing in zip(self.inputs, (config, state, event), strict=True):
             assign_inputs(value, thing, put)
+        assign_inputs(self.earlier, state, put)
         return Valuation(read, sorted(servers), list(indexes))
 
     @property
@@ -108,10 +124,15 @@ def any_config(arbitrary: ArbitraryValues) -> tuple[ConfigView, Sym]:
 
 
 def interpreted(
-    case: ProofCase, subject: ProofSubject, *, aligns: bool = True, traces: bool = False
+    case: ProofCase,
+    subject: ProofSubject,
+    *,
+    aligns: bool = True,
+    traces: bool = False,
+    contracts: Iterable[str] = (),
 ) -> InterpretedCase:
     """Interpret a case. For ``aligns``, see `TypeCheck`. With ``traces``, the machine records its
-    statements."""
+    statements. The ``contracts`` must have been proved."""
     arbitrary = ArbitraryValues(case.features)
     config, is_config = any_config(arbitrary)
     before = ServerView(
@@ -123,25 +144,79 @@ def interpreted(
     horizon = sum(arbitrary.lengths, before.base + previous + 2)
     if case.event in members_of(Message):
         event = SymObject(Receive, {"message": event})
+    takes_earlier = case.stage in STAGES and "earlier" in STAGES[case.stage].parameters
+    earlier = arbitrary.record(NodeState, "earlier") if takes_earlier else None
     machine = new_machine((MalformedEvent,), horizon)
     machine.held = sum(arbitrary.lengths, ZERO)
     machine.statements = [] if traces else None
+    machine.condition = changes = config.changes if case.stage else TRUE
+    call = _CaseCall(case, machine, {"config": config.value, "state": before.value})
     with subject.in_force() as step:
-        end = machine.attempt(lambda: machine.call(lifted(step), config.value, before.value, event))
+        machine.summaries.update(contract_summaries(contracts, config, partial(call.is_a, Log)))
+        run = (
+            partial(call.stage, earlier)
+            if case.stage in STAGES
+            else partial(call.step, step, event)
+        )
+        end = machine.attempt(run)
     result = None if end is None else end.value
     is_typed, typed = TypeCheck(case.features, aligns=aligns).of(result, schema.Record(Transition))
+    after = ServerView(part(typed, "state"))
+    if case.stage in STAGES and STAGES[case.stage].keeps_leader:
+        call.promises["this stage leaves a leader in its role"] = is_a(after.role, Leader)
     return InterpretedCase(
         case,
         config,
         before,
         event,
-        conjunction((is_config, *(each >= 0 for each in arbitrary.lengths))),
+        conjunction((is_config, changes, *(each >= 0 for each in arbitrary.lengths))),
         tuple(arbitrary.lengths),
         tuple(arbitrary.ids),
         machine,
         FALSE if end is None else end.when,
         is_typed,
         result,
-        ServerView(part(typed, "state")),
+        after,
         items(typed, "outputs"),
+        call.promises,
+        earlier,
     )
+
+
+class _CaseCall:
+    """Calls the part of the step that a case is about."""
+
+    def __init__(
+        self, case: ProofCase, machine: SymbolicMachine, given: Mapping[str, SymValue]
+    ) -> None:
+        self._case, self._machine, self._given = case, machine, given
+        self.promises: dict[str, Sym] = {}
+
+    def is_a(self, kind: type, value: SymValue) -> Sym:
+        """Whether a value is a well-typed instance of a dataclass."""
+        return TypeCheck(self._case.features).of(value, schema.Record(kind))[0]
+
+    def step(self, function: object, event: SymValue) -> SymValue:
+        """The result of the whole step, or of its head."""
+        machine, config, state = self._machine, self._given["config"], self._given["state"]
+        if self._case.stage != HEAD:
+            return machine.call(lifted(function), config, state, event)
+        chain = StageChain(machine, config, partial(self.is_a, NodeState))
+        machine.summaries.update(chain.summaries)
+        is_chain, result = chain.head(machine.call(lifted(function), config, state, event))
+        self.promises["the step passes on the results of its stages"] = is_chain
+        return result
+
+    def stage(self, earlier: SymValue) -> SymValue:
+        """The result of a stage, without the outputs that it was given."""
+        stage, made = STAGES[self._case.stage], opaque_outputs("an earlier output of the step")
+        fields = {"state": self._given["state"], "outputs": SymSequence((made,))}
+        given = {**self._given, "earlier": earlier, "transition": SymObject(Transition, fields)}
+        function = lifted(getattr(stage.module, self._case.stage))
+        result = self._machine.call(function, *(given[name] for name in stage.parameters))
+        if "transition" not in stage.parameters:
+            return result
+        state, parts = parts_of(result)
+        are_kept, outputs = own_outputs(SymSequence(parts), [(TRUE, made)], are_first=False)
+        self.promises["this stage keeps the earlier outputs"] = are_kept
+        return SymObject(Transition, {"state": state, "outputs": outputs})

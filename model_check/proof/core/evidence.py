@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import cache, partial
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from model_check.proof.core.translation import (
     Meanings,
@@ -34,7 +34,12 @@ from model_check.symbolic.values import SequencePart, Single, Stretch, SymObject
 from raft_ref.events import ReadLost, ReadReady, ReadRequest
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import READ, SERVER, ProofAction
-from spec.proof.decomposition import substeps
+from spec.proof.decomposition import Substep, substeps
+from spec.proof.extended import decomposition
+from spec.proof.extended.actions import EXTENDED_ACTIONS
+from spec.proof.extended.actions.action import ExtendedAction
+from spec.proof.extended.state import log_members
+from spec.proof.extended.step import ANY_EXTENDED_STEP
 from spec.proof.logic.formulas import And, Expr, constant, is_number, subexpressions
 from spec.proof.state import INITIAL, PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
@@ -61,9 +66,41 @@ _OF_READS = {
 _DOMAINS: dict[str, tuple[str, ...]] = {**_OF_FIGURE_2, **_OF_READS}
 """By field: the domains of its arguments after the server."""
 
-_SUBSTEPS = {each.action: each for each in substeps()}
 _BY_OUTPUT = ("send", "apply", "restore", "answer-read", "drop-read")
 _OTHER = constant("other", "Int")
+
+
+class _Action(NamedTuple):
+    """An action of the basic proof or of the extended one."""
+
+    own: ProofAction | ExtendedAction
+    substep: Substep | decomposition.ExtendedSubstep | None
+    definitions: tuple[Expr, ...]
+    posts: dict[str, Any]
+    """By each field of the evidence that it changes: the new value."""
+
+    def changed(self, evidence: OwnEvidence) -> list[str]:
+        """The fields of ``evidence`` that it changes."""
+        return [name for name in self.posts if name in evidence]
+
+
+@cache
+def _actions(*, with_changes: bool) -> list[_Action]:
+    """The further actions of the extended proof are those of the disk. A synchronous disk needs no
+    crash but a restart, and its writes change no evidence."""
+    basic = {each.name: each for each in ACTIONS}
+    actions: list[ProofAction | ExtendedAction] = [*(EXTENDED_ACTIONS if with_changes else ACTIONS)]
+    parts: list[Any] = [*(decomposition.substeps() if with_changes else substeps())]
+    return [
+        _Action(
+            each,
+            next((it for it in parts if it.action == each.name), None),
+            tuple(basic[each.name].definitions.values()),
+            {it: _own(each.post, it) for it in _DOMAINS if _own(each.post, it) != _own(PRE, it)},
+        )
+        for each in actions
+        if each.name in basic
+    ]
 
 
 def _names(features: frozenset[str]) -> list[str]:
@@ -115,20 +152,20 @@ class StepEvidence:
         evidence, server = before, ANY_STEP.before
         self.for_guards = before
         """The evidence as `SymbolicEvidence` means it."""
-        for action in ACTIONS:
-            substep = _SUBSTEPS.get(action.name)
+        for action in _actions(with_changes=step.config.may_change):
+            name, substep = action.own.name, action.substep
             server = substep.step.before if substep else server
-            if action.name == "answer-read":
+            if name == "answer-read":
                 self.for_guards = {**evidence, "ever_applied": before["ever_applied"]}
-            if _changed(action, evidence):
-                for part in outputs.parts if action.name in _BY_OUTPUT else [None]:
+            if action.changed(evidence):
+                for part in outputs.parts if name in _BY_OUTPUT else [None]:
                     evidence = self._after(action, server, evidence, part)
             server = substep.step.after if substep else server
         self.after = evidence
 
     def _after(
         self,
-        action: ProofAction,
+        action: _Action,
         server: SymbolicServer,
         old: OwnEvidence,
         part: SequencePart | None,
@@ -142,14 +179,14 @@ class StepEvidence:
         return old
 
     def _for_each(
-        self, action: ProofAction, server: SymbolicServer, old: OwnEvidence, part: Stretch
+        self, action: _Action, server: SymbolicServer, old: OwnEvidence, part: Stretch
     ) -> OwnEvidence:
         """The action is taken for each of any number of outputs, as in a loop."""
         functions = {}
-        for name in _changed(action, old):
+        for name in action.changed(old):
             domains = ("end", domain_of(part.key), *_DOMAINS[name])
             is_bool = getattr(PRE, name).sort == "Bool"
-            functions[name] = SymFunction(f"{name} in {action.name}", is_bool, domains, True)
+            functions[name] = SymFunction(f"{name} in {action.own.name}", is_bool, domains, True)
         current: OwnEvidence = {
             **old,
             **{name: partial(each, 0, part.key) for name, each in functions.items()},
@@ -168,66 +205,63 @@ class StepEvidence:
 
     def _taken(
         self,
-        action: ProofAction,
+        action: _Action,
         server: SymbolicServer,
         old: OwnEvidence,
         when: Sym,
         output: SymObject | None,
     ) -> OwnEvidence:
-        step, substep = self._step.extended(of_output(output)), _SUBSTEPS.get(action.name)
-        when &= step.of(substep.is_taken) if substep else self._is_called_for(action, output)
+        step, substep = self._step.extended(of_output(output)), action.substep
+        when &= (
+            step.of(substep.is_taken) if substep else self._is_called_for(action.own.name, output)
+        )
         if when is FALSE:
             return old
+        symbols, any_step = action.own.step, ANY_EXTENDED_STEP
+        is_old = server.log == any_step.before.log
         meanings = {
-            **step.paired(action.step.output, ANY_STEP.output),
-            **step.paired(action.step.after, substep.step.after if substep else server),
-            **step.paired(action.step.before, server),
-            **step.paired(action.step.event, ANY_STEP.event),
+            **step.paired(symbols.output, ANY_STEP.output),
+            **step.paired(symbols.after, substep.step.after if substep else server),
+            **step.paired(symbols.before, server),
+            **step.paired(symbols.event, ANY_STEP.event),
+            log_members.name: step.function(
+                any_step.members_before if is_old else any_step.members_after
+            ),
             **as_meanings(old, step.config.id),
         }
         own = self._with_definitions(action, step.extended(meanings), when)
         about = output if output and output.kind in (ReadReady, ReadLost) else self._event
         has_read = about is not None and "id" in about.fields
-        conditions = None if substep else And(*action.side_conditions(action.step).values())
+        side_conditions: Callable[[Any], dict[str, Expr]] = action.own.side_conditions
+        conditions = None if substep else And(*side_conditions(symbols).values())
 
         def value(name: str, *arguments: Sym) -> Sym:
             bound = dict(zip([_OTHER.head], arguments, strict=False))
-            if action.name == "check-read":  # it is taken for every read at once
+            if action.own.name == "check-read":  # it is taken for every read at once
                 bound[READ.head] = arguments[0]
             elif has_read:
                 bound[READ.head] = term(about, "id")
             is_taken = when if conditions is None else when & own.of(conditions, bound)
             if is_taken is FALSE:
                 return old[name](*arguments)
-            return ite(is_taken, own.of(_posts(action.name)[name], bound), old[name](*arguments))
+            return ite(is_taken, own.of(action.posts[name], bound), old[name](*arguments))
 
-        return {**old, **{name: cache(partial(value, name)) for name in _changed(action, old)}}
+        return {**old, **{name: cache(partial(value, name)) for name in action.changed(old)}}
 
-    def _is_called_for(self, action: ProofAction, output: SymObject | None) -> Sym:
+    def _is_called_for(self, action: str, output: SymObject | None) -> Sym:
         """Whether the step has the event or the output for an action on reads; the side conditions
         of such an action do not say that."""
-        if action.name == "begin-read":
+        if action == "begin-read":
             return term_of(self._event is not None and self._event.kind is ReadRequest)
-        return term_of(action.name != "drop-read" or (output and output.kind) is ReadLost)
+        return term_of(action != "drop-read" or (output and output.kind) is ReadLost)
 
     def _with_definitions(
-        self, action: ProofAction, own: StepTranslation, when: Sym
+        self, action: _Action, own: StepTranslation, when: Sym
     ) -> StepTranslation:
-        for definition in action.definitions.values():
+        for definition in action.definitions:
             parts = list(subexpressions(definition))
             known = {*own.meanings, *(each.head for it in parts for each in it.bound)}
             chosen = (it for it in parts if not (it.arguments or is_number(it) or it.head in known))
             own = own.extended({it.head: SymFunction(it.head, is_ghost=True) for it in chosen})
             self.definitions.append(when.implies(own.of(definition)))
         return own
-
-
-@cache
-def _posts(action: str) -> dict[str, Any]:
-    """By each field of the evidence that an action changes: its new value."""
-    (post,) = (each.post for each in ACTIONS if each.name == action)
-    return {name: _own(post, name) for name in _DOMAINS if _own(post, name) != _own(PRE, name)}
-
-
-def _changed(action: ProofAction, evidence: OwnEvidence) -> list[str]:
-    return [name for name in _posts(action.name) if name in evidence]

@@ -13,11 +13,14 @@ None of them is assumed for the goal that nothing but `MalformedEvent` is raised
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
-from functools import cache
-from typing import Literal, TypeAlias
+from dataclasses import dataclass
+from functools import cache, cached_property, partial
+from types import FunctionType
+from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.proof.core.cases import InterpretedCase, any_config
+from model_check.proof.core.changes import step_translation
+from model_check.proof.core.configurations import are_servers
 from model_check.proof.core.evidence import (
     OwnEvidence,
     StepEvidence,
@@ -38,11 +41,10 @@ from model_check.proof.core.translation import (
     constants,
     kinds_of,
     of_output,
-    of_step,
 )
-from model_check.proof.core.views import ServerView, if_a, is_a, items, part, term
+from model_check.proof.core.views import ServerView, if_a, is_a, items, part, term, with_fields
 from model_check.symbolic.binders import exists
-from model_check.symbolic.machine import SourceLine
+from model_check.symbolic.machine import SourceLine, SymbolicMachine
 from model_check.symbolic.sequences import for_each
 from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction
 from model_check.symbolic.values import (
@@ -54,10 +56,12 @@ from model_check.symbolic.values import (
     lifted,
 )
 from raft_ref import events, schema
-from raft_ref.messages import AppendEntries
-from raft_ref.types import Follower, Leader, NodeState
+from raft_ref.messages import AppendEntries, InstallSnapshot, TimeoutNow
+from raft_ref.types import Follower, Leader, Log, Members, NodeState
 from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
+from spec.proof.extended import decomposition
+from spec.proof.extended.vocabulary import AXIOMS
 from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS
 from spec.proof.logic.formulas import Expr, subexpressions
 from spec.proof.received import of_received
@@ -65,10 +69,12 @@ from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP
 from spec.proof.vocabulary import ASSUMPTIONS
 
-GoalKind: TypeAlias = Literal["rule", "invariant", "exception", "subset"]
+GoalKind: TypeAlias = Literal["rule", "invariant", "contract", "exception", "subset"]
 
-_DEFINITIONS = ("discarded-are-kept", "definitions")
-"""The hypotheses of a step that only define ghost variables, `first_removed` and `keeps_log`."""
+_DEFINITIONS = ("discarded-are-kept", "definitions", "first-unwritten")
+"""The hypotheses of a step that only define ghost variables, and constants like `first_removed`."""
+_OF_LOG_AFTER = "members-follow-entries"
+"""The hypothesis that shows `configurations.members_in` to be the members of the rules."""
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -77,29 +83,51 @@ class CoreGoal:
 
     kind: GoalKind
     name: str
-    """A rule or another hypothesis of the proof of the rules, a part of the local invariant, an
-    exception that must not be raised, or a construct that must not be reached."""
+    """A rule or another hypothesis of the proof of the rules, a part of the local invariant or
+    of a contract, an exception that must not be raised, or a construct that must not be reached."""
     assumed: Sym
     formula: Sym
     line: SourceLine | None = None
 
 
+class SideGoals(NamedTuple):
+    """The goals of a case that is no step, and the functions that were interpreted for them."""
+
+    goals: list[CoreGoal]
+    called: set[FunctionType]
+
+
+def mishap_goals(machine: SymbolicMachine, assumed: Sym) -> list[CoreGoal]:
+    """That an interpretation raises no unexpected exception, and stays within the subset."""
+    return [
+        CoreGoal("subset" if it.is_refusal else "exception", it.what, assumed, ~it.when, it.line)
+        for it in machine.mishaps
+    ]
+
+
 @cache
-def _hypotheses() -> dict[str, tuple[Expr, bool]]:
+def _hypotheses(*, with_changes: bool = False) -> dict[str, tuple[Expr, bool]]:
     """All that the proof of the rules assumes of a step; each with whether it is on an output."""
-    formulas = {**step_hypotheses(), DERIVED: GUARDS[DERIVED](ANY_STEP)}
+    assumed = decomposition.step_hypotheses() if with_changes else step_hypotheses()
+    formulas = {**assumed, DERIVED: GUARDS[DERIVED](ANY_STEP)}
     on_output = of_output(None).keys()
     return {
         name: (formula, any(each.head in on_output for each in subexpressions(formula)))
         for name, formula in formulas.items()
-        if name not in ASSUMPTIONS and name not in _DEFINITIONS
+        if name not in (*ASSUMPTIONS, *AXIOMS, *_DEFINITIONS)
     }
 
 
 def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
-    """That a new server has the local invariant."""
-    config, is_config = any_config(ArbitraryValues(features))
-    is_typed, state = TypeCheck(features).of(lifted(NodeState()), schema.Record(NodeState))
+    """That a new server has the local invariant. If members change, its log may name the first."""
+    arbitrary, new = ArbitraryValues(features), lifted(NodeState())
+    config, is_config = any_config(arbitrary)
+    if config.may_change:
+        first = part(arbitrary.record(Log, "log"), "snapshot_members")
+        log = with_fields(part(new, "persistent", "log"), snapshot_members=first)
+        new = with_fields(new, persistent=with_fields(part(new, "persistent"), log=log))
+        is_config &= config.changes & are_servers(config, first)
+    is_typed, state = TypeCheck(features).of(new, schema.Record(NodeState))
     server = ServerView(state)
     evidence = initial_evidence(features, StepTranslation(config, constants({SERVER: config.id})))
     is_new = server.term.equals(0) & ~server.has_voted & is_a(server.role, Follower)
@@ -111,7 +139,9 @@ def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
 class CaseGoals:
     """The goals of one interpreted case."""
 
-    def __init__(self, step: InterpretedCase) -> None:
+    def __init__(self, step: InterpretedCase, *, is_exact: bool = False) -> None:
+        """For ``is_exact``, see `step_translation`."""
+        self._translation = partial(step_translation, step.config, is_exact=is_exact)
         self.step, self.evidence = step, any_evidence(step.case.features)
         invariant = local_invariant(step.config, step.before, self.evidence)
         self.is_state = conjunction((step.is_input, *invariant.values()))
@@ -130,7 +160,7 @@ class CaseGoals:
             return ~self.evidence["read_is_pending"](term(step.event, "id"))
         if message is None:
             return TRUE
-        own = of_step(step.config, step.before, step.event, step.before)
+        own = self._translation(step.before, step.event, step.before)
         source = term(message, "source")
         sender = {
             **constants({ANY_STEP.server: source}),
@@ -149,21 +179,23 @@ class CaseGoals:
         """Besides this, it is well-formed, and its types are right."""
         entries = items(message, "entries") if message.kind is AppendEntries else EMPTY
         have_terms = for_each(entries, lambda each: term(each, "term") >= 1)
-        return have_terms & self.step.config.is_server(term(message, "destination"))
+        config, is_snapshot = self.step.config, message.kind is InstallSnapshot
+        needs_members = config.changes if is_snapshot else FALSE
+        has_members = needs_members.implies(is_a(message.fields.get("members"), Members))
+        return have_terms & has_members & config.is_server(term(message, "destination"))
 
     def all(self) -> list[CoreGoal]:
         """All goals, even those that hold as they are written."""
         step = self.step
-        goals = [
-            CoreGoal(kind, each.what, self.is_state, ~each.when, each.line)
-            for each in step.machine.mishaps
-            for kind in [_kind_of_mishap(each.is_refusal)]
-        ]
-        assumed = self.of_types.assumed
+        goals, assumed = mishap_goals(step.machine, self.is_state), self.of_types.assumed
         goals.append(self.of_types)
         goals += [CoreGoal(kind, name, assumed, each) for kind, name, each in self._of_results()]
         # A leader that is elected and appends its no-op takes two steps of the rules.
-        is_elected = is_a(step.after.role, Leader) & ~is_a(step.before.role, Leader)
+        # A sole voter may even be elected again, if a server without a vote tells it to stand.
+        stays = is_a(step.before.role, Leader)
+        if step.config.may_change and step.case.event is TimeoutNow:
+            stays &= step.before.term.equals(step.after.term)
+        is_elected = is_a(step.after.role, Leader) & ~stays
         elected = ServerView(_as_elected(step.before, step.after))
         for when, servers in ((~is_elected, ()), (is_elected, (elected,))):
             if assumed & when is not FALSE:
@@ -177,13 +209,21 @@ class CaseGoals:
         for number, after in enumerate(servers[1:]):
             event = step.event if number == 0 else None
             outputs = step.outputs if after is servers[-1] else EMPTY
-            translation = of_step(step.config, servers[number], event, after)
+            translation = self._translation(servers[number], event, after)
             updated = StepEvidence(translation, evidence, event, outputs)
             assumed, evidence = conjunction((assumed, *updated.definitions)), updated.after
             for name, formula in _guards(translation, updated.for_guards, outputs):
-                yield CoreGoal("rule", name, assumed, formula)
+                if name != _OF_LOG_AFTER or formula is not self._of_log_before:
+                    yield CoreGoal("rule", name, assumed, formula)
         for name, formula in local_invariant(step.config, step.after, evidence).items():
             yield CoreGoal("invariant", name, assumed, formula)
+
+    @cached_property
+    def _of_log_before(self) -> Sym:
+        """`_OF_LOG_AFTER`, as the step that made this log has proved it."""
+        step = self._translation(self.step.before, None, self.step.before)
+        formula: Sym = step.of(_hypotheses(with_changes=True)[_OF_LOG_AFTER][0])
+        return formula
 
     def _of_results(self) -> Iterator[tuple[GoalKind, str, Sym]]:
         step = self.step
@@ -191,14 +231,11 @@ class CaseGoals:
             step.outputs,
             lambda it: if_a(it, events.Send, lambda send: self._of_every_message(_message(send))),
         )
-        yield "invariant", "messages go to servers, and their entries have terms", are_sendable
+        yield "invariant", "messages go to servers, and have their terms and members", are_sendable
+        yield from (("contract", name, each) for name, each in step.promises.items())
         yield "rule", "MESSAGE-WELL-FORMED", for_outputs(step.outputs, has_well_formed_hint)
         yield "rule", "APPLY-ORDER", applies_in_order(step)
         yield "rule", "REDIRECT-LEADER", redirects_to_leader(step)
-
-
-def _kind_of_mishap(is_refusal: bool) -> GoalKind:
-    return "subset" if is_refusal else "exception"
 
 
 def _message(send: SymObject) -> SymObject:
@@ -208,14 +245,8 @@ def _message(send: SymObject) -> SymObject:
 
 
 def _as_elected(before: ServerView, after: ServerView) -> SymValue:
-    persistent = part(after.value, "persistent")
-    assert isinstance(persistent, SymObject)
-    assert isinstance(after.value, SymObject)
-    changes: dict[str, SymValue] = {
-        "persistent": replace(persistent, fields={**persistent.fields, "log": before.log}),
-        "commit_index": before.commit,
-    }
-    return replace(after.value, fields={**after.value.fields, **changes})
+    persistent = with_fields(part(after.value, "persistent"), log=before.log)
+    return with_fields(after.value, persistent=persistent, commit_index=before.commit)
 
 
 def _guards(
@@ -232,7 +263,7 @@ def _guards(
 
     parts = [each.opened() if isinstance(each, Stretch) else each for each in outputs.parts]
     kinds = [(each, when, output) for each in parts for when, output in kinds_of(each.value)]
-    for name, (formula, is_on_output) in _hypotheses().items():
+    for name, (formula, is_on_output) in _hypotheses(with_changes=step.config.may_change).items():
         if name in READ_GUARDS and "read_is_pending" not in evidence:
             continue
         holds = [with_output(None).of(formula)]

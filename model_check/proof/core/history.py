@@ -8,10 +8,11 @@ that obey the rules may. If that fails, the verdict is ``unknown``.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import pairwise, starmap
 from typing import Any
 
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach
-from raft_ref import events, messages
+from raft_ref import Config, events, messages
 from raft_ref.events import Event, Receive
 from raft_ref.types import (
     Candidate,
@@ -19,11 +20,13 @@ from raft_ref.types import (
     Follower,
     Leader,
     Log,
+    Members,
     NodeId,
     NodeState,
     PreCandidate,
     Term,
 )
+from spec.extensions.membership.rules import are_adjacent
 
 MOST_REPETITIONS = 2_000
 """Of rejections, rounds, and the elections of a single server."""
@@ -41,13 +44,45 @@ def led_to(run: MonitoredServerRun, wanted: NodeState) -> MonitoredServerRun:
     return driver.run
 
 
+def may_arrive(run: MonitoredServerRun, event: Event) -> bool:
+    """Whether an event is anything but the consent of a server that was never asked for it. With
+    changes, a server does not address all others."""
+    message = event.message if isinstance(event, Receive) else None
+    is_consent = isinstance(message, messages.AppendEntriesReply) or getattr(
+        message, "vote_granted", False
+    )
+    if message is None or not is_consent or not run.config.changes_members:
+        return True
+    return (message.source, message.term) in run.addressed
+
+
+def has_orderly_changes(config: Config, state: NodeState, event: Event) -> bool:
+    """Whether the configurations that a server holds and receives may follow each other."""
+    logs, message = [state.log], event.message if isinstance(event, Receive) else None
+    if isinstance(message, messages.AppendEntries):
+        logs.append(state.log.truncate_from(message.prev_log_index + 1).append(*message.entries))
+    for log in logs:
+        first = log.snapshot_members or Members(config.servers)
+        named = [first, *(each.members for each in log.entries if each.members)]
+        if not all(map(_is_valid, named)) or not all(starmap(are_adjacent, pairwise(named))):
+            return False
+    sent = message.members if isinstance(message, messages.InstallSnapshot) else None
+    return sent is None or _is_valid(sent)
+
+
+def _is_valid(members: Members) -> bool:
+    return bool(members.voters) and members.voters.isdisjoint(members.learners)
+
+
 def breach_soon_after(run: MonitoredServerRun, depth: int) -> RuleBreach | None:
     """A broken rule within a few more events. A step that only breaks the local invariant shows
     its harm later."""
     frontier, seen = [run], {run.state}
     for _ in range(depth):
         later = []
-        for each in (it.after(event) for it in frontier for event in _probes(it)):
+        for each in (
+            it.after(event) for it in frontier for event in _probes(it) if may_arrive(it, event)
+        ):
             if each.breach is not None:
                 return each.breach
             if each.state not in seen:
@@ -95,7 +130,7 @@ class _Peers:
         self._term, self._peers = wanted.current_term, run.config.peers
 
     def _take(self, event: Event) -> None:
-        self.run = self.run.after(event)
+        self.run = self.run.after(event) if may_arrive(self.run, event) else self.run
 
     def _send(self, kind: type, source: NodeId, term: Term, **fields: object) -> None:
         self._take(_received(self.run, kind, source, term, **fields))
@@ -128,10 +163,12 @@ class _Peers:
 
     def _replicate(self, leader: NodeId, term: Term, log: Log) -> None:
         if log.snapshot_index:
-            last = {
+            last: dict[str, object] = {
                 "last_included_index": log.snapshot_index,
                 "last_included_term": log.snapshot_term,
             }
+            if self.run.config.changes_members:
+                last["members"] = log.snapshot_members or Members(self.run.config.servers)
             self._send(messages.InstallSnapshot, leader, term, **last)
         if term:
             self._take(_entries(self.run, leader, term, log, self._wanted.commit_index))
@@ -172,7 +209,12 @@ class _Peers:
     def _append(self, last: int) -> None:
         for index in range(self.run.state.log.last_index + 1, last + 1):
             entry = self._wanted.log.entry_at(index)
-            self._take(events.ClientRequest((entry and entry.payload) or "x"))
+            if entry is None or entry.members is None:
+                self._take(events.ClientRequest((entry and entry.payload) or "x"))
+                continue
+            for peer, match in getattr(self._wanted.role, "match_index", {}).items():
+                self._reply(peer, index=min(match, self.run.state.log.last_index))
+            self._take(events.ChangeRequest(entry.members))  # it may need what they have committed
 
     def _reply(
         self, peer: NodeId, *, success: bool = True, index: int = 0, number: int = 0
@@ -182,8 +224,8 @@ class _Peers:
 
     def _acknowledge(self, leader: Leader) -> None:
         for peer in self._peers:
-            if leader.match_index[peer]:
-                self._reply(peer, index=leader.match_index[peer])
+            if match := min(leader.match_index[peer], self.run.state.log.last_index):
+                self._reply(peer, index=match)
             for _ in range(MOST_REPETITIONS):
                 before = getattr(self.run.state.role, "next_index", {}).get(peer, 0)
                 if before <= leader.next_index[peer] or self.run.breach:

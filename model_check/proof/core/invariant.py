@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import combinations
 
+from model_check.proof.core.configurations import are_servers, has_quorum
 from model_check.proof.core.evidence import OwnEvidence
 from model_check.proof.core.scope import CLASS_FEATURES, FIELD_FEATURES
 from model_check.proof.core.views import (
@@ -76,6 +77,12 @@ class _LocalInvariant:
         yield "a leader hands over to a peer", self._of(Leader, self._hands_over_to_peer)
         defaults = (self._has_defaults(each) for each in (server.log, server.role))
         yield "a feature that is off leaves no trace", conjunction(defaults)
+        if config.may_change:
+            of_entries = for_each(
+                server.entries, lambda it: are_servers(config, part(it, "members"))
+            )
+            of_base = are_servers(config, part(server.log, "snapshot_members"))
+            yield "all members are servers", of_base & of_entries
 
     def _terms_are_in_order(self) -> Sym:
         """A candidate has no entry of its own term: it gets one only from a leader, or as one."""
@@ -95,7 +102,7 @@ class _LocalInvariant:
         return for_all(SERVERS, lambda it: votes.has(it).implies(it.equals(own) | has_arrived(it)))
 
     def _has_no_quorum(self, role: SymObject) -> Sym:
-        return ~self.config.is_majority(members(role, "votes_granted").has)
+        return ~has_quorum(self.config, self.server, members(role, "votes_granted").has)
 
     def _indexes_are_in_log(self, leader: SymObject) -> Sym:
         nexts, matches = table(leader, "next_index"), table(leader, "match_index")

@@ -1,4 +1,4 @@
-"""The proof of the core, carried out: each case is interpreted, and its goals are asked."""
+"""The proof of the core, carried out: its cases, their order, and the verdict."""
 
 from __future__ import annotations
 
@@ -8,62 +8,32 @@ from concurrent.futures import wait
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import chain
 from time import monotonic
 from typing import Literal, TypeAlias, TypeVar
 
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
-from model_check.proof.core.cases import interpreted
-from model_check.proof.core.goals import CaseGoals, CoreGoal, GoalKind, initial_goals
-from model_check.proof.core.models import StepInputs
-from model_check.proof.core.queries import FURTHER_EFFORTS, GoalQueries, is_trivial
-from model_check.proof.core.refutation import refute, tested
+from model_check.proof.core.case_proofs import CaseResult, names_of, prove_case, proved_contracts
+from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
-from model_check.proof.core.scope import ProofCase, cases_of
+from model_check.proof.core.scope import (
+    ProofCase,
+    cases_of,
+    cases_with_changes,
+    has_changes,
+    without_changes,
+)
+from model_check.proof.core.side_cases import SideCase, disk_cases, initial_cases
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
-from model_check.proof.solvers import SolverName, missing
-from model_check.symbolic.machine import SourceLine
-from model_check.symbolic.terms import ZERO
+from model_check.proof.solvers import SolverName
+from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster
 from spec.proof.received import received_obligations
 
 _C = TypeVar("_C")
 _R = TypeVar("_R")
 
 CoreVerdict: TypeAlias = Literal["proved", "violated", "unknown"]
-
-MOST_REFUTATIONS = 6
-"""The goals of one case for which a run is looked for."""
-_COSTLY = frozenset({"pipelining", "max_size_per_append"})
-INITIAL_CASE = "the initial state"
-
-
-@dataclass(frozen=True, slots=True)
-class OpenGoal:
-    """A goal that a solver has not proved."""
-
-    kind: GoalKind
-    name: str
-    line: SourceLine | None
-    solver: SolverName
-    example: StepInputs | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class CaseResult:
-    """The proof of one case."""
-
-    name: str
-    goals: int = 0
-    asked: int = 0
-    """The goals that do not hold as they are written."""
-    queries: int = 0
-    seconds: float = 0.0
-    open_goals: tuple[OpenGoal, ...] = ()
-    breach: RuleBreach | None = None
-    functions: frozenset[str] = frozenset()
-    """The functions that were interpreted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,11 +51,25 @@ class CoreProof:
     obstacle: str | None = None
     """Why the cases do not suffice for a proof, if they do not."""
     seconds: float = 0.0
+    is_asynchronous: bool = False
+    """Whether it includes `disks`."""
+    random_breach: RuleBreach | None = None
+    """A breach from `random_runs`."""
 
     @property
     def breach(self) -> RuleBreach | None:
         """A run that breaks a rule."""
-        return next((each.breach for each in self.cases if each.breach), None)
+        return next((each.breach for each in self.cases if each.breach), self.random_breach)
+
+    @property
+    def clusters(self) -> list[ProvedCluster]:
+        """The kinds of clusters of which it speaks."""
+        return [
+            each
+            for each in (*BASIC_CLUSTERS, *EXTENDED_CLUSTERS)
+            if (each.disks == "synchronous" or self.is_asynchronous)
+            and (each.membership == "fixed" or has_changes(self.features))
+        ]
 
     @property
     def verdict(self) -> CoreVerdict:
@@ -96,80 +80,6 @@ class CoreProof:
         is_open = any(each.open_goals for each in self.cases)
         is_open |= any(each.verdict != "proved" for each in self.received)
         return "proved" if is_whole and not is_open else "unknown"
-
-
-def prove_case(
-    case: ProofCase,
-    subject: ProofSubject,
-    solvers: Sequence[SolverName] = ("z3",),
-    seed: int = 0,
-    *,
-    only_if_mutated: bool = False,
-) -> CaseResult | None:
-    """The proof of a case; None if it is ``only_if_mutated``, and calls nothing of the mutant."""
-    start, step = monotonic(), interpreted(case, subject)
-    if only_if_mutated and step.machine.called.isdisjoint(subject.replacements):
-        return None
-    goals, first = CaseGoals(step), GoalQueries(solvers[0], seed, step.config.id)
-    if not (is_trivial(goals.of_types) or first.hold([goals.of_types])):
-        goals = CaseGoals(step := interpreted(case, subject, aligns=False))
-    every, count = goals.all(), first.count
-    open_goals: list[OpenGoal] = []
-    breach = None
-    for solver in solvers:
-        if not open_goals:
-            queries = GoalQueries(solver, seed, step.config.id)
-            open_goals, breach = _settled(subject, goals, queries, every)
-            count += queries.count
-    asked, seconds = sum(not is_trivial(each) for each in every), round(monotonic() - start, 3)
-    functions = frozenset(f"{it.__module__}.{it.__qualname__}" for it in step.machine.called)
-    return CaseResult(
-        case.name, len(every), asked, count, seconds, (*open_goals,), breach, functions
-    )
-
-
-def _settled(
-    subject: ProofSubject, goals: CaseGoals, queries: GoalQueries, asked: list[CoreGoal]
-) -> tuple[list[OpenGoal], RuleBreach | None]:
-    """The goals that stay open, and a run that breaks a rule if one is found."""
-    batches, case = queries.open_batches(asked), goals.step.case
-    if (first := next(batches, None)) is None:
-        return [], None
-    if case.features & _COSTLY:  # a bug that does not need them is found much sooner without
-        simpler = prove_case(case._replace(features=case.features - _COSTLY), subject)
-        if simpler is not None and simpler.open_goals:
-            return [*simpler.open_goals], simpler.breach
-    doubted: list[tuple[CoreGoal, OpenGoal]] = []
-    for goal in queries.open_goals(chain([first], batches)):
-        is_tried = len(doubted) < MOST_REFUTATIONS and not missing(("z3",))
-        breach, example = refute(subject, goals, goal) if is_tried else (None, None)
-        doubted.append((goal, OpenGoal(goal.kind, goal.name, goal.line, queries.solver, example)))
-        if breach is not None:
-            return [doubted[-1][1]], breach
-        if goal.kind == "subset":  # beyond it, the interpreter's results mean nothing
-            if not _holds_at_last(queries, goal):
-                return [doubted[-1][1]], tested(subject, case)
-            doubted.pop()
-    # One open goal decides the verdict, so no more effort is spent on the others.
-    found = next(([own] for goal, own in doubted if not _holds_at_last(queries, goal)), [])
-    return found, None
-
-
-def _holds_at_last(queries: GoalQueries, goal: CoreGoal) -> bool:
-    return any(queries.hold([goal], each) for each in FURTHER_EFFORTS)
-
-
-def _initial_case(features: frozenset[str], solvers: Sequence[SolverName], seed: int) -> CaseResult:
-    goals, queries = initial_goals(features), [GoalQueries(each, seed, ZERO) for each in solvers]
-    found = [
-        OpenGoal(it.kind, it.name, None, own.solver)
-        for own in queries
-        for it in own.open_goals(own.open_batches(goals))
-    ]
-    asked = sum(not is_trivial(each) for each in goals)
-    return CaseResult(
-        INITIAL_CASE, len(goals), asked, sum(it.count for it in queries), 0, (*found,)
-    )
 
 
 def in_order(
@@ -201,6 +111,7 @@ def prove_core(
     features: frozenset[str],
     solvers: tuple[SolverName, ...] = ("z3",),
     *,
+    is_asynchronous: bool = False,
     jobs: int = 2,
     deadline: Deadline | None = None,
     seed: int = 0,
@@ -212,48 +123,106 @@ def prove_core(
     Raises:
         ValueError: if the subject cannot be loaded.
     """
-    start, deadline, cases = monotonic(), deadline or Deadline(), list(cases_of(features))
-    proof = CoreProof(subject, features, solvers, obstacle=subject.obstacle(features))
-    results: dict[ProofCase, CaseResult] = {}
-
-    def settle(*, only_if_mutated: bool) -> bool:
-        """Returns whether no goal is open."""
-        rest = [each for each in cases if each not in results]
-        run = partial(prove_case, subject=subject, solvers=solvers, seed=seed)
-        found = in_order(partial(run, only_if_mutated=only_if_mutated), rest, jobs, deadline)
-        with closing(found):
-            for case, result in zip(rest, found, strict=True):
-                results.update({case: result} if result else {})
-                on_progress(len(results), len(cases))
-                if result and result.breach:
-                    break
-        return not any(each.open_goals for each in results.values())
-
+    start, deadline = monotonic(), deadline or Deadline()
+    obstacle = subject.obstacle(features, is_asynchronous=is_asynchronous)
+    proof = CoreProof(
+        subject, features, solvers, obstacle=obstacle, is_asynchronous=is_asynchronous
+    )
+    run = _ProofRun(proof, jobs, deadline, seed, on_progress)
     try:
         with deadline.phase("proving the core"):
-            # The cases that call a mutant come first: they show a bug in it.
-            goes_on = not proof.obstacle and (not subject.mutant or settle(only_if_mutated=True))
-            if goes_on and subject.mutant and not results:
-                unused = f"with these features, the core never calls {subject.mutant}"
-                proof = replace(proof, obstacle=unused)
-            elif goes_on and subject.is_of_other_features:
-                proof = replace(proof, obstacle="it is about a feature that is not proved")
-            elif goes_on and settle(only_if_mutated=False):
-                proof = _begun(proof, seed)
+            run.prove()
     except KeyboardInterrupt as interrupt:
-        proof = replace(proof, obstacle=f"stopped by {deadline.interrupted(interrupt)}")
-    left_out, seconds = len(cases) - len(results), monotonic() - start
-    return replace(
-        proof, cases=(*proof.cases, *results.values()), left_out=left_out, seconds=seconds
-    )
+        run.proof = replace(run.proof, obstacle=f"stopped by {deadline.interrupted(interrupt)}")
+    cases, left_out = (*run.proof.cases, *run.results.values()), run.total - len(run.results)
+    return replace(run.proof, cases=cases, left_out=left_out, seconds=monotonic() - start)
 
 
-def _begun(proof: CoreProof, seed: int) -> CoreProof:
-    """A proof with the base of the induction, and the facts about received messages."""
-    questions = list(map(ProofQuestion.of, received_obligations()))
-    received = tuple(
-        discharge(each, solver, seed) for each in questions for solver in proof.solvers
-    )
-    return replace(
-        proof, cases=(_initial_case(proof.features, proof.solvers, seed),), received=received
-    )
+class _ProofRun:
+    """A proof in progress. Its cases are in groups: the disk, fixed members, and changes."""
+
+    def __init__(
+        self,
+        proof: CoreProof,
+        jobs: int,
+        deadline: Deadline,
+        seed: int,
+        on_progress: Callable[[int, int], None],
+    ) -> None:
+        self.proof, self._jobs, self._deadline, self._seed = proof, jobs, deadline, seed
+        features, self._on_progress = proof.features, on_progress
+        self._of_disk = [*disk_cases(features)] if proof.is_asynchronous else []
+        self._with_changes = [*cases_with_changes(features)]
+        steps = [[*cases_of(without_changes(features))], self._with_changes]
+        steps = steps[:: -1 if has_changes(proof.subject.needed_features) else 1]
+        groups: list[Sequence[ProofCase | SideCase]] = [*steps]
+        groups.insert(0 if proof.subject.is_of_disk else 2, self._of_disk)
+        self._groups = {each: number for number, group in enumerate(groups) for each in group}
+        self._contracts: dict[str, CaseResult] = {}
+        self.total = len(self._groups)
+        self.results: dict[ProofCase | SideCase, CaseResult] = {}
+
+    def prove(self) -> None:
+        """Settle all cases, unless one decides the verdict."""
+        proof, subject = self.proof, self.proof.subject
+        if proof.obstacle:
+            if proof.obstacle == subject.unreadable:
+                self._test(is_asynchronous=subject.is_of_disk)
+            return
+        with enforced(self._deadline):
+            self._contracts = proved_contracts(subject, proof.features, proof.solvers, self._seed)
+        # The cases that call a mutant come first: they show a bug in it.
+        if subject.mutant and not self._settle(only_if_mutated=True):
+            return
+        called = {name for each in self._contracts.values() for name in each.functions}
+        if (
+            subject.mutant
+            and not self.results
+            and called.isdisjoint(names_of(subject.replacements))
+        ):
+            unused = f"with these features, the core never calls {subject.mutant}"
+            self.proof = replace(proof, obstacle=unused)
+        elif subject.is_of_other_features(proof.features):
+            self.proof = replace(proof, obstacle="it is about a feature that is not proved")
+        elif self._settle(only_if_mutated=False):
+            self._begin()
+
+    def _settle(self, *, only_if_mutated: bool) -> bool:
+        """Returns whether no goal is open. One that is ends the proof with its group."""
+        proof, rest = self.proof, [each for each in self._groups if each not in self.results]
+        run = partial(prove_case, subject=proof.subject, solvers=proof.solvers, seed=self._seed)
+        run = partial(run, only_if_mutated=only_if_mutated, contracts=tuple(self._contracts))
+        failed: ProofCase | SideCase | None = None
+        with closing(in_order(run, rest, self._jobs, self._deadline)) as found:
+            for case in rest:
+                if failed is not None and self._groups[case] != self._groups[failed]:
+                    break
+                if (result := next(found)) is not None:
+                    self.results[case] = result
+                    failed = case if result.open_goals else failed
+                self._on_progress(len(self.results), self.total)
+                if result and result.breach:
+                    return False
+        if failed in self._of_disk or failed in self._with_changes:
+            self._test(is_asynchronous=failed in self._of_disk)
+        return failed is None
+
+    def _test(self, *, is_asynchronous: bool) -> None:
+        subject, features = self.proof.subject, self.proof.features
+        with enforced(self._deadline):
+            found = breach_in_cluster(subject, features, is_asynchronous=is_asynchronous)
+        self.proof = replace(self.proof, random_breach=found)
+
+    def _begin(self) -> None:
+        """Add the base of the induction, and the facts about received messages."""
+        proof, seed = self.proof, self._seed
+        questions = list(map(ProofQuestion.of, received_obligations()))
+        received = tuple(
+            discharge(it, solver, seed) for it in questions for solver in proof.solvers
+        )
+        initial = (
+            prove_case(it, proof.subject, proof.solvers, seed)
+            for it in initial_cases(proof.features)
+        )
+        cases = (*filter(None, initial), *self._contracts.values())
+        self.proof = replace(proof, cases=cases, received=received)

@@ -35,8 +35,11 @@ assumptions. Each binder brings instances of all laws."""
 class GoalQueries:
     """The queries of one case to one solver."""
 
-    def __init__(self, solver: SolverName, seed: int, pivot: Sym) -> None:
-        self.solver, self._seed, self._pivot = solver, seed, pivot
+    def __init__(
+        self, solver: SolverName, seed: int, pivot: Sym, *, persists: bool = False
+    ) -> None:
+        """If it ``persists``, it gives each single goal more instances before it calls it open."""
+        self.solver, self._seed, self._pivot, self._persists = solver, seed, pivot, persists
         self.count = 0
 
     def hold(self, goals: list[CoreGoal], effort: Effort = FIRST_EFFORT) -> bool:
@@ -48,8 +51,11 @@ class GoalQueries:
         session = SolverSession(self.solver, Attempt(self._seed, effort.milliseconds))
         if session.check(writer.taken()) == "unsat":
             return True
-        is_small = effort is FIRST_EFFORT and len(goals) == 1 and len(facts) <= FEW_FACTS
-        return is_small and self.hold(goals, Effort(1, 1_000))
+        if effort is not FIRST_EFFORT or len(goals) > 1:
+            return False
+        if self._persists:
+            return self.hold(goals, Effort(1, 5_000))
+        return len(facts) <= FEW_FACTS and self.hold(goals, Effort(1, 1_000))
 
     def open_batches(self, goals: Iterable[CoreGoal]) -> Iterator[list[CoreGoal]]:
         """Groups of the goals that are not all proved with the first effort."""

@@ -9,7 +9,12 @@ from typing import NamedTuple
 
 from model_check.proof.core.cases import InterpretedCase, interpreted
 from model_check.proof.core.goals import CaseGoals, CoreGoal
-from model_check.proof.core.history import breach_soon_after, led_to
+from model_check.proof.core.history import (
+    breach_soon_after,
+    has_orderly_changes,
+    led_to,
+    may_arrive,
+)
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
 from model_check.proof.core.paths import large_style, paths_of, questions_for, small_style
 from model_check.proof.core.queries import GoalQueries
@@ -107,7 +112,10 @@ def _confirmed(
     subject: ProofSubject, goals: CaseGoals, inputs: StepInputs, depth: int = 2
 ) -> RuleBreach | None:
     step = goals.step
-    run = led_to(MonitoredServerRun.start(subject, inputs.config), inputs.state)
+    if inputs.config.changes_members and not has_orderly_changes(*inputs):
+        return None
+    first = inputs.state.log.snapshot_members
+    run = led_to(MonitoredServerRun.start(subject, inputs.config, first), inputs.state)
     if run.breach is not None or type(run.state.role) is not step.case.role:
         return run.breach
     # The state may differ from the one that was wanted, so the event is checked again.
@@ -116,6 +124,8 @@ def _confirmed(
     except (AttributeError, TypeError, ValueError):  # the step has made a value of another type
         return None
     if not valuation.value(goals.is_event & is_plausible(step)):
+        return None
+    if not may_arrive(run, inputs.event):
         return None
     run = run.after(inputs.event)
     return run.breach or breach_soon_after(run, depth)

@@ -8,15 +8,33 @@ True
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 from types import FrameType
-from typing import Any
+from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
 
 from model_check.proof.core.subject import ProofSubject
+from model_check.raft.system import StepFunction
 from model_check.symbolic.machine import SourceLine
-from raft_ref import Config, Event, MalformedEvent, Members, NodeState, Transition
+from raft_ref import (
+    Config,
+    Event,
+    MalformedEvent,
+    Members,
+    Message,
+    NodeId,
+    NodeState,
+    PersistentState,
+    Restart,
+    Send,
+    Term,
+    Transition,
+    disk,
+)
+from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
 from raft_ref.features import WITH_RULES, features_of
+from spec.extensions.disk.evidence import Released
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import initial_evidence
 from spec.observation.monitor_state import MonitorState
@@ -26,6 +44,8 @@ from spec.rules import ALL_RULES
 
 MOST_LINES = 3_000_000
 """A step that runs more lines than these is given up."""
+DiskKind: TypeAlias = Literal["sync", "async"]
+_R = TypeVar("_R")
 _FOR_LIVENESS = frozenset(each.id for each in ALL_RULES if each.serves_liveness)
 
 
@@ -38,7 +58,7 @@ class RuleBreach:
     """Events that lead a new server to break a rule of safety, or to raise an exception."""
 
     config: Config
-    events: tuple[Event, ...]
+    events: tuple[ServerEvent, ...]
     state: NodeState
     """The state before the last event."""
     result: Transition | None
@@ -48,6 +68,15 @@ class RuleBreach:
     diagnosis: str
     lines: tuple[SourceLine, ...]
     """The lines that the last step runs, each once, in order."""
+    members: Members | None = None
+    """The first members, if the log of the new server names them."""
+    disk: DiskKind = "sync"
+
+
+class _TakenStep(NamedTuple):
+    transition: Transition
+    disk: AsyncDisk | None
+    left: tuple[Message, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,46 +87,58 @@ class MonitoredServerRun:
     config: Config
     checker: RuleChecker
     monitor: MonitorState
-    events: tuple[Event, ...] = ()
+    first_members: Members | None
+    written: PersistentState
+    """The state on a synchronous disk: the server's own, unless a mutant writes it late."""
+    events: tuple[ServerEvent, ...] = ()
+    left: tuple[Message, ...] = ()
+    """The messages that have left it on the last event."""
+    addressed: frozenset[tuple[NodeId, Term]] = frozenset()
+    """The destination and the term of each message that has ever left it."""
     breach: RuleBreach | None = None
     """Once there is one, the run takes no more events."""
 
     @classmethod
-    def start(cls, subject: ProofSubject, config: Config) -> MonitoredServerRun:
-        """A new server."""
+    def start(
+        cls,
+        subject: ProofSubject,
+        config: Config,
+        members: Members | None = None,
+        kind: DiskKind = "sync",
+    ) -> MonitoredServerRun:
+        """A new server, whose log names the first ``members``, with a disk of this ``kind``."""
         features = frozenset(features_of(config)).intersection(WITH_RULES)
-        checker, state = RuleChecker(features=features, ignored=_FOR_LIVENESS), NodeState()
+        checker = RuleChecker(features=features, ignored=_FOR_LIVENESS)
+        state = subject.record.initial if subject.record else NodeState()
+        state = state.with_log(replace(state.log, snapshot_members=members))
         evidence = initial_evidence(state).recording(checker.evidence)
-        return cls(
-            subject,
-            config,
-            checker,
-            MonitorState(config.id, Members(config.servers), state, evidence),
-        )
+        own = AsyncDisk(state.persistent) if kind == "async" else None
+        monitor = MonitorState(config.id, Members(config.servers), state, evidence, own)
+        return cls(subject, config, checker, monitor, members, state.persistent)
 
     @property
     def state(self) -> NodeState:
         """Its state."""
         return self.monitor.state
 
-    def after(self, event: Event) -> MonitoredServerRun:
-        """The run with one more event; the same run if the server refuses it as malformed.
+    def after(self, event: ServerEvent) -> MonitoredServerRun:
+        """The run with one more event; the same run if that is malformed, or has no write.
 
         Raises:
             StepGivenUp: see there.
         """
-        if self.breach is not None:
+        own = self.monitor.disk
+        if self.breach or (isinstance(event, WriteCompleted) and not (own and own.writes)):
             return self
         events, lines = (*self.events, event), dict[SourceLine, None]()
 
-        def breached(
-            rule: str | None, diagnosis: str, result: Transition | None
-        ) -> MonitoredServerRun:
-            found = RuleBreach(self.config, events, self.state, result, rule, diagnosis, (*lines,))
+        def breached(rule: str | None, why: str, result: Transition | None) -> MonitoredServerRun:
+            found = RuleBreach(self.config, events, self.state, result, rule, why, (*lines,))
+            found = replace(found, members=self.first_members, disk="async" if own else "sync")
             return replace(self, events=events, breach=found)
 
         try:
-            taken = traced_step(self.subject, self.config, self.state, event, lines)
+            taken, after, left = _traced(self.subject, partial(self._taken, event), lines)
         except MalformedEvent:
             return self
         except StepGivenUp:
@@ -105,15 +146,46 @@ class MonitoredServerRun:
         except Exception as error:  # whatever the code under test raises
             return breached(None, f"{type(error).__name__}: {error}".removesuffix(": "), None)
         try:
-            observed = observe(self.monitor, event, taken.state, taken.outputs)
-            verdicts = [
-                each for each in self.checker.verdicts(observed) if isinstance(each[1], Mismatch)
-            ]
+            seen = (*taken.outputs, *([Released(frozenset(left))] if own else ()))
+            observed = observe(self.monitor, event, taken.state, seen, after)
+            verdicts = [it for it in self.checker.verdicts(observed) if isinstance(it[1], Mismatch)]
+            addressed = self.addressed.union((each.destination, each.term) for each in left)
         except (AttributeError, TypeError) as error:
             raise StepGivenUp from error
         if verdicts:
             return breached(verdicts[0][0].id, str(verdicts[0][1]), taken)
-        return replace(self, monitor=observed.after, events=events)
+        run = replace(self, monitor=observed.after, events=events, left=left, addressed=addressed)
+        return replace(run, written=self._written(event, taken.state.persistent))
+
+    def _taken(self, event: ServerEvent, step: StepFunction) -> _TakenStep:
+        """The step and the disk, composed as a driver does."""
+        state, own, mutant = self.state, self.monitor.disk, self.subject.record
+        left: tuple[Message, ...] = ()
+        if isinstance(event, WriteCompleted):
+            assert own is not None
+            own, left = disk.complete(own)
+            if not (mutant and mutant.after_write):
+                return _TakenStep(Transition(state), own, left)
+            taken, early = mutant.after_write(self.config, state, own.durable)
+        else:
+            if isinstance(event, Restart):
+                state = replace(state, persistent=own.durable if own else self.written)
+                own = own and AsyncDisk(own.durable)
+            taken, early = step(self.config, state, event), ()
+        try:
+            sent = (each.message for each in taken.outputs if isinstance(each, Send))
+            messages = tuple(each for each in sent if each not in early)
+        except (AttributeError, TypeError) as error:
+            raise StepGivenUp from error
+        if own is not None:
+            own, messages = disk.submit(own, taken.state.persistent, messages)
+        return _TakenStep(taken, own, (*left, *early, *messages))
+
+    def _written(self, event: ServerEvent, after: PersistentState) -> PersistentState:
+        before, mutant = self.state.persistent, self.subject.record
+        if not (mutant and mutant.crash_leaves) or isinstance(event, Restart | WriteCompleted):
+            return after
+        return self.written if before == after else mutant.crash_leaves(event, before, after)
 
 
 def traced_step(
@@ -128,6 +200,12 @@ def traced_step(
     Raises:
         StepGivenUp: if they are too many.
     """
+    return _traced(subject, lambda step: step(config, state, event), lines)
+
+
+def _traced(
+    subject: ProofSubject, run: Callable[[StepFunction], _R], lines: dict[SourceLine, None]
+) -> _R:
     left, seen = MOST_LINES, dict[tuple[str, int], None]()
 
     def trace(frame: FrameType, kind: str, _: object) -> Any:
@@ -142,18 +220,25 @@ def traced_step(
         earlier = sys.gettrace()
         sys.settrace(trace)
         try:
-            return step(config, state, event)
+            return run(step)
         finally:
             sys.settrace(earlier)
             lines.update(dict.fromkeys(map(SourceLine._make, seen)))
 
 
 def first_breach(
-    config: Config, events: Iterable[Event], *, mutant: str | None = None, core: str | None = None
+    config: Config,
+    events: Iterable[ServerEvent],
+    *,
+    mutant: str | None = None,
+    core: str | None = None,
+    members: Members | None = None,
+    disk: DiskKind = "sync",
 ) -> str | None:
     """The first rule of safety that a new server breaks on these events, or the exception that it
-    raises; None if there is neither. ``mutant`` and ``core`` are as on the command line."""
-    run = MonitoredServerRun.start(ProofSubject(mutant, core), config)
+    raises; None if there is neither. ``mutant`` and ``core`` are as on the command line. Its log
+    may name the first ``members``, and its ``disk`` may be that of `raft_ref.disk`."""
+    run = MonitoredServerRun.start(ProofSubject(mutant, core), config, members, disk)
     for event in events:
         run = run.after(event)
     return f"{run.breach.rule or 'raises'}: {run.breach.diagnosis}" if run.breach else None

@@ -8,14 +8,16 @@ from typing import Annotated, Literal
 from msgspec import Meta
 
 from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.proof.core.case_proofs import CaseResult
 from model_check.proof.core.goals import GoalKind
 from model_check.proof.core.paths import CasePaths, PathCover
-from model_check.proof.core.prove import CaseResult, CoreProof, CoreVerdict
-from model_check.proof.core.replay import RuleBreach, as_python
+from model_check.proof.core.prove import CoreProof, CoreVerdict
+from model_check.proof.core.replay import DiskKind, RuleBreach, as_python
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
 from model_check.proof.prove import ObligationResult
 from model_check.proof.solvers import SolverName
 from model_check.symbolic.machine import SourceLine
+from spec.proof.extended.scope import BASIC_CLUSTERS, ProvedCluster
 
 
 def place_of(line: SourceLine) -> str:
@@ -28,8 +30,8 @@ class OpenGoalPart(ReportPart, frozen=True, kw_only=True):
 
     kind: GoalKind
     """`rule`: a step obeys a rule. `invariant`: it keeps a part of the local invariant.
-    `exception`: it does not raise this one. `subset`: it does not reach a construct that the
-    interpreter refuses."""
+    `contract`: a function does what the rest of the proof relies on. `exception`: it does not raise
+    this one. `subset`: it does not reach a construct that the interpreter refuses."""
     name: str
     place: str | None
     """The file and line of the exception or the construct."""
@@ -64,6 +66,9 @@ class CoreBreachPart(ReportPart, frozen=True, kw_only=True):
     result: str
     lines: Sequence[str]
     """The files and lines that the last step runs."""
+    members: str | None = None
+    """The first members, as Python, if the log of the new server names them."""
+    disk: DiskKind = "sync"
 
 
 class CorePart(ReportPart, frozen=True, kw_only=True):
@@ -85,6 +90,8 @@ class CorePart(ReportPart, frozen=True, kw_only=True):
     functions: Sequence[str]
     """The functions that were interpreted."""
     breach: CoreBreachPart | None
+    clusters: Sequence[ProvedCluster] = BASIC_CLUSTERS
+    """The kinds of clusters of which the verdict speaks."""
 
 
 class ProveCoreReport(Report, frozen=True, kw_only=True):
@@ -151,6 +158,8 @@ def _breach_part(breach: RuleBreach) -> CoreBreachPart:
         state=as_python(breach.state),
         result=as_python(breach.result),
         lines=[place_of(each) for each in breach.lines],
+        members=breach.members and as_python(breach.members),
+        disk=breach.disk,
     )
 
 
@@ -160,7 +169,8 @@ def core_part(proof: CoreProof) -> CorePart:
         verdict=proof.verdict,
         subject=proof.subject.title,
         features=[name for name in PROVED_FEATURES if name in proof.features],
-        assumptions=assumptions_for(proof.features),
+        assumptions=assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous),
+        clusters=proof.clusters,
         obstacle=proof.obstacle,
         seconds=round(proof.seconds, 3),
         cases=[_case_part(each) for each in proof.cases],

@@ -10,11 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from model_check.proof.core.stages import HEAD, STAGES
 from raft_ref import events, messages, types
 from raft_ref.config import Config
 from raft_ref.schema import Field, members_of
 
-PROVED_FEATURES = (
+FIXED_FEATURES = (
     "max_size_per_append",
     "conflict_hints",
     "pipelining",
@@ -26,11 +27,18 @@ PROVED_FEATURES = (
     "snapshots",
     "read_index",
 )
+"""Those with which the members stay the same."""
+
+_CHANGES = ("single_server_changes", "joint_consensus")
+CHANGE_FEATURES = (*_CHANGES, "auto_leave")
+PROVED_FEATURES = (*FIXED_FEATURES, *CHANGE_FEATURES)
 
 FIELD_FEATURES: dict[tuple[type, str], tuple[str, ...]] = {
     **{(Config, name): (name,) for name in PROVED_FEATURES},
     (types.Log, "snapshot_index"): ("snapshots",),
     (types.Log, "snapshot_term"): ("snapshots",),
+    (types.Log, "snapshot_members"): _CHANGES,
+    (types.Entry, "members"): _CHANGES,
     (types.Follower, "in_contact"): ("sticky", "pre_vote"),
     (types.Leader, "active"): ("check_quorum",),
     (types.Leader, "transferee"): ("transfer",),
@@ -60,12 +68,38 @@ CLASS_FEATURES: dict[type, tuple[str, ...]] = {
 """By role, message or output: the features without which it does not occur."""
 
 
-def assumptions_for(features: frozenset[str]) -> list[str]:
+def has_changes(features: frozenset[str]) -> bool:
+    """Whether the members may change with these features."""
+    return not features.isdisjoint(_CHANGES)
+
+
+def without_changes(features: frozenset[str]) -> frozenset[str]:
+    """The features of the cases with a fixed membership."""
+    return features.difference(CHANGE_FEATURES)
+
+
+def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) -> list[str]:
     """All that is assumed of a run, in words."""
+    of_members = "a fixed membership: all servers run this code, and begin with an empty state"
+    if has_changes(features):
+        of_members = (
+            "all servers run this code, and begin with an empty log and the same members; either "
+            "all of them have a feature by which members change, or none has; a server that has "
+            "lost its disk never returns under its name"
+        )
+    of_disks = (
+        "a synchronous disk: the changes of a step are durable before its outputs are carried out"
+    )
+    if is_asynchronous:
+        of_disks = (
+            "each disk is synchronous, or asynchronous with raft_ref.disk: it completes each write "
+            "whole and in order, and all outputs of a step wait as long as its messages. A step "
+            "that a crash undoes before then has had no effect, and does not count"
+        )
     of_reads = ["the id of a read is not that of one which is pending at the same server"]
     return [
-        "a fixed membership: all servers run this code, and begin with an empty state",
-        "a synchronous disk: the changes of a step are durable before its outputs are carried out",
+        of_members,
+        of_disks,
         "messages may be lost, repeated, delayed and reordered, but are neither changed nor forged",
         *(of_reads if "read_index" in features else ()),
     ]
@@ -89,17 +123,31 @@ class ProofCase(NamedTuple):
     """The class of the event; for `Receive`, that of the message."""
     role: type
     features: frozenset[str]
+    stage: str = ""
+    """Empty for the whole step; else `HEAD` or one of `STAGES`, and the members do change."""
 
     @property
     def name(self) -> str:
         """Such as ``RequestVote at a Follower``."""
-        return f"{self.event.__name__} at a {self.role.__name__}"
+        what = self.stage if self.stage in STAGES else self.event.__name__
+        return f"{what} at a {self.role.__name__}{', with changes' * (self.stage == HEAD)}"
 
 
 def cases_of(features: frozenset[str]) -> Iterator[ProofCase]:
-    """All cases. Every event may happen, even if its feature is off."""
+    """The cases of the whole step. Every event may happen, even if its feature is off."""
     others = (each for each in members_of(events.Event) if each is not events.Receive)
     for event in (*members_of(messages.Message), *others):
         for role in members_of(types.Role):
             if occurs(event, features) and occurs(role, features):
                 yield ProofCase(event, role, features)
+
+
+def cases_with_changes(features: frozenset[str]) -> Iterator[ProofCase]:
+    """The cases for servers whose members change: those of each stage, and of the head."""
+    if not has_changes(features):
+        return
+    for name, stage in STAGES.items():
+        for role in (types.Leader,) if stage.needs_leader else members_of(types.Role):
+            if hasattr(stage.module, name) and occurs(role, features):
+                yield ProofCase(events.ApplyTurn, role, features, name)  # no rule knows this event
+    yield from (each._replace(stage=HEAD) for each in cases_of(features))

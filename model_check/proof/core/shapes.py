@@ -8,6 +8,7 @@ from typing import Any
 
 from model_check.proof.core.scope import has_default, occurs
 from model_check.proof.core.views import items, term
+from model_check.symbolic.binders import subterms
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.sequences import as_dict, for_each, has_elements, placed
 from model_check.symbolic.terms import (
@@ -19,8 +20,10 @@ from model_check.symbolic.terms import (
     Sym,
     SymFunction,
     conjunction,
+    conjuncts,
     disjunction,
     domain_of,
+    maximum,
     variable,
 )
 from model_check.symbolic.values import (
@@ -51,9 +54,9 @@ class ArbitraryValues:
     """Makes values whose parts are all unknowns."""
 
     def __init__(self, features: frozenset[str]) -> None:
-        self._features = features
+        self.features = features
         self.lengths: list[Sym] = []
-        """The lengths of all tuples, which a caller must assume to be at least 0."""
+        """The lengths of the tuples that are in no other, which a caller must assume to be >= 0."""
         self.ids: list[Sym] = []
         """The unknowns that name a server."""
 
@@ -64,17 +67,17 @@ class ArbitraryValues:
             if each.name in values:
                 continue
             own = f"{name}.{each.name}"
-            if has_default(kind, each, self._features):
+            if has_default(kind, each, self.features):
                 values[each.name] = lifted(each.default)
             elif isinstance(each.shape, schema.Array):
                 before = values.get(_BEFORE_ENTRIES.get(kind, ""))
-                values[each.name] = self._array(each.shape, own, before)
+                values[each.name] = self._array(each.shape, own, before, *keys)
             else:
                 values[each.name] = self.of(each.shape, own, *keys)
         return SymObject(kind, {each.name: values[each.name] for each in fields_of(kind)})
 
     def of(self, shape: Shape, name: str, *keys: Sym) -> SymValue:
-        """Any value of a shape; of a sum type, any of its first class."""
+        """Any value of a shape."""
         match shape:
             case schema.Scalar():
                 unknown = _unknown(name, shape.type is bool, *keys)
@@ -91,17 +94,27 @@ class ArbitraryValues:
                 part = Stretch(key, _unknown(f"{name} has", True, *keys, key), pair)
                 return SymObject(shape.type, {"pairs": SymSequence((part,))})
             case schema.Array():
-                return self._array(shape, name, None)
+                return self._array(shape, name, None, *keys)
             case schema.Record():
                 return self.record(shape.type, name, *keys)
             case schema.Sum():
-                return self.record(shape.members[0], name, *keys)
+                kinds = (each for each in shape.members if occurs(each, self.features))
+                return choice(
+                    (_unknown(f"{own} is it", True, *keys), self.record(kind, own, *keys))
+                    for kind in kinds
+                    for own in [f"{name} as {kind.__name__}"]
+                )
 
-    def _array(self, shape: schema.Array, name: str, before: SymValue) -> SymSequence:
+    def _array(self, shape: schema.Array, name: str, before: SymValue, *keys: Sym) -> SymSequence:
         key = variable(INDEXES if isinstance(before, Sym) else name)
         low = before + 1 if isinstance(before, Sym) else ZERO
-        self.lengths.append(size := _unknown(f"len({name})", False))
-        return SymSequence((Stretch(key, TRUE, self.of(shape.item, name, key), (low, low + size)),))
+        size = _unknown(f"len({name})", False, *keys)
+        if keys:
+            size = maximum(size, ZERO)
+        else:
+            self.lengths.append(size)
+        value = self.of(shape.item, name, *keys, key)
+        return SymSequence((Stretch(key, TRUE, value, (low, low + size)),))
 
 
 def _unknown(name: str, is_bool: bool, *keys: Sym) -> Sym:
@@ -216,9 +229,15 @@ def assign_inputs(
                 before = getattr(thing, _BEFORE_ENTRIES.get(value.kind, ""), -1)
                 _assign_field(field, getattr(thing, name), put, keys, before + 1)
         case _ if len(options := options_of(value)) > 1:
-            put(options[0][0], keys, thing is None)
-            if thing is not None:
-                assign_inputs(options[1][1], thing, put, *keys)
+            kind = type(thing) if hasattr(thing, "__dataclass_fields__") else None
+            when, option = next(
+                (when, it)
+                for when, it in options
+                if (it is None) == (thing is None) and getattr(it, "kind", None) is kind
+            )
+            for each in conjuncts(when):
+                put(~each if each.op == "not" else each, keys, each.op != "not")
+            assign_inputs(option, thing, put, *keys)
         case _:
             pass
 
@@ -236,9 +255,10 @@ def _assign_field(
     for part in field.parts:
         assert isinstance(part, Stretch)
         if part.span is not None:
-            put(part.span[1] - part.span[0], (), len(thing))
+            size = subterms([part.span[1] - part.span[0]], lambda _: True)
+            put(next(each for each in size if each.op == "apply"), keys, len(thing))
             for key, each in enumerate(thing, start=low):
-                assign_inputs(part.value, each, put, key)
+                assign_inputs(part.value, each, put, *keys, key)
             continue
         for key, number in thing:
             put(part.when, (*keys, key), True)

@@ -7,15 +7,18 @@ from contextlib import contextmanager
 from dataclasses import dataclass, fields, is_dataclass, replace
 from functools import cache
 
+from model_check.proof.core.scope import has_changes
 from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import StepFunction
 from model_check.symbolic.classes import is_generated, overrides
-from raft_ref import NodeState, events, messages, node, reconfiguration, types
+from raft_ref import NodeState, disk, events, messages, node, reconfiguration, types
 from raft_ref.extensions import follower_reads, leases, membership
+from spec.rule_forms import CoreFunction
 
-_OF_OTHER_FEATURES = {it.__name__ for it in (follower_reads, leases, membership, reconfiguration)}
+_OF_OTHER_FEATURES = {it.__name__ for it in (follower_reads, leases)}
+_OF_CHANGES = {it.__name__ for it in (membership, reconfiguration)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,32 +35,57 @@ class ProofSubject:
         return name if self.mutant is None else f"{name} with {self.mutant}"
 
     @property
-    def replacements(self) -> tuple[object, ...]:
+    def replacements(self) -> tuple[CoreFunction, ...]:
         """The functions that the mutant puts into the core."""
         substitutions = _mutant(self.mutant).substitutions if self.mutant else ()
         return tuple(each.replacement for each in substitutions)
 
-    def obstacle(self, features: frozenset[str]) -> str | None:
+    @property
+    def record(self) -> Mutant | None:
+        """The mutant, if there is one."""
+        return _mutant(self.mutant) if self.mutant else None
+
+    @property
+    def needed_features(self) -> frozenset[str]:
+        """The features without which a mutant of the catalogue has no effect."""
+        return frozenset(self.record.bounds.needed_features if self.record else ())
+
+    @property
+    def is_of_disk(self) -> bool:
+        """Whether the mutant shows only with an asynchronous disk."""
+        own = self.record
+        modules = (each.original.__module__ for each in (own.substitutions if own else ()))
+        return own is not None and (own.is_of_disk or disk.__name__ in modules)
+
+    @property
+    def unreadable(self) -> str | None:
+        """Why a mutant can be run, but not interpreted; None if it can be."""
+        if (own := self.record) and (own.crash_leaves or own.after_write):
+            return "it has a driver of its own, and the proof knows only raft_ref.disk"
+        if own and type(own.initial) is not NodeState:
+            return "it has a state of its own, and the proof knows only NodeState"
+        return None
+
+    def obstacle(self, features: frozenset[str], *, is_asynchronous: bool = False) -> str | None:
         """Why a proof with these features would say nothing about the subject; None if it would."""
         if (kind := _with_other_equality()) is not None:
             return f"the proof compares values field by field, and == of {kind.__name__} does not"
-        if self.mutant is None:
-            return None
-        mutant = _mutant(self.mutant)
-        if mutant.crash_leaves or mutant.after_write or mutant.is_of_disk:
-            return "its writes reach the disk late, and the core is proved for a synchronous disk"
-        if type(mutant.initial) is not NodeState:
-            return "it has a state of its own, and the proof knows only NodeState"
-        if absent := sorted(mutant.bounds.needed_features - features):
+        if absent := sorted(self.needed_features - features):
             return f"it needs {', '.join(absent)}, for which the core is not proved here"
-        return None
+        if self.is_of_disk and not is_asynchronous:
+            return (
+                "it needs an asynchronous disk, and the core is proved for a synchronous disk here"
+            )
+        return self.unreadable
 
-    @property
-    def is_of_other_features(self) -> bool:
-        """Whether the mutant replaces a function that is there for a feature which is not proved.
-        The core may call it, but only to learn that the feature is off."""
-        substitutions = _mutant(self.mutant).substitutions if self.mutant else ()
-        return any(each.original.__module__ in _OF_OTHER_FEATURES for each in substitutions)
+    def is_of_other_features(self, features: frozenset[str]) -> bool:
+        """Whether the mutant replaces a function that is there for a feature which is not among
+        these. The core may call it, but only to learn that the feature is off."""
+        modules = _OF_OTHER_FEATURES.union(() if has_changes(features) else _OF_CHANGES)
+        originals = (each.original for each in (self.record.substitutions if self.record else ()))
+        return any(
+            it.__module__ in modules or it is membership.recover_commit_index for it in originals
+        )
 
     @contextmanager
     def in_force(self) -> Iterator[StepFunction]:

@@ -11,10 +11,12 @@ from pathlib import Path
 
 import raft_ref
 from model_check.present.text.summary import count, statement_of
-from model_check.proof.core.prove import CoreProof, OpenGoal
+from model_check.proof.core.case_proofs import OpenGoal
+from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
 from model_check.proof.core.report import ProvePathsReport
-from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
+from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, has_changes
+from model_check.proof.core.stages import STAGES
 from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
 from model_check.proof.prove import ProofResult
 from model_check.symbolic.machine import SourceLine
@@ -51,6 +53,9 @@ def _source(line: SourceLine) -> str:
 def scope_lines(proof: CoreProof) -> Iterator[str]:
     """The features for which the core is proved, and all that is assumed."""
     proved = [name for name in PROVED_FEATURES if name in proof.features]
+    disks = "synchronous or asynchronous disks" if proof.is_asynchronous else "synchronous disks"
+    changes = ", or changes of members that take effect on append" * has_changes(proof.features)
+    yield from _row("clusters", f"{disks}; a fixed membership{changes}")
     yield from _row(
         "features",
         f"each on or off at each server: {', '.join(proved)}" if proved else "none: Figure 2",
@@ -59,7 +64,8 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
         "not proved", f"with {', '.join(name for name in FEATURES if name not in proved)}"
     )
     yield from _row("", "liveness, and the rules that only serve it: raft-ref check explores those")
-    for number, each in enumerate(assumptions_for(proof.features)):
+    assumptions = assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
+    for number, each in enumerate(assumptions):
         yield from _row("" if number else "assumed", each)
 
 
@@ -130,7 +136,9 @@ def _unknown_lines(proof: CoreProof) -> Iterator[str]:
             yield from _row("not proved", f"{each.name}, by {each.solver}")
     if proof.cases:
         yield from work_lines(proof)
-    if proof.features and any(goal.kind != "subset" for _, goal in shown):
+    if any(name.endswith("changes") or name.split()[0] in STAGES for name, _ in shown):
+        yield from _row("next", "raft-ref prove core --fixed-members proves it without changes")
+    elif proof.features and any(goal.kind != "subset" for _, goal in shown):
         yield from _row("next", "--figure-2 or --feature proves it with fewer features")
 
 
@@ -140,6 +148,7 @@ def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:
         "subset": goal.name,
         "exception": f"that {goal.name} is never raised",
         "invariant": f"that the local invariant is kept: {goal.name}",
+        "contract": f"that {goal.name}",
         "rule": f"that {goal.name} is obeyed",
     }
     label = "refused" if goal.kind == "subset" else "not proved"
@@ -157,6 +166,10 @@ def _breach_lines(proof: CoreProof, breach: RuleBreach) -> Iterator[str]:
     if breach.rule:
         yield from _row("rule", statement_of(breach.rule))
     yield from _row("server", as_python(breach.config))
+    if breach.members is not None:
+        yield from _row("members", f"at first {as_python(breach.members)}")
+    if breach.disk == "async":
+        yield from _row("disk", "asynchronous, by raft_ref.disk")
     for number, event in enumerate(events, start=1):
         if number == len(events):
             yield from _row("state", as_python(breach.state, MOST_ELEMENTS))
@@ -184,17 +197,20 @@ def _path_lines(breach: RuleBreach) -> Iterator[str]:
 def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:
     """A test that fails as long as the run breaks the rule."""
     config, events = as_python(breach.config), [as_python(each) for each in breach.events]
-    names = sorted(
-        name for name in raft_ref.__all__ if any(f"{name}(" in it for it in (config, *events))
-    )
-    given = {"mutant": proof.subject.mutant, "core": proof.subject.core}
-    options = "".join(f", {name}={value!r}" for name, value in given.items() if value)
+    given = {"mutant": proof.subject.mutant, "core": proof.subject.core, "members": breach.members}
+    given["disk"] = "async" if breach.disk == "async" else None
+    options = "".join(f", {name}={as_python(value)}" for name, value in given.items() if value)
+    texts = (config, options, *events)
+    names = sorted(name for name in raft_ref.__all__ if any(f"{name}(" in it for it in texts))
+    imports = [f"from raft_ref import {', '.join(names)}"]
+    imports += ["from raft_ref.disk import WriteCompleted"] * ("WriteCompleted()" in events)
     title = (breach.rule or "no-exception").lower().replace("-", "_")
     return "\n".join(
         [
             f'"""Found by raft-ref prove: a step breaks {breach.rule or "its contract"}."""\n',
             "from model_check.proof.core.replay import first_breach",
-            f"from raft_ref import {', '.join(names)}\n\n",
+            *imports,
+            "\n",
             f"def test_{title}():",
             f"    config = {config}",
             "    events = [",

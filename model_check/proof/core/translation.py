@@ -2,7 +2,8 @@
 
 It is the counterpart of `spec.proof.interpretation` for symbolic values. A server is a member of
 the configuration. A majority is any set of more than half of the servers, so "all members of some
-majority" becomes a count.
+majority" becomes a count. If the members change, the formulas are those of `spec.proof.extended`
+with a synchronous disk, and the count is over the voters that a formula names.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from dataclasses import fields, is_dataclass
 from functools import cache, partial
 from typing import Any, TypeAlias
 
+from model_check.proof.core.configurations import all_voting, is_quorum
 from model_check.proof.core.views import (
     NO_ENTRY,
     ConfigView,
@@ -39,16 +41,20 @@ from model_check.symbolic.terms import (
     term_of,
     variable,
 )
-from model_check.symbolic.values import SymObject, SymValue, options_of, set_of
+from model_check.symbolic.values import SymObject, SymValue, options_of
 from raft_ref import events, types
 from raft_ref.messages import AppendEntries
 from spec.proof import vocabulary
+from spec.proof.extended.vocabulary import is_quorum_of
 from spec.proof.logic.formulas import OPERATORS, And, Expr, constant, is_number, subexpressions
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import KINDS, SCALARS
 
 Meanings: TypeAlias = Mapping[str, Callable[..., Any]]
 """By the name of a constant or function: its value for given arguments."""
+
+SAME_ENTRIES = "are the same entries"
+"""The name under which the equality of entries may be given another meaning."""
 
 _ARGUMENT = constant("argument", "Int")
 
@@ -68,6 +74,15 @@ class StepTranslation:
         bound = bound or {}
         if expr.bound:
             return self._quantified(expr, bound)
+        if expr.head == "and" and (quorums := _quorums_in(expr)):
+            (only,) = quorums  # the statement on its members counts among these voters
+            others = And(*(each for each in expr.arguments if each is not only))
+            quorum, voters = only.arguments
+            assert _majorities_in(others, quorum) == list(subexpressions(others)).count(quorum) == 1
+            return self.of(others, {**bound, quorum.head: cache(partial(self.of, voters, bound))})
+        if expr.head == "=" and expr.arguments[0].sort == "Entry":
+            are_same = self.meanings.get(SAME_ENTRIES, equal)
+            return are_same(*(self.of(each, bound) for each in expr.arguments))
         if expr.head in OPERATORS:
             return _operation(expr.head, [partial(self.of, each, bound) for each in expr.arguments])
         if expr.head in bound:
@@ -95,17 +110,27 @@ class StepTranslation:
             body = Expr("Bool", expr.head, (body,), tuple(others))
         if own.sort == "Quorum":
             assert expr.head == "exists"
-            assert _majorities_in(body, own) == list(subexpressions(body)).count(own) == 1
+            uses = list(subexpressions(body)).count(own) - len(_quorums_in(body))
+            assert _majorities_in(body, own) == uses == 1
             result: Sym = self.of(body, bound)
             return result
         if (holds := _of_all_members(expr)) is not None:
-            return self.config.is_majority(lambda it: self.of(holds, {**bound, own.head: it}))
+            count: Callable[..., Sym] = self.config.is_majority
+            if self.config.may_change:
+                count = partial(is_quorum, bound[body.arguments[0].arguments[1].head]())
+            return count(lambda it: self.of(holds, {**bound, own.head: it}))
         key = variable({"Node": SERVERS, "Int": INDEXES}[own.sort])
         within = self.config.is_server(key) if own.sort == "Node" else TRUE
         result = self.of(body, {**bound, own.head: key})
         if expr.head == "exists":
             return exists(key, within & result)
         return ~exists(key, within & ~result)
+
+
+def _quorums_in(expr: Expr) -> list[Expr]:
+    """The conjuncts that call a set a quorum of some voters."""
+    conjuncts = expr.arguments if expr.head == "and" else ()
+    return [each for each in conjuncts if each.head == is_quorum_of.name]
 
 
 def _of_all_members(expr: Expr) -> Expr | None:
@@ -198,9 +223,7 @@ def _sent_entry(message: SymObject | None, index: Sym) -> SymValue:
 
 
 def _names_other_members(config: ConfigView, message: SymObject) -> Sym:
-    nobody = set_of(lambda _: FALSE)
-    voters = {"voters": part(config.value, "servers"), "outgoing": nobody, "learners": nobody}
-    own, named = SymObject(types.Members, voters), message.fields.get("members")
+    own, named = all_voting(config), message.fields.get("members")
     return ~by_cases(named, lambda each: TRUE if each is None else equal(each, own))
 
 
@@ -229,9 +252,13 @@ def constants(values: Mapping[Expr, object]) -> Meanings:
 
 
 def of_step(
-    config: ConfigView, before: ServerView, event: SymObject | None, after: ServerView
+    config: ConfigView,
+    before: ServerView,
+    event: SymObject | None,
+    after: ServerView,
+    further: Meanings,
 ) -> StepTranslation:
-    """The symbols of `ANY_STEP`, but for its evidence and its output."""
+    """The symbols of `ANY_STEP`, but for its evidence and its output; and ``further`` ones."""
     kind, symbols = event and event.kind, ANY_STEP.event
     values = {
         ANY_STEP.server: config.id,
@@ -252,6 +279,7 @@ def of_step(
         **constants(values),
         **_of_server(ANY_STEP.before, before),
         **_of_server(ANY_STEP.after, after),
+        **further,
     }
     translation = StepTranslation(config, meanings)
     keeps_log = And(ANY_STEP.keeps_base, ANY_STEP.keeps_entries)

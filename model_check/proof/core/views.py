@@ -10,6 +10,7 @@ from functools import cached_property
 from model_check.symbolic.binders import total
 from model_check.symbolic.sequences import as_dict, at, length
 from model_check.symbolic.terms import (
+    FALSE,
     SERVERS,
     Sym,
     conjunction,
@@ -38,6 +39,12 @@ def part(value: SymValue, *names: str) -> SymValue:
         assert isinstance(value, SymObject)
         value = value.fields[name]
     return value
+
+
+def with_fields(value: SymValue, **changes: SymValue) -> SymObject:
+    """An object with other values in some fields."""
+    assert isinstance(value, SymObject)
+    return SymObject(value.kind, {**value.fields, **changes})
 
 
 def term(value: SymValue, *names: str) -> Sym:
@@ -102,6 +109,16 @@ class ConfigView:
     def id(self) -> Sym:
         """The server's own."""
         return term(self.value, "id")
+
+    @cached_property
+    def changes(self) -> Sym:
+        """Whether the members can change."""
+        return self.has("single_server_changes", "joint_consensus")
+
+    @property
+    def may_change(self) -> bool:
+        """Whether the case has a feature with which they can."""
+        return self.changes is not FALSE
 
     def is_server(self, server: Sym) -> Sym:
         """Whether a number is one of the servers."""

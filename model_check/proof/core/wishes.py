@@ -4,8 +4,16 @@ that are easy to read. No proof depends on this module."""
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from model_check.proof.core.cases import InterpretedCase
+from model_check.proof.core.changes import by_rule
+from model_check.proof.core.configurations import (
+    has_quorum,
+    is_configuration,
+    members_in,
+    named_or,
+)
 from model_check.proof.core.scope import FIELD_FEATURES
 from model_check.proof.core.views import (
     ServerView,
@@ -20,11 +28,12 @@ from model_check.proof.core.views import (
 )
 from model_check.symbolic.binders import exists, for_all
 from model_check.symbolic.comparison import equal
-from model_check.symbolic.sequences import for_each
-from model_check.symbolic.terms import SERVERS, TRUE, Sym, conjunction
-from model_check.symbolic.values import Stretch, SymObject, SymSequence, lifted
+from model_check.symbolic.sequences import at, for_each, length
+from model_check.symbolic.terms import SERVERS, TRUE, ZERO, Sym, conjunction
+from model_check.symbolic.values import Stretch, SymObject, SymSequence, SymValue, lifted
 from raft_ref import messages, types
 from raft_ref.schema import fields_of
+from spec.extensions.membership.rules import are_adjacent
 
 LONGEST_LOG = 100_000
 
@@ -78,6 +87,8 @@ def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
     for most in (5_000, 1_200, 200):
         yield conjunction(each <= most for each in step.lengths)
     yield config.count(config.is_server) >= 2
+    if config.may_change:
+        yield from _of_changes(step)
     yield before.has_voted.implies(before.term >= 1)
     has_own_term = (before.last > 0) & before.term_at(before.last).equals(before.term)
     if step.case.role is types.Leader:
@@ -90,18 +101,57 @@ def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
         yield (has_own_term | term(before.role, "in_contact")).implies(knows_one)
     else:
         votes = members(before.role, "votes_granted")
-        yield ~config.is_majority(votes.has) & votes.has(config.id)
+        yield ~has_quorum(config, before, votes.has) & votes.has(config.id)
         yield for_all(SERVERS, lambda it: votes.has(it).implies(config.is_server(it)))
     for most in (40, 8, 3):
         yield from (each <= most for each in step.lengths)
+
+
+def _of_changes(step: InterpretedCase) -> Iterator[Sym]:
+    """The first configurations are valid and follow each other, and give the server a vote."""
+    config, before = step.config, step.before
+
+    def is_valid(named: SymValue) -> Sym:
+        voters, learners = members(named, "voters"), members(named, "learners")
+        are_apart = for_all(SERVERS, lambda it: ~(voters.has(it) & learners.has(it)))
+        return exists(voters.key, voters.member) & are_apart
+
+    def follow(old: SymValue, entries: SymSequence) -> Iterator[Sym]:
+        for number in range(3):
+            entry = at(entries, ZERO + number)
+            new = named_or(part(entry, "members"), old)
+            is_orderly = is_valid(new) & by_rule(are_adjacent, old, new)
+            yield ((length(entries) > number) & is_configuration(entry)).implies(is_orderly)
+            old = new
+
+    first, last = (members_in(config, before.log, each) for each in (before.base, before.last))
+    yield is_valid(first)
+    yield from follow(first, before.entries)
+    if (message := step.message) is not None and message.kind is messages.AppendEntries:
+        previous = members_in(config, before.log, term(message, "prev_log_index"))
+        yield from follow(previous, items(message, "entries"))
+    if message is not None and message.kind is messages.InstallSnapshot:
+        yield is_valid(named_or(part(message, "members"), first))
+    yield from (each <= 3 for each in step.lengths)
+    yield members(last, "voters").has(config.id) | members(last, "outgoing").has(config.id)
+    if message is not None:
+        yield members(last, "voters").has(source := term(message, "source")) | (
+            members(last, "outgoing").has(source) | members(last, "learners").has(source)
+        )
+    yield for_each(before.entries, lambda it: ~is_configuration(it))
+    yield for_each(
+        before.entries, lambda it: ~is_configuration(it) | (term(it, "term") < before.term)
+    )
 
 
 def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
     config, reads = step.config, part(before.role, "reads")
     matches, nexts = table(before.role, "match_index"), table(before.role, "next_index")
 
+    is_quorum = partial(has_quorum, config, before)
+
     def is_held(index: Sym) -> Sym:
-        return config.is_majority(lambda it: it.equals(config.id) | (term(matches.at(it)) >= index))
+        return is_quorum(lambda it: it.equals(config.id) | (term(matches.at(it)) >= index))
 
     def was_reached(server: Sym) -> Sym:
         last = term(nexts.at(server)) - 1
@@ -116,7 +166,7 @@ def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
     confirmed, waiting = term(reads, "confirmed"), items(reads, "waiting")
     yield for_each(waiting, lambda it: term(it, "round") >= 1)
     yield for_each(waiting, lambda it: ~has_committed | (term(it, "round") > confirmed))
-    yield ~config.is_majority(lambda it: it.equals(config.id) | table(reads, "answered").has(it))
+    yield ~is_quorum(lambda it: it.equals(config.id) | table(reads, "answered").has(it))
 
 
 def for_readers(step: InterpretedCase, universe: Sequence[Sym]) -> Iterator[Sym]:
@@ -145,10 +195,11 @@ def _is_default(owner: SymObject, name: str) -> Sym:
 
 
 def have_commands(step: InterpretedCase) -> Sym:
-    """Whether each entry of the inputs has a command, as in Figure 2."""
+    """Whether each entry of the inputs has a command, as in Figure 2, or else a configuration."""
     sequences = [step.before.entries]
     if step.message is not None and step.message.kind is messages.AppendEntries:
         sequences.append(items(step.message, "entries"))
     return conjunction(
-        for_each(each, lambda entry: ~equal(part(entry, "payload"), None)) for each in sequences
+        for_each(each, lambda it: equal(part(it, "payload"), None).equals(is_configuration(it)))
+        for each in sequences
     )

@@ -48,4 +48,5 @@ EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
 }
 """By name: what the proof assumes although no rule demands it. All but the last are about
 asynchronous disks. Without the third, fourth or fifth, servers can obey every rule and still break
-a property of Figure 3 (`tests/spec/test_proof_extended_needed.py`)."""
+a property of Figure 3 (`tests/spec/test_proof_extended_needed.py`). The theorem about the core
+needs none of the five, since it reduces `raft_ref.disk` to a synchronous disk."""

@@ -10,9 +10,10 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli import prove_core
 from model_check.cli.main import run
-from model_check.proof.core.prove import prove_case
+from model_check.proof.core.case_proofs import prove_case
 from model_check.proof.core.scope import cases_of
 from spec import formats
+from tests.spec import test_proof_changes as changes
 from tests.spec.test_proof_core import ALL, CORE, case_named, reported, result_of
 from tests.support.core_steps import StepComparison
 from tests.support.rewrites import HARMFUL, HARMLESS, VOTE
@@ -66,3 +67,16 @@ def assert_are_vectors(path):
     assert sum(each > 2**32 for each in terms) > len(terms) / 3 < sum(each < 9 for each in terms)
     assert run(["vectors", "check", str(path)]) == 0
     return vectors["cases"]
+
+
+@pytest.mark.parametrize("name", ["a write is submitted", "a write is completed"])
+def test_the_asynchronous_disk_is_proved_for_figure_2(name):
+    assert prove_case(changes.case_named(name, frozenset()), CORE).open_goals == ()
+
+
+def test_the_bug_of_2015_is_refuted_where_the_core_is_proved():
+    features = frozenset({"single_server_changes"})
+    case = changes.case_named("ChangeRequest at a Leader, with changes", features)
+    assert prove_case(case, CORE).open_goals == ()
+    breach = prove_case(case, ProofSubject("change-before-own-term-commit")).breach
+    assert breach.rule == "MEMBERS-OWN-TERM"

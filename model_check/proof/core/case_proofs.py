@@ -1,0 +1,170 @@
+"""The proof of one case: it is interpreted, its goals are asked, and an open one is refuted."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from itertools import chain, islice
+from time import monotonic
+
+from model_check.proof.core.cases import interpreted
+from model_check.proof.core.contracts import CONTRACTS
+from model_check.proof.core.goals import CaseGoals, CoreGoal, GoalKind
+from model_check.proof.core.models import StepInputs
+from model_check.proof.core.queries import FURTHER_EFFORTS, GoalQueries, is_trivial
+from model_check.proof.core.refutation import refute, tested
+from model_check.proof.core.replay import RuleBreach
+from model_check.proof.core.scope import (
+    ProofCase,
+    has_changes,
+)
+from model_check.proof.core.side_cases import SideCase, contract_case
+from model_check.proof.core.subject import ProofSubject
+from model_check.proof.solvers import SolverName, missing
+from model_check.symbolic.machine import SourceLine
+from model_check.symbolic.terms import ZERO
+
+MOST_REFUTATIONS = 6
+"""The goals of one case for which a run is looked for."""
+_COSTLY = frozenset({"pipelining", "max_size_per_append"})
+
+
+@dataclass(frozen=True, slots=True)
+class OpenGoal:
+    """A goal that a solver has not proved."""
+
+    kind: GoalKind
+    name: str
+    line: SourceLine | None
+    solver: SolverName
+    example: StepInputs | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class CaseResult:
+    """The proof of one case."""
+
+    name: str
+    goals: int = 0
+    asked: int = 0
+    """The goals that do not hold as they are written."""
+    queries: int = 0
+    seconds: float = 0.0
+    open_goals: tuple[OpenGoal, ...] = ()
+    breach: RuleBreach | None = None
+    functions: frozenset[str] = frozenset()
+    """The functions that were interpreted."""
+
+
+def prove_case(
+    case: ProofCase | SideCase,
+    subject: ProofSubject,
+    solvers: Sequence[SolverName] = ("z3",),
+    seed: int = 0,
+    *,
+    only_if_mutated: bool = False,
+    contracts: Collection[str] | None = None,
+) -> CaseResult | None:
+    """The proof of a case; None if it is ``only_if_mutated``, and calls nothing of the mutant.
+    ``contracts`` are those that these solvers have proved; by default, they prove them first."""
+    if isinstance(case, SideCase):
+        return _prove_side_case(case, subject, solvers, seed, only_if_mutated=only_if_mutated)
+    if contracts is None and case.stage:
+        contracts = proved_contracts(subject, case.features, solvers, seed).keys()
+    interpret = partial(interpreted, case, subject, contracts=contracts or () if case.stage else ())
+    start, step = monotonic(), interpret()
+    if only_if_mutated and step.machine.called.isdisjoint(subject.replacements):
+        return None
+    goals, first = CaseGoals(step), GoalQueries(solvers[0], seed, step.config.id)
+    if not (is_trivial(goals.of_types) or first.hold([goals.of_types])):
+        goals = CaseGoals(step := interpret(aligns=False))
+    every, count = goals.all(), first.count
+    open_goals: list[OpenGoal] = []
+    breach = None
+    for solver in solvers:
+        if not open_goals:
+            queries = GoalQueries(solver, seed, step.config.id, persists=bool(case.stage))
+            open_goals, breach = _settled(subject, goals, queries, every)
+            count += queries.count
+    asked, seconds = sum(not is_trivial(each) for each in every), round(monotonic() - start, 3)
+    functions = names_of(step.machine.called)
+    return CaseResult(
+        case.name, len(every), asked, count, seconds, (*open_goals,), breach, functions
+    )
+
+
+def _settled(
+    subject: ProofSubject, goals: CaseGoals, queries: GoalQueries, asked: list[CoreGoal]
+) -> tuple[list[OpenGoal], RuleBreach | None]:
+    """The goals that stay open, and a run that breaks a rule if one is found."""
+    batches, case = queries.open_batches(asked), goals.step.case
+    if (first := next(batches, None)) is None:
+        return [], None
+    if case.features & _COSTLY:  # a bug that does not need them is found much sooner without
+        simpler = prove_case(case._replace(features=case.features - _COSTLY), subject)
+        if simpler is not None and simpler.open_goals:
+            return [*simpler.open_goals], simpler.breach
+
+    def exact(goal: CoreGoal) -> tuple[CaseGoals, CoreGoal]:
+        if not case.stage:
+            return goals, goal
+        own = CaseGoals(goals.step, is_exact=True)
+        return own, own.all()[asked.index(goal)]
+
+    doubted: list[tuple[CoreGoal, OpenGoal]] = []
+    for goal in queries.open_goals(chain([first], batches)):
+        is_tried = len(doubted) < MOST_REFUTATIONS and not missing(("z3",))
+        breach, example = refute(subject, *exact(goal)) if is_tried else (None, None)
+        doubted.append((goal, OpenGoal(goal.kind, goal.name, goal.line, queries.solver, example)))
+        if breach is not None:
+            return [doubted[-1][1]], breach
+        if goal.kind == "subset":  # beyond it, the interpreter's results mean nothing
+            if not _holds_at_last(queries, goal):
+                return [doubted[-1][1]], tested(subject, case)
+            doubted.pop()
+    # One open goal decides the verdict, so no more effort is spent on the others.
+    found = next(([own] for goal, own in doubted if not _holds_at_last(queries, goal)), [])
+    return found, None
+
+
+def _holds_at_last(queries: GoalQueries, goal: CoreGoal) -> bool:
+    return any(queries.hold([goal], each) for each in FURTHER_EFFORTS)
+
+
+def names_of(functions: Iterable[Callable[..., object]]) -> frozenset[str]:
+    """The full names of some functions."""
+    return frozenset(f"{it.__module__}.{it.__qualname__}" for it in functions)
+
+
+def _prove_side_case(
+    case: SideCase,
+    subject: ProofSubject,
+    solvers: Sequence[SolverName],
+    seed: int,
+    *,
+    only_if_mutated: bool = False,
+) -> CaseResult | None:
+    start, (goals, called) = monotonic(), case.goals(subject, case.features)
+    if only_if_mutated and called.isdisjoint(subject.replacements):
+        return None
+    queries = [GoalQueries(each, seed, ZERO, persists=True) for each in solvers]
+    found = (
+        OpenGoal(it.kind, it.name, it.line, own.solver)
+        for own in queries
+        for it in own.open_goals(own.open_batches(goals))
+    )
+    first, asked = tuple(islice(found, 1)), sum(not is_trivial(each) for each in goals)
+    count, seconds = sum(it.count for it in queries), round(monotonic() - start, 3)
+    return CaseResult(case.name, len(goals), asked, count, seconds, first, None, names_of(called))
+
+
+def proved_contracts(
+    subject: ProofSubject, features: frozenset[str], solvers: Sequence[SolverName], seed: int
+) -> dict[str, CaseResult]:
+    """The contracts that all these solvers prove, by name. Without changes, none is needed."""
+    results = {
+        name: _prove_side_case(contract_case(name, features), subject, solvers, seed)
+        for name in (CONTRACTS if has_changes(features) else ())
+    }
+    return {name: each for name, each in results.items() if each and not each.open_goals}

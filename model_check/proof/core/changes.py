@@ -1,0 +1,80 @@
+"""The meaning of the further symbols of `spec.proof.extended` in a step with membership changes.
+
+The disk is synchronous there: `disks` reduces an asynchronous one to that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache, partial
+
+from model_check.proof.core.configurations import (
+    NOBODY,
+    all_voting,
+    are_same_entries,
+    is_configuration,
+    members_in,
+    named_or,
+)
+from model_check.proof.core.translation import SAME_ENTRIES, StepTranslation, constants, of_step
+from model_check.proof.core.views import ConfigView, ServerView, part, term
+from model_check.symbolic.interpreter import new_machine
+from model_check.symbolic.terms import FALSE, TRUE, Sym
+from model_check.symbolic.values import SymObject, SymValue, lifted
+from raft_ref.types import Members
+from spec.extensions.membership import rules
+from spec.proof.extended import vocabulary
+from spec.proof.extended.step import ANY_EXTENDED_STEP, SymbolicWrite, persistent_of
+from spec.proof.logic import formulas
+
+_STEP = ANY_EXTENDED_STEP
+_ANY_INDEX = formulas.constant("index", "Int")
+
+
+def step_translation(
+    config: ConfigView,
+    before: ServerView,
+    event: SymObject | None,
+    after: ServerView,
+    *,
+    is_exact: bool = False,
+) -> StepTranslation:
+    """The symbols of a step, but for its evidence and its output. Proofs hold either way; a model
+    says which configurations are equal only if it ``is_exact``."""
+    if not config.may_change:
+        return of_step(config, before, event, after, {})
+
+    def named_in(owner: SymObject) -> SymValue:
+        return named_or(owner.fields.get("members"), all_voting(config))
+
+    meanings = {
+        **constants({vocabulary.HAS_ASYNCHRONOUS_DISKS: FALSE, vocabulary.CHANGES_MEMBERS: TRUE}),
+        vocabulary.is_configuration.name: is_configuration,
+        vocabulary.entry_members.name: named_in,
+        vocabulary.sent_members.name: named_in,
+        vocabulary.voters_of.name: _voters_of,
+        vocabulary.are_adjacent.name: partial(by_rule, rules.are_adjacent),
+        vocabulary.is_direct_change.name: partial(by_rule, rules.is_direct_change),
+        _STEP.members_before(_ANY_INDEX).head: cache(partial(members_in, config, before.log)),
+        _STEP.members_after(_ANY_INDEX).head: cache(partial(members_in, config, after.log)),
+        **({} if is_exact else {SAME_ENTRIES: are_same_entries}),
+    }
+    step, stored = of_step(config, before, event, after, meanings), persistent_of(_STEP.after)
+    vote = stored.has_voted, stored.voted_for
+    whole = SymbolicWrite(
+        formulas.TRUE, persistent_of(_STEP.before), stored.current_term, *vote, formulas.TRUE
+    )
+    return step.extended({**step.paired(_STEP.durable, stored), **step.paired(_STEP.write, whole)})
+
+
+def _voters_of(members: SymValue) -> SymValue:
+    halves = {name: part(members, name) for name in ("voters", "outgoing")}
+    return SymObject(Members, {**halves, "learners": NOBODY})
+
+
+def by_rule(relation: Callable[[Members, Members], bool], old: SymValue, new: SymValue) -> Sym:
+    """A relation between configurations, from the source of the rule that defines it."""
+    machine = new_machine()
+    holds = term(machine.call(lifted(relation), old, new))
+    assert not machine.mishaps
+    return holds

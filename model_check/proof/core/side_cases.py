@@ -1,0 +1,78 @@
+"""The cases of the proof that are no steps: the initial state, the contracts, and the disk."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import NamedTuple
+
+from model_check.proof.core import disks
+from model_check.proof.core.cases import any_config
+from model_check.proof.core.contracts import CONTRACTS
+from model_check.proof.core.goals import CoreGoal, SideGoals, initial_goals, mishap_goals
+from model_check.proof.core.scope import has_changes, without_changes
+from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
+from model_check.proof.core.subject import ProofSubject
+from model_check.proof.core.views import term
+from model_check.symbolic.comparison import equal
+from model_check.symbolic.interpreter import new_machine
+from model_check.symbolic.terms import FALSE, Sym, SymFunction, conjunction
+from model_check.symbolic.values import lifted
+from raft_ref.types import Log
+
+INITIAL_CASE = "the initial state"
+
+
+class SideCase(NamedTuple):
+    """Some goals, which another process can make."""
+
+    name: str
+    goals: Callable[[ProofSubject, frozenset[str]], SideGoals]
+    features: frozenset[str]
+
+
+def _of_each_membership(case: SideCase) -> Iterator[SideCase]:
+    yield case._replace(features=without_changes(case.features))
+    if has_changes(case.features):
+        yield case._replace(name=f"{case.name}, with changes")
+
+
+def initial_cases(features: frozenset[str]) -> Iterator[SideCase]:
+    """The base of the induction."""
+    return _of_each_membership(SideCase(INITIAL_CASE, _initial_goals, features))
+
+
+def _initial_goals(_: ProofSubject, features: frozenset[str]) -> SideGoals:
+    return SideGoals(initial_goals(features), set())
+
+
+def disk_cases(features: frozenset[str]) -> Iterator[SideCase]:
+    """The reduction of an asynchronous disk to a synchronous one."""
+    yield SideCase("a write is submitted", disks.submit_goals, features)
+    yield SideCase("a write is completed", disks.complete_goals, features)
+    yield from _of_each_membership(SideCase("a crash", disks.restart_goals, features))
+
+
+def contract_case(name: str, features: frozenset[str]) -> SideCase:
+    """The proof of one of `CONTRACTS`, for any log and index."""
+    return SideCase(f"the contract of {name}", partial(_contract_goals, name), features)
+
+
+def _contract_goals(name: str, subject: ProofSubject, features: frozenset[str]) -> SideGoals:
+    arbitrary, contract, machine = ArbitraryValues(features), CONTRACTS[name], new_machine()
+    config, is_config = any_config(arbitrary)
+    log, index = arbitrary.record(Log, "log"), SymFunction("index")()
+    (machine.held,) = arbitrary.lengths
+    assumed = conjunction((is_config, config.changes, machine.held >= 0))
+    given, expected = (config.value, log, index), contract.result(config, log, index)
+
+    def run() -> Sym:
+        function = lifted(getattr(contract.owner, name, None))
+        result = machine.call(function, *given[not contract.takes_config :])
+        is_typed, typed = TypeCheck(features).of(result, contract.shape)
+        return is_typed & equal(typed, expected)
+
+    with subject.in_force():
+        end = machine.attempt(run)
+    goal = CoreGoal("contract", name, assumed, FALSE if end is None else term(end.value))
+    return SideGoals([*mishap_goals(machine, assumed), goal], machine.called)
