@@ -177,7 +177,8 @@ DISK = "from raft_ref.disk import AsyncDisk, Write\n"
         ("complete", "return AsyncDisk(disk.writes[0].persistent), ()", "complete keeps"),
         (
             "complete",
-            "return AsyncDisk(disk.writes[0].persistent, disk.writes[1:]), disk.writes[-1].messages",
+            "return AsyncDisk(disk.writes[0].persistent, disk.writes[1:]), "
+            "disk.writes[-1].messages",
             "only the messages of the oldest",
         ),
     ],

@@ -46,9 +46,11 @@ def breach_in_cluster(
 def _new_servers(
     subject: ProofSubject, features: frozenset[str], chance: random.Random, *, is_asynchronous: bool
 ) -> dict[NodeId, MonitoredServerRun]:
-    ids, first = frozenset(range(1, chance.choice([4, 4, 5]))), None
+    ids, first = frozenset(range(1, chance.choice([4, 5]))), None
     if has_changes(features):
-        first = Members(frozenset(chance.sample(sorted(ids), chance.choice([2, 3, 3]))))
+        first = Members(
+            frozenset(chance.sample(sorted(ids), chance.choice([2, 3, *[len(ids)] * 3])))
+        )
     limits = {"pipelining": Window(2), "max_size_per_append": 2}
     switches: dict[str, object] = {name: limits.get(name, True) for name in features}
     disk = "async" if is_asynchronous else "sync"

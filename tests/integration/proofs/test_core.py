@@ -12,6 +12,7 @@ from model_check.cli import prove_core
 from model_check.cli.main import run
 from model_check.proof.core.case_proofs import prove_case
 from model_check.proof.core.scope import cases_of
+from model_check.proof.core.subject import ProofSubject
 from spec import formats
 from tests.spec import test_proof_changes as changes
 from tests.spec.test_proof_core import ALL, CORE, case_named, reported, result_of
