@@ -16,7 +16,13 @@ from model_check.proof.core.configurations import (
     members_in,
     named_or,
 )
-from model_check.proof.core.translation import SAME_ENTRIES, StepTranslation, constants, of_step
+from model_check.proof.core.translation import (
+    SAME_ENTRIES,
+    Meanings,
+    StepTranslation,
+    constants,
+    of_step,
+)
 from model_check.proof.core.views import ConfigView, ServerView, part, term
 from model_check.symbolic.interpreter import new_machine
 from model_check.symbolic.terms import FALSE, TRUE, Sym
@@ -47,7 +53,7 @@ def step_translation(
     def named_in(owner: SymObject) -> SymValue:
         return named_or(owner.fields.get("members"), all_voting(config))
 
-    meanings = {
+    meanings: Meanings = {
         **constants({vocabulary.HAS_ASYNCHRONOUS_DISKS: FALSE, vocabulary.CHANGES_MEMBERS: TRUE}),
         vocabulary.is_configuration.name: is_configuration,
         vocabulary.entry_members.name: named_in,

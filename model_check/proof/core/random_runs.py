@@ -11,9 +11,9 @@ import random
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
-from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, StepGivenUp
+from model_check.proof.core.replay import DiskKind, MonitoredServerRun, RuleBreach, StepGivenUp
 from model_check.proof.core.scope import has_changes
 from model_check.proof.core.subject import ProofSubject
 from raft_ref import Config, Leader, Members, Message, NodeId, Receive, Window, events
@@ -52,12 +52,12 @@ def _new_servers(
             frozenset(chance.sample(sorted(ids), chance.choice([2, 3, *[len(ids)] * 3])))
         )
     limits = {"pipelining": Window(2), "max_size_per_append": 2}
-    switches: dict[str, object] = {name: limits.get(name, True) for name in features}
-    disk = "async" if is_asynchronous else "sync"
+    switches: dict[str, Any] = {name: limits.get(name, True) for name in features}
+    disk: DiskKind = "async" if is_asynchronous else "sync"
     return {
         each: MonitoredServerRun.start(
             subject, Config(id=each, servers=ids, **switches), first, disk
-        )  # type: ignore[arg-type]
+        )
         for each in sorted(ids)
     }
 
@@ -111,7 +111,7 @@ class _RandomCluster:
             if (some := [it for it in writing if it != stalled]) and chance.random() < 0.6:
                 yield chance.choice(some), WriteCompleted()
             elif stalled in writing and chance.random() < 0.1:
-                yield stalled, chance.choice([events.Restart(), WriteCompleted()])
+                yield stalled, events.Restart() if chance.random() < 0.5 else WriteCompleted()
             elif ready and chance.random() < 0.85:
                 self._in_transit.remove(message := chance.choice(ready[-3:]))
                 yield message.destination, Receive(message)

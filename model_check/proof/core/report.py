@@ -158,7 +158,7 @@ def _breach_part(breach: RuleBreach) -> CoreBreachPart:
         state=as_python(breach.state),
         result=as_python(breach.result),
         lines=[place_of(each) for each in breach.lines],
-        members=breach.members and as_python(breach.members),
+        members=None if breach.members is None else as_python(breach.members),
         disk=breach.disk,
     )
 
