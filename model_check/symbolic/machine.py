@@ -36,7 +36,7 @@ from model_check.symbolic.values import (
 
 CellValues: TypeAlias = Mapping[StoreCell, SymValue]
 Thunk: TypeAlias = Callable[[], SymValue]
-Summary: TypeAlias = Callable[[Sequence[SymValue]], Thunk | None]
+CallSummary: TypeAlias = Callable[[Sequence[SymValue]], Thunk | None]
 """Given the arguments of a call: what stands for the body of the function; None if nothing does."""
 ExitKind: TypeAlias = Literal["return", "break", "continue", "raise"]
 
@@ -122,7 +122,7 @@ class SymbolicMachine:
         self.stack: list[object] = []
         self.called: set[FunctionType] = set()
         """The functions of the program that were interpreted."""
-        self.summaries: dict[object, Summary] = {}
+        self.summaries: dict[object, CallSummary] = {}
         """By function of the program. Whoever adds one must prove that it is right."""
         self.loops = 0
         self._functions: dict[Hashable, SymFunction] = {}

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from model_check.proof.core.configurations import last_configuration, members_in
 from model_check.proof.core.views import ConfigView
-from model_check.symbolic.machine import Summary
+from model_check.symbolic.machine import CallSummary
 from model_check.symbolic.terms import TRUE, Sym
 from model_check.symbolic.values import SymValue
 from raft_ref import members, schema
@@ -40,7 +40,7 @@ CONTRACTS = {
 
 def contract_summaries(
     names: Iterable[str], config: ConfigView, is_log: Callable[[SymValue], Sym]
-) -> Iterator[tuple[object, Summary]]:
+) -> Iterator[tuple[object, CallSummary]]:
     """Some of these functions as they are in force now, each with what stands for it."""
 
     def summary(own: CoreContract, given: Sequence[SymValue]) -> Callable[[], SymValue] | None:

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, TypeAlias
 
-from model_check.proof.core.replay import DiskKind, MonitoredServerRun, RuleBreach, StepGivenUp
+from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, RunDisk, StepGivenUp
 from model_check.proof.core.scope import has_changes
 from model_check.proof.core.subject import ProofSubject
 from raft_ref import Config, Leader, Members, Message, NodeId, Receive, Window, events
@@ -53,7 +53,7 @@ def _new_servers(
         )
     limits = {"pipelining": Window(2), "max_size_per_append": 2}
     switches: dict[str, Any] = {name: limits.get(name, True) for name in features}
-    disk: DiskKind = "async" if is_asynchronous else "sync"
+    disk: RunDisk = "async" if is_asynchronous else "sync"
     return {
         each: MonitoredServerRun.start(
             subject, Config(id=each, servers=ids, **switches), first, disk

@@ -44,7 +44,7 @@ from spec.rules import ALL_RULES
 
 MOST_LINES = 3_000_000
 """A step that runs more lines than these is given up."""
-DiskKind: TypeAlias = Literal["sync", "async"]
+RunDisk: TypeAlias = Literal["sync", "async"]
 _R = TypeVar("_R")
 _FOR_LIVENESS = frozenset(each.id for each in ALL_RULES if each.serves_liveness)
 
@@ -70,7 +70,7 @@ class RuleBreach:
     """The lines that the last step runs, each once, in order."""
     members: Members | None = None
     """The first members, if the log of the new server names them."""
-    disk: DiskKind = "sync"
+    disk: RunDisk = "sync"
 
 
 class _TakenStep(NamedTuple):
@@ -104,7 +104,7 @@ class MonitoredServerRun:
         subject: ProofSubject,
         config: Config,
         members: Members | None = None,
-        kind: DiskKind = "sync",
+        kind: RunDisk = "sync",
     ) -> MonitoredServerRun:
         """A new server, whose log names the first ``members``, with a disk of this ``kind``."""
         features = frozenset(features_of(config)).intersection(WITH_RULES)
@@ -233,7 +233,7 @@ def first_breach(
     mutant: str | None = None,
     core: str | None = None,
     members: Members | None = None,
-    disk: DiskKind = "sync",
+    disk: RunDisk = "sync",
 ) -> str | None:
     """The first rule of safety that a new server breaks on these events, or the exception that it
     raises; None if there is neither. ``mutant`` and ``core`` are as on the command line. Its log

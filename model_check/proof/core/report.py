@@ -12,7 +12,7 @@ from model_check.proof.core.case_proofs import CaseResult
 from model_check.proof.core.goals import GoalKind
 from model_check.proof.core.paths import CasePaths, PathCover
 from model_check.proof.core.prove import CoreProof, CoreVerdict
-from model_check.proof.core.replay import DiskKind, RuleBreach, as_python
+from model_check.proof.core.replay import RuleBreach, RunDisk, as_python
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
 from model_check.proof.prove import ObligationResult
 from model_check.proof.solvers import SolverName
@@ -68,7 +68,7 @@ class CoreBreachPart(ReportPart, frozen=True, kw_only=True):
     """The files and lines that the last step runs."""
     members: str | None = None
     """The first members, as Python, if the log of the new server names them."""
-    disk: DiskKind = "sync"
+    disk: RunDisk = "sync"
 
 
 class CorePart(ReportPart, frozen=True, kw_only=True):

@@ -20,7 +20,7 @@ from types import ModuleType
 from typing import Literal, NamedTuple
 
 from model_check.proof.core.views import is_a, items, part
-from model_check.symbolic.machine import Summary, SymbolicMachine
+from model_check.symbolic.machine import CallSummary, SymbolicMachine
 from model_check.symbolic.merging import merge
 from model_check.symbolic.sequences import has_elements
 from model_check.symbolic.terms import (
@@ -131,7 +131,7 @@ class StageChain:
         machine.put(self._head, None)
 
     @property
-    def summaries(self) -> Iterator[tuple[object, Summary]]:
+    def summaries(self) -> Iterator[tuple[object, CallSummary]]:
         """Each stage as it is in force now, with what stands for it."""
         for name, stage in STAGES.items():
             yield getattr(stage.module, name, None), partial(self._summary, name)
