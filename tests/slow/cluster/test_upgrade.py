@@ -31,6 +31,10 @@ def release(tmp_path_factory):
     directory = tmp_path_factory.mktemp("release")
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
         archive.extractall(directory, filter="data")
+    # That release elects no leader on a Python that lacks this name, as conda-forge's does.
+    (directory / "sitecustomize.py").write_text(
+        "import socket\nvars(socket).setdefault('TCP_NOTSENT_LOWAT', 25)\n"
+    )
     return partial(subprocess.Popen, cwd=directory, env=os.environ | {"PYTHONPATH": str(directory)})
 
 
