@@ -108,7 +108,7 @@ func (c *cluster) do(s *server, r request, out *outputs) error {
 	}
 	err = c.step(s, r, received)
 	s.followLeader(before)
-	s.stampRounds(s.unsent()[made:], received)
+	s.stampRounds(s.unsent()[made:], received, c.followersRead)
 	if c.followersRead {
 		s.stampReadIndexes(s.unsent()[made:])
 	}

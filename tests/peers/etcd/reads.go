@@ -42,11 +42,11 @@ func (c *cluster) read(s *server, id uint64) {
 }
 
 // stampRounds numbers the heartbeats that an event has made, and the answer to one that it brought.
-func (s *server) stampRounds(made []raftpb.Message, received raftpb.Message) {
+func (s *server) stampRounds(made []raftpb.Message, received raftpb.Message, followersRead bool) {
 	for i, m := range made {
 		switch {
 		case m.Type == raftpb.MsgHeartbeat && len(m.Context) > 0:
-			if s.round == 0 { // for a read that the library has postponed in an earlier term
+			if followersRead && s.round == 0 { // for a read that the library has postponed in an earlier term
 				s.round = 1
 			}
 			made[i].Index = s.round
