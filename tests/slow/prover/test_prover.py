@@ -16,14 +16,10 @@ from tests.support.core_steps import StepComparison
 WITHIN = {name: each for name, each in MUTANTS.items() if ProofSubject(name).obstacle(ALL) is None}
 
 
-@pytest.fixture(scope="module")
-def comparison():
-    return StepComparison()
-
-
-@pytest.mark.parametrize("seed", range(1, 11))
-def test_the_interpreter_agrees_with_python_on_a_million_steps(seed, comparison):
-    comparison.run(seed, 100_000)
+def test_the_interpreter_agrees_with_python_on_a_million_steps():
+    comparison = StepComparison()
+    for seed in range(1, 11):
+        comparison.run(seed, 100_000)
     assert comparison.counts.keys() > {each.name for each in cases_of(ALL)}
     assert comparison.missed()[1] == set()
 
