@@ -41,12 +41,10 @@ ALL_FEATURES = frozenset(PROVED_FEATURES)
 OF_MEMBERS = ALL_FEATURES.intersection(features_on("membership"))
 CORE = Path(raft_ref.__file__).parent
 STEPS_OF_A_RUN = 400
-WITH_CHANGES = 0.1
-"""The share of runs in which the members may change, if that is proved. Their steps are costly."""
 
 
 def _config(chance: random.Random, server: int, servers: frozenset[int], changes) -> Config:
-    switches = {name: chance.random() < 0.6 for name in PROVED_FEATURES}
+    switches = {name: chance.random() < 0.6 for name in PROVED_FEATURES if name not in OF_MEMBERS}
     switches |= {name: name in changes for name in OF_MEMBERS}
     window = Window(chance.randint(1, 4), chance.choice([None, 1, 3, 6]))
     switches["pipelining"] = window if switches["pipelining"] else None
@@ -102,14 +100,14 @@ def _garbled(chance: random.Random, message):
     return replace(message, **{name: new})
 
 
-def random_steps(seed: int) -> Generator[StepInputs, Transition | None, None]:
+def random_steps(seed: int, with_changes: float) -> Generator[StepInputs, Transition | None, None]:
     """The steps of endless runs of one to five servers, each with features of its own. It is sent
-    the result of each; None for `MalformedEvent`."""
+    the result of each; None for `MalformedEvent`. In a share of the runs, members may change."""
     chance = random.Random(seed)  # noqa: S311
     while True:
         servers = sorted(chance.sample(range(12), chance.choice([1, 2, 3, 3, 3, 4, 5])))
-        changes = supported(frozenset(it for it in sorted(OF_MEMBERS) if chance.random() < 0.6))
-        changes = changes if chance.random() < WITH_CHANGES else frozenset()
+        chosen = sorted(OF_MEMBERS) if chance.random() < with_changes else ()
+        changes = supported(frozenset(it for it in chosen if chance.random() < 0.6))
         configs = {each: _config(chance, each, frozenset(servers), changes) for each in servers}
         first = raft_ref.PersistentState(chance.choice([0, 0, 65_535, 2**62]))
         states, network = dict.fromkeys(servers, NodeState(first)), []
@@ -243,9 +241,9 @@ class StepComparison:
         self.paths.add(path)
         return expected
 
-    def run(self, seed: int, count: int, by_definition: int = 500):
+    def run(self, seed: int, count: int, by_definition: int = 500, with_changes: float = 0):
         """Compare some random steps, of which one in ``by_definition`` is evaluated both ways."""
-        steps, result = random_steps(seed), None
+        steps, result = random_steps(seed, with_changes), None
         for number in range(count):
             result = self.compare(
                 steps.send(result), also_by_definition=number % by_definition == 0

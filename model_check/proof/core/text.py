@@ -184,7 +184,7 @@ def _breach_lines(proof: CoreProof, breach: RuleBreach) -> Iterator[str]:
 
 
 def _path_lines(breach: RuleBreach) -> Iterator[str]:
-    hidden = [_CORE / "compat", Path(os.__file__).parent]
+    hidden = [_CORE / "compat", Path(os.__file__).parent, Path(__file__).parent]
     hidden += [] if features_of(breach.config) else [_CORE / "extensions"]
     for line in breach.lines:
         path, source = Path(line.file), _source(line)
