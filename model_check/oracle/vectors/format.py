@@ -10,7 +10,16 @@ import hashlib
 import json
 from collections.abc import Iterable
 from dataclasses import asdict
-from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias, TypeVar, cast, get_type_hints
+from typing import (
+    TYPE_CHECKING,
+    Annotated,
+    Literal,
+    Protocol,
+    TypeAlias,
+    TypeVar,
+    cast,
+    get_type_hints,
+)
 
 import msgspec
 from msgspec import UNSET, Meta, Struct
@@ -259,7 +268,15 @@ def bounds_part(bounds: Bounds) -> BoundsPart:
     return BoundsPart(**{name: known[name] for name in BoundsPart.__struct_fields__})
 
 
-def answer_of(case: StepCase | ForbiddenPart | TraceActionPart) -> Transition:
+class _WithAnswer(Protocol):
+    @property
+    def post(self) -> object: ...
+
+    @property
+    def outputs(self) -> object: ...
+
+
+def answer_of(case: _WithAnswer) -> Transition:
     """The answer in a case.
 
     Raises:
