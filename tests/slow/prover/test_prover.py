@@ -24,6 +24,13 @@ def test_the_interpreter_agrees_with_python_on_a_million_steps():
     assert comparison.missed()[1] == set()
 
 
+def test_it_also_agrees_if_the_members_change():
+    comparison = StepComparison()
+    for seed in range(1, 14):
+        comparison.run(seed, 150, with_changes=1)
+    assert len(comparison.paths) > 400
+
+
 def test_the_paths_of_all_features_give_vectors(tmp_path, capsys):
     path = tmp_path / "paths.json"
     assert run(["prove", "paths", "--all-features", "--out", str(path)]) == 0
