@@ -191,6 +191,16 @@ static struct result deliver(struct server *server, json_t *request)
         !decode_message(payload, &message)) {
         return (struct result){MALFORMED_REQUEST, "not a message that this adapter has sent"};
     }
+    /* Debian's build lacks this assertion. The leader would overwrite its own state, and crash only
+     * at its next reset. */
+    if (message.type == RAFT_IO_APPEND_ENTRIES && server->raft.state == RAFT_LEADER &&
+        message.append_entries.term == server->raft.current_term) {
+        if (message.append_entries.n_entries > 0) {
+            raft_free(message.append_entries.entries[0].batch);
+            raft_free(message.append_entries.entries);
+        }
+        return (struct result){CRASH, "a leader received AppendEntries of its own term"};
+    }
     char address[ADDRESS_SIZE];
     message.server_id = (raft_id)from;
     message.server_address = address_of(message.server_id, address);
