@@ -41,7 +41,7 @@ def test_every_bug_of_changes_and_disks_is_refuted(name):
     assert proof.verdict == "violated" or (proof.verdict == "unknown" and name in UNKNOWN)
 
 
-@pytest.mark.parametrize("case", cases_with_changes(EVERY_FEATURE), ids=lambda it: it.name)
+@pytest.mark.parametrize("case", [*cases_with_changes(EVERY_FEATURE)], ids=lambda it: it.name)
 def test_a_case_with_changes_has_a_witness_on_which_python_agrees(case):
     step = interpreted(case, CORE, contracts=CONTRACTS)
     are_held = [each.equals(1) for each in step.lengths]
