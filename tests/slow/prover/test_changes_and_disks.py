@@ -30,8 +30,8 @@ BUGS = [
     and ProofSubject(name).obstacle(ALL)
     and each.bounds.needed_features <= EVERY_FEATURE
 ]
-UNKNOWN = {"match-index-kept-from-earlier-term", "truncated-configuration-stays"}
-"""They have a state of their own, so they are only run; and random runs do not show them."""
+UNKNOWN = {"match-index-kept-from-earlier-term"}
+"""It has a state of its own, so it is only run; and random runs do not show it."""
 
 
 @pytest.mark.parametrize("name", BUGS)
