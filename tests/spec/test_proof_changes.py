@@ -115,6 +115,8 @@ JOINED = "transition.followed_by(first)"
         ("return Transition(transition.state, first.outputs)", False),
         ("return Transition(first.state, first.outputs + first.outputs)", False),
         ("return Transition(first.state, first.outputs[1:])", False),
+        ("return Transition(first.state, tuple(each for each in first.outputs))", True),
+        ("return Transition(first.state, tuple(first.outputs[0] for _ in first.outputs))", False),
         (f"return {JOINED}.then(ResetElectionTimer())", False),
         (f"return {JOINED}.followed_by(stages.leave_joint(config, transition.state))", False),
         (
@@ -142,6 +144,12 @@ def test_a_step_must_pass_on_the_results_of_its_stages(end, is_right, tmp_path):
             "answer_reads",
             "def answer_reads(before, transition): return Transition(transition.state)",
             "this stage keeps the earlier outputs",
+        ),
+        (
+            "leave_joint",
+            "from raft_ref import MalformedEvent\n"
+            "def leave_joint(config, state): raise MalformedEvent('a', 'b', 'c')",
+            "MalformedEvent",
         ),
         (
             "leave_joint",

@@ -146,7 +146,8 @@ def interpreted(
         event = SymObject(Receive, {"message": event})
     takes_earlier = case.stage in STAGES and "earlier" in STAGES[case.stage].parameters
     earlier = arbitrary.record(NodeState, "earlier") if takes_earlier else None
-    machine = new_machine((MalformedEvent,), horizon)
+    # The head is interpreted as if every stage returned, so a stage may raise nothing at all.
+    machine = new_machine(() if case.stage in STAGES else (MalformedEvent,), horizon)
     machine.held = sum(arbitrary.lengths, ZERO)
     machine.statements = [] if traces else None
     machine.condition = changes = config.changes if case.stage else TRUE

@@ -12,14 +12,15 @@ outputs in order.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import combinations, product
 from types import ModuleType
 from typing import Literal, NamedTuple
 
 from model_check.proof.core.views import is_a, items, part
+from model_check.symbolic.carried import fingerprint
 from model_check.symbolic.machine import CallSummary, SymbolicMachine
 from model_check.symbolic.merging import merge
 from model_check.symbolic.sequences import has_elements
@@ -74,9 +75,11 @@ HEAD = "head"
 
 
 def opaque_outputs(name: str) -> Stretch:
-    """Any number of outputs, which may be passed on and not inspected."""
-    size = maximum(SymFunction(f"len({name})")(), ZERO)
-    return Stretch(variable(name), TRUE, SymOpaque(name), (ZERO, size))
+    """Any number of outputs, which may be passed on and not inspected. Each depends on its position
+    in an unknown way, so that none can pass for another."""
+    key, size = variable(name), maximum(SymFunction(f"len({name})")(), ZERO)
+    is_one = SymFunction(name, is_bool=True, domains=(name,))(key)
+    return Stretch(key, TRUE, merge(is_one, SymOpaque(name), SymOpaque(name)), (ZERO, size))
 
 
 def own_outputs(
@@ -84,11 +87,11 @@ def own_outputs(
 ) -> tuple[Sym, SymSequence]:
     """Whether some outputs have each of the ``expected`` ones, whole and in order, exactly where
     its condition holds; and the other outputs, which must all come before or after these."""
-    ranks = {each.value: number for number, (_, each) in enumerate(expected)}
+    ranks = {_identity(each): number for number, (_, each) in enumerate(expected)}
     ranked: list[tuple[int, SequencePart]] = []
     for each in outputs.parts:
-        rank = ranks.get(each.value) if isinstance(each, Stretch) and each.is_dense else None
-        if rank is None or getattr(each, "span", None) != expected[rank][1].span:
+        rank = ranks.get(_identity(each)) if isinstance(each, Stretch) and each.is_dense else None
+        if rank is None:
             rank = -1 if are_first else len(expected)
         ranked.append((rank, each))
     checks = [
@@ -101,6 +104,10 @@ def own_outputs(
         checks.append(_is_there(each).implies(is_there.equals(when)))
     others = (each for rank, each in ranked if rank not in ranks.values())
     return conjunction(checks), SymSequence(tuple(others))
+
+
+def _identity(outputs: Stretch) -> Hashable:
+    return fingerprint(replace(outputs, when=TRUE))
 
 
 def _is_there(outputs: SequencePart) -> Sym:
