@@ -14,7 +14,15 @@ from model_check.symbolic.classes import is_generated
 from model_check.symbolic.comparison import equal, identical, is_below
 from model_check.symbolic.library import formatted
 from model_check.symbolic.loops import flat_map
-from model_check.symbolic.objects import answer_of, elements_of, formula, lazily, table_of, truth
+from model_check.symbolic.objects import (
+    answer_of,
+    elements_of,
+    formula,
+    lazily,
+    started,
+    table_of,
+    truth,
+)
 from model_check.symbolic.scopes import NameScope, bind
 from model_check.symbolic.sequences import NO_KEYS, as_number, described
 from model_check.symbolic.source import FunctionNode, facts_of
@@ -235,6 +243,7 @@ def _subscript(scope: NameScope, node: ast.Subscript) -> SymValue:
 def _call(scope: NameScope, node: ast.Call) -> SymValue:
     function, positional = evaluate(scope, node.func), _spread(scope, node.args)
     keywords: dict[str, SymValue] = {}
+    store = scope.machine.store
     for each in node.keywords:
         value = evaluate(scope, each.value)
         if each.arg is None and not isinstance(value, SymKeywords):
@@ -243,6 +252,10 @@ def _call(scope: NameScope, node: ast.Call) -> SymValue:
         if not keywords.keys().isdisjoint(more):
             raise OutsideSubset("a call with two values for one keyword")
         keywords.update(more)
+    # Python may take the elements after a star only once it has the keywords.
+    has_star = any(isinstance(each, ast.Starred) for each in node.args)
+    if has_star and any(scope.machine.store[cell] is not value for cell, value in store.items()):
+        raise OutsideSubset("a call with a * whose keywords change something")
     scope.at(node)
     return scope.machine.apply(function, SymArguments(positional, keywords))
 
@@ -292,7 +305,7 @@ def _dict(scope: NameScope, node: ast.Dict) -> SymValue:
     table = NO_KEYS
     for key, value in zip(node.keys, node.values, strict=True):
         if key is None:
-            more = table_of(scope.machine, evaluate(scope, value))
+            more = table_of(scope.machine, evaluate(scope, value), takes_pairs=False)
         else:
             pair = tuple_of([evaluate(scope, key), evaluate(scope, value)])
             more = sequences.as_dict(tuple_of([pair]))
@@ -300,11 +313,15 @@ def _dict(scope: NameScope, node: ast.Dict) -> SymValue:
     return scope.machine.allocate(table)
 
 
+def _names_in(clauses: Sequence[ast.comprehension]) -> set[str]:
+    return {it.id for each in clauses for it in ast.walk(each.target) if isinstance(it, ast.Name)}
+
+
 def _generated(scope: NameScope, node: Any, items: SymValue, depth: int = 0) -> SymSequence:
     """The elements of a comprehension from its clause at ``depth``, which ranges over ``items``."""
     clause, machine = node.generators[depth], scope.machine
-    names = {each.id for each in ast.walk(clause.target) if isinstance(each, ast.Name)}
-    if clause.is_async or (depth and not names.isdisjoint(scope.cells)):
+    names, later = _names_in([clause]), _names_in(node.generators[depth + 1 :])
+    if clause.is_async or not names.isdisjoint(later):
         raise OutsideSubset("a comprehension that is async, or binds a name twice")
 
     def result(inner: NameScope) -> SymValue:
@@ -317,7 +334,7 @@ def _generated(scope: NameScope, node: Any, items: SymValue, depth: int = 0) -> 
         return tuple_of([evaluate(inner, node.elt)])
 
     def element(value: SymValue) -> SymValue:
-        inner = scope.inner(names, {})
+        inner = scope.inner(names | later, {})  # all clauses have one scope
         assign(inner, clause.target, value)
         is_kept = short_circuit(inner, [partial(condition, inner, each) for each in clause.ifs])
         return machine.branch(is_kept, partial(result, inner), lambda: EMPTY)
@@ -330,7 +347,7 @@ def _comprehension(scope: NameScope, node: Any) -> SymValue:
     if not isinstance(node, ast.GeneratorExp):
         return _collected(scope, node, _generated(scope, node, items))
     scope.is_captured = True
-    return lazily(scope.machine, partial(_generated, scope, node, items))
+    return lazily(scope.machine, partial(_generated, scope, node, started(scope.machine, items)))
 
 
 _EXPRESSIONS: dict[type, Callable[[NameScope, Any], SymValue]] = {

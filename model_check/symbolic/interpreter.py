@@ -98,7 +98,8 @@ def _accepts(
 
 def _call_library(machine: SymbolicMachine, thing: object, arguments: SymArguments) -> SymValue:
     given = fixed(arguments.positional)
-    if given is None and thing in (min, max) and len(fixed(arguments.positional[:2]) or ()) == 2:
+    has_two = len(fixed(arguments.positional[:2]) or ()) == 2
+    if given is None and thing in (min, max) and has_two and "default" not in arguments.keywords:
         given = [SymSequence(arguments.positional)]
     if given is None or not _accepts(LIBRARY[thing], given, arguments):
         raise OutsideSubset(f"{getattr(thing, '__name__', thing)} with these arguments")

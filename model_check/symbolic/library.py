@@ -26,6 +26,7 @@ from model_check.symbolic.objects import (
     elements_of,
     is_instance,
     lazily,
+    started,
     table_of,
     truth,
 )
@@ -223,8 +224,8 @@ def _sorted(machine: SymbolicMachine, items: SymValue, /, *, reverse: SymValue =
 
 @_stands_for(enumerate)
 def _enumerate(machine: SymbolicMachine, iterable: SymValue, start: SymValue = ZERO) -> SymValue:
-    first = number_in(machine, start)
-    return lazily(machine, lambda: sequences.numbered(elements_of(machine, iterable), first))
+    first, items = number_in(machine, start), started(machine, iterable)
+    return lazily(machine, lambda: sequences.numbered(elements_of(machine, items), first))
 
 
 @_stands_for(reversed)
@@ -245,8 +246,10 @@ def _reversed(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
 def _zip(
     machine: SymbolicMachine, first: SymValue, /, *others: SymValue, strict: SymValue = FALSE
 ) -> SymValue:
+    several = [started(machine, each) for each in (first, *others)]
+
     def elements() -> SymSequence:
-        own, *rest = (elements_of(machine, each) for each in (first, *others))
+        own, *rest = (elements_of(machine, each) for each in several)
         for each in rest:
             differs = ~sequences.length(own).equals(sequences.length(each))
             machine.refuse_if(truth(machine, strict) & differs, "a strict zip of unequal lengths")
@@ -257,6 +260,7 @@ def _zip(
 
 @_stands_for(itertools.pairwise)
 def _pairwise(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
+    items = started(machine, items)
     return lazily(machine, lambda: sequences.neighbours(elements_of(machine, items)))
 
 
@@ -270,6 +274,7 @@ def _chain(machine: SymbolicMachine, *several: SymValue) -> SymValue:
 
 @_stands_for(map)
 def _map(machine: SymbolicMachine, function: SymValue, items: SymValue, /) -> SymValue:
+    items = started(machine, items)
     return lazily(machine, lambda: mapped(machine, items, partial(machine.call, function)))
 
 
@@ -279,6 +284,7 @@ def _filter(machine: SymbolicMachine, function: SymValue, items: SymValue, /) ->
         is_kept = truth(machine, each if function is None else machine.call(function, each))
         return sequence([Single(is_kept, each)])
 
+    items = started(machine, items)
     return lazily(machine, lambda: flat_map(machine, elements_of(machine, items), kept))
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
 from enum import EnumType
 from functools import cache
-from inspect import Signature, getattr_static, signature
+from inspect import Signature, getattr_static, isabstract, signature
 from types import FunctionType, MemberDescriptorType, ModuleType
 from typing import Any
 
@@ -45,6 +45,7 @@ from model_check.symbolic.values import (
     SymKeywords,
     SymObject,
     SymOpaque,
+    SymReference,
     SymSequence,
     SymSet,
     SymText,
@@ -92,7 +93,8 @@ def is_instance(value: SymValue, classes: SymValue) -> Sym:
 
 
 def _classes(value: SymValue) -> tuple[type, ...]:
-    if isinstance(value, SymSequence) and (several := fixed(value.parts)) is not None:
+    several = fixed(value.parts) if isinstance(value, SymSequence) and value.kind is tuple else None
+    if several is not None:
         return tuple(kind for each in several for kind in _classes(each))
     thing = value.thing if isinstance(value, SymConstant) else None
     kinds: Any = getattr(thing, "__args__", ()) if "Union" in type(thing).__name__ else (thing,)
@@ -217,7 +219,7 @@ def _constructor(kind: type) -> Signature:
     init = getattr_static(kind, "__init__")
     if hasattr(init, "earlier_signatures"):  # it only accepts old keywords, which are refused here
         init = init.__wrapped__
-    is_usual = has_plain_metaclass(kind) and not overrides(kind, "__new__")
+    is_usual = has_plain_metaclass(kind) and not overrides(kind, "__new__") and not isabstract(kind)
     if not (is_usual and is_frozen_dataclass(kind) and is_generated(kind, "__init__", init)):
         raise OutsideSubset(f"an instance of {kind.__name__}, which is no plain frozen dataclass")
     declared = signature(init)
@@ -301,6 +303,36 @@ def lazily(machine: SymbolicMachine, elements: Callable[[], SymSequence]) -> Sym
     return SymIterator(elements, is_used)
 
 
+def started(machine: SymbolicMachine, value: SymValue) -> SymValue:
+    """``iter(value)``, which Python calls as soon as a generator or the like is made of a value.
+    The result is only good for `elements_of`."""
+
+    def start(each: SymValue) -> SymValue:
+        if not isinstance(as_tuple(each), SymSequence | SymSet | SymReference | SymIterator):
+            return _own_iterator(machine, each)
+        cell = each.cell if isinstance(each, SymReference) else getattr(each, "viewed", None)
+        if cell is None or isinstance(first := machine.get(cell), SymSequence):
+            return each
+
+        def elements() -> SymSequence:
+            if machine.get(cell) is not first:
+                raise OutsideSubset("an iterator over a set or a dict that has changed since")
+            return elements_of(machine, each)
+
+        return lazily(machine, elements)
+
+    return machine.cases(value, start)
+
+
+def _own_iterator(machine: SymbolicMachine, value: SymValue) -> SymValue:
+    if isinstance(value, SymOpaque | SymText):
+        raise OutsideSubset(f"the elements of {described(value)}")
+    iterator = special(machine, value, "__iter__")
+    if not all(getattr(each, "is_used", None) for _, each in options_of(iterator)):
+        raise OutsideSubset(f"__iter__ of {described(value)}, which gives no iterator")
+    return iterator
+
+
 def in_any_order(machine: SymbolicMachine, key: Sym, member: Sym, value: SymValue) -> SymSequence:
     """The elements of a set or a dict, in an order of which nothing is known."""
     machine.loops += 1
@@ -327,23 +359,20 @@ def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
                 machine.refuse_if(formula(machine.get(value.is_used)), "an iterator used twice")
                 machine.put(value.is_used, TRUE)
             return value.elements()
-        case SymOpaque() | SymText():
-            raise OutsideSubset(f"the elements of {described(value)}")
         case _:
-            iterator = special(machine, value, "__iter__")
-            if not all(getattr(each, "is_used", None) for _, each in options_of(iterator)):
-                raise OutsideSubset(f"__iter__ of {described(value)}, which gives no iterator")
-            return elements_of(machine, iterator)
+            return elements_of(machine, _own_iterator(machine, value))
 
 
-def table_of(machine: SymbolicMachine, value: SymValue) -> SymDict:
-    """``dict(value)``."""
+def table_of(machine: SymbolicMachine, value: SymValue, *, takes_pairs: bool = True) -> SymDict:
+    """``dict(value)``; unless it ``takes_pairs``, ``{**value}``."""
 
     def converted(each: SymValue) -> SymDict:
         if isinstance(each, SymObject) and _declared(each.kind, "keys") is not MISSING:
             if _declared(each.kind, "keys") not in _VIEWS:
                 raise OutsideSubset(f"the keys of {described(each)}")
             each = machine.call(SymConstant(mixins.items), each)
+        elif not (takes_pairs or isinstance(each, SymDict)):
+            raise OutsideSubset(f"** of {described(each)}")
         return each if isinstance(each, SymDict) else as_dict(elements_of(machine, each))
 
     result = machine.contents([value], converted)

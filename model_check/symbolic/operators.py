@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import sys
 from collections.abc import Callable
 from functools import partial
 from types import UnionType
@@ -270,7 +271,8 @@ def _method(
     if name == "insert":
         return _insert(machine, owner, *given)
     if name in ("keys", "values", "items"):
-        return SymIterator(lambda: _view(machine, table_of(machine, owner), name), None)
+        cell = owner.cell if isinstance(owner, SymReference) else None
+        return SymIterator(lambda: _view(machine, table_of(machine, owner), name), None, cell)
     if name == "copy":
         return machine.contents([owner], partial(held, machine))
     if name == "get":
@@ -301,15 +303,13 @@ def _of_sets(machine: SymbolicMachine, name: str, own: SymSet, other: SymSet) ->
 def _change(machine: SymbolicMachine, owner: SymValue, name: str, given: SymValue) -> SymValue:
     if not isinstance(owner, SymReference):
         raise OutsideSubset("a change of a list or set that outlives the call")
-    changed: SymValue
-    if isinstance(machine.get(owner.cell), SymDict):
-        added = table_of(machine, given)
-        changed = updated(table_of(machine, owner), added)
-    else:
-        is_several = name in ("extend", "update")
-        more = elements_of(machine, given) if is_several else SymSequence((Single(TRUE, given),))
-        changed = machine.contents([owner], lambda own: _with(own, more, name))
-    machine.put(owner.cell, changed)
+    is_dict, mark = isinstance(machine.get(owner.cell), SymDict), len(machine.reads)
+    several = given if name in ("extend", "update") else tuple_of([given])
+    more = table_of(machine, given) if is_dict else elements_of(machine, several)
+    # Python adds each element before it computes the next.
+    if given is not owner and owner.cell in machine.reads[mark:]:
+        raise OutsideSubset(f"{name} with a generator that reads what it changes")
+    machine.put(owner.cell, machine.contents([owner], lambda own: _with(own, more, name)))
     return None
 
 
@@ -319,13 +319,17 @@ def _insert(
     if not isinstance(owner, SymReference):
         raise OutsideSubset("a change of a list or set that outlives the call")
     own, position = elements_of(machine, owner), as_number(machine.cases(index, as_number))
+    for size in (position, -position - 1):
+        machine.throw_if((size > sys.maxsize) & (size > machine.held * 2), OverflowError)
     before = () if position is ZERO else sliced(own, None, position).parts
     parts = (*before, Single(TRUE, value), *sliced(own, position, None).parts)
     machine.put(owner.cell, SymSequence(parts, list))
     return None
 
 
-def _with(own: SymValue, more: SymSequence, name: str) -> SymValue:
+def _with(own: SymValue, more: SymSequence | SymDict, name: str) -> SymValue:
+    if isinstance(more, SymDict):
+        return _binary(ast.BitOr, own, more)
     if isinstance(own, SymSequence):
         return SymSequence(own.parts + more.parts, list)
     return _binary(ast.Sub if name == "discard" else ast.BitOr, own, as_set(more))

@@ -89,13 +89,15 @@ def all_of(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
 
 def sum_of(machine: SymbolicMachine, items: SymValue, /, start: SymValue = ZERO) -> SymValue:
     """``sum``."""
+    if not isinstance(start, Sym) or start.is_bool:  # without elements, it is the result as it is
+        raise OutsideSubset(f"a sum that starts with {described(start)}")
     amounts = (
         total(part.key, part.guard, as_number(part.value))
         if isinstance(part, Stretch)
         else ite(part.when, as_number(part.value), ZERO)
         for part in mapped(machine, items, partial(number_in, machine)).parts
     )
-    return sum(amounts, number_in(machine, start))
+    return sum(amounts, start)
 
 
 def next_of(machine: SymbolicMachine, items: SymValue, default: SymValue = ABSENT, /) -> SymValue:

@@ -87,6 +87,8 @@ def facts_of(function: FunctionNode) -> BodyFacts:
             names.add(name)
         if not isinstance(node, (ast.FunctionDef, ast.Lambda, *_COMPREHENSIONS)):
             waiting += ast.iter_child_nodes(node)
+    if yields and isinstance(function, ast.Lambda):
+        raise OutsideSubset("a lambda with a yield")
     return BodyFacts(frozenset(names), yields)
 
 

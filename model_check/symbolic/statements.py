@@ -1,6 +1,7 @@
 """Statements, and the bodies of functions."""
 
 from __future__ import annotations
+import __future__
 
 import ast
 from collections.abc import Callable, Sequence
@@ -8,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from model_check.symbolic import operators
+from model_check.symbolic.classes import has_plain_metaclass
 from model_check.symbolic.expressions import (
     YIELDED,
     assign,
@@ -18,11 +20,12 @@ from model_check.symbolic.expressions import (
 )
 from model_check.symbolic.loops import run_for, run_while, without_effects
 from model_check.symbolic.machine import BranchEnd, PendingExit, beyond
-from model_check.symbolic.objects import elements_of, is_instance, lazily
+from model_check.symbolic.objects import elements_of, lazily
 from model_check.symbolic.patterns import matches
 from model_check.symbolic.scopes import NameScope
+from model_check.symbolic.sequences import described, fixed
 from model_check.symbolic.source import FunctionNode, facts_of
-from model_check.symbolic.terms import TRUE, Sym
+from model_check.symbolic.terms import Sym
 from model_check.symbolic.values import (
     EMPTY,
     UNSET,
@@ -115,8 +118,8 @@ def _raise(scope: NameScope, node: ast.Raise) -> None:
     error = evaluate(scope, node.exc)
     if isinstance(error, SymConstant) and isinstance(error.thing, type):
         error = scope.machine.call(error)
-    if node.cause is not None:
-        evaluate(scope, node.cause)
+    if node.cause is not None and evaluate(scope, node.cause) is not None:
+        raise OutsideSubset("raise from anything but None")
     if not isinstance(error, SymOpaque) or error.error is None:
         raise OutsideSubset("raise of anything but an exception")
     scope.at(node)
@@ -126,7 +129,14 @@ def _raise(scope: NameScope, node: ast.Raise) -> None:
 def _define(scope: NameScope, node: ast.FunctionDef) -> None:
     if node.decorator_list:
         raise OutsideSubset("a decorator within a function")
-    scope.assign(node.name, closure(scope, node, partial(run_body, node)))
+    function = closure(scope, node, partial(run_body, node))
+    if not scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
+        declared = (it.annotation for it in ast.walk(node.args) if isinstance(it, ast.arg))
+        for each in filter(None, (*declared, node.returns)):
+            if not isinstance(each, ast.Name | ast.Attribute | ast.Constant):
+                raise OutsideSubset("this annotation, without from __future__ import annotations")
+            evaluate(scope, each)
+    scope.assign(node.name, function)
 
 
 # --- compound statements -------------------------------------------------------------------------
@@ -218,13 +228,25 @@ def _handle(scope: NameScope, node: ast.Try, raised: PendingExit) -> None:
     assert isinstance(raised.value, SymOpaque)
     assert raised.value.error is not None
     for handler in node.handlers:
-        caught = None if handler.type is None else evaluate(scope, handler.type)
-        if handler.type is None or is_instance(raised.value, caught) is TRUE:
+        caught = {BaseException} if handler.type is None else _caught(scope, handler.type)
+        if not caught.isdisjoint(raised.value.error.__mro__):
             if handler.name:  # Python unsets it afterwards; here it may not be read at all
                 scope.assign(handler.name, UNSET)
             return _block(scope, handler.body)
     scope.machine.line = raised.line
     raise PythonRaises(raised.value.error)
+
+
+def _caught(scope: NameScope, node: ast.expr) -> set[type]:
+    """Unlike ``isinstance``, a handler takes no union, and knows only real base classes."""
+    value = evaluate(scope, node)
+    several = fixed(value.parts) if isinstance(value, SymSequence) and value.kind is tuple else None
+    kinds: list[Any] = [
+        getattr(it, "thing", None) for it in ([value] if several is None else several)
+    ]
+    if not all(has_plain_metaclass(it) and issubclass(it, BaseException) for it in kinds):
+        raise OutsideSubset(f"except with {described(value)}, in place of classes of exceptions")
+    return set(kinds)
 
 
 _STATEMENTS: dict[type, Callable[[NameScope, Any], None]] = {

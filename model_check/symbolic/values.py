@@ -184,6 +184,8 @@ class SymIterator:
     elements: Callable[[], SymSequence]
     is_used: StoreCell | None
     """None for a view of a mapping, which can be iterated again."""
+    viewed: StoreCell | None = None
+    """The ``dict`` of which it is a view, if the program may change that."""
 
 
 @dataclass(frozen=True, eq=False, slots=True)

@@ -3,6 +3,7 @@ numbers and a set of numbers."""
 
 # ruff: noqa: B006, B007, E712, PERF401, RUF005
 
+from abc import ABC, abstractmethod
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
@@ -136,6 +137,12 @@ class Noting(Exception):
 
     def __format__(self, _):
         SEEN.append(0)
+
+
+@dataclass(frozen=True)
+class Unfinished(ABC):
+    @abstractmethod
+    def size(self): ...
 
 
 SHADOWED, NOTING, ORIGIN = Shadowed(), Noting(0), Position(0, 0)
@@ -299,6 +306,30 @@ def a_generator_function(n, xs, ids):
                 yield x
 
     return tuple(above(n))
+
+
+@within
+def a_generator_starts_when_it_is_made(n, xs, ids):
+    own = xs or None
+    later = (x for x in own) if n > 0 else map(abs, own)
+    return sum(later) if own else 0
+
+
+@within
+def a_collection_takes_the_elements_of_a_generator(n, xs, ids):
+    own, table = [n], {1: n}
+    own.extend(x for x in xs if x not in table)
+    own += own
+    table.update((x, len(own)) for x in ids)
+    return tuple(own), sum(each for each in table.values())
+
+
+@within
+def a_position_may_be_too_large_to_insert(n, xs, ids):
+    try:
+        return [].insert(n << 62, 0)
+    except (KeyError, ArithmeticError):
+        return 1
 
 
 # --- loops ---------------------------------------------------------------------------------------
@@ -544,6 +575,94 @@ def feeds_its_generator(n, xs, ids):
 def has_an_effect_in_a_generator(n, xs, ids):
     own = []
     return any(own.append(x) or x for x in xs), len(own)  # here
+
+
+@outside("reads what it changes")
+def extends_a_list_by_what_it_lacks(n, xs, ids):
+    own = []
+    own += (x for x in xs if x not in own)  # here
+
+
+@outside("reads what it changes")
+def updates_a_dict_from_itself(n, xs, ids):
+    own = {}
+    own.update((x, len(own)) for x in (1, 2))  # here
+
+
+@outside("has changed since")
+def grows_a_set_below_its_iterator(n, xs, ids):
+    own = {0}
+    later = map(abs, own)
+    own.add(n)
+    return sum(later)  # here
+
+
+@outside("has changed since")
+def grows_a_dict_below_its_iterator(n, xs, ids):
+    own = {0: 0}
+    later = (each for each in own.values())
+    own[n] = 1
+    return sum(later)  # here
+
+
+@outside("keywords change something")
+def changes_its_arguments_in_a_keyword(n, xs, ids):
+    own = [1, 2]
+    return max(*own, key=own.append(3))  # here
+
+
+@outside("max with these arguments")
+def has_a_default_for_several_arguments(n, xs, ids):
+    return max(0, n, *xs, default=0)  # here
+
+
+@outside("** of a tuple")
+def takes_pairs_for_a_mapping(n, xs, ids):
+    pairs = ((1, n),)
+    return {**pairs}  # here
+
+
+@outside("a sum that starts with a bool")
+def starts_a_sum_with_a_truth_value(n, xs, ids):
+    return sum(xs, n > 0)  # here
+
+
+@outside("in place of classes of exceptions")
+def catches_a_union(n, xs, ids):
+    try:
+        return xs[n]
+    except IndexError | KeyError:  # noqa: B030 # here
+        return None
+
+
+@outside("isinstance with anything but")
+def asks_for_a_list_of_classes(n, xs, ids):
+    return isinstance(n, [int])  # here
+
+
+@outside("raise from")
+def gives_a_number_as_a_cause(n, xs, ids):
+    raise ValueError from n  # here
+
+
+@outside("no plain frozen dataclass")
+def makes_an_abstract_object(n, xs, ids):
+    return Unfinished()  # here
+
+
+@outside("a lambda with a yield")
+def hides_a_generator(n, xs, ids):
+    return (lambda: None if n else (yield))()  # here
+
+
+@outside("not defined")
+def annotates_with_an_unknown_name(n, xs, ids):
+    def inner(x: Unknown): ...  # noqa: F821 # here
+
+
+@outside("may be unset")
+def reads_the_variable_of_a_later_clause(n, xs, ids):
+    return [xs for _ in (1,) for xs in xs]  # here
 
 
 @outside("may be unset")
