@@ -107,7 +107,8 @@ class ChillaxdServer(AdapterServer):
         server = self._raft
         progress = server._next_index, server._match_index
         votes = sorted(map(int, server._voters))
-        return repr([self.state(), server._leader, server._last_applied, votes, progress])
+        stored = sorted(server._log._log.items())  # it may have gaps, and entries beyond its end
+        return repr([self.state(), stored, server._leader, server._last_applied, votes, progress])
 
 
 def _socket(*parts: bytes) -> SimpleNamespace:
