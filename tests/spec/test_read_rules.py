@@ -51,7 +51,8 @@ AT_0, AT_1 = ReadReady(1, 0), ReadReady(1, 1)
 CONFIRMED: History = (READ, [heartbeat(1)], answer(1))
 IN_TERM_2: History = (READ, [heartbeat(1, 2)], answer(1, 2))
 LEASED: History = (EMPTY, TICK, [heartbeat(1)], answer(1))
-PROMISED: History = (server(), heartbeat(1, source=2))
+RECEIVED: History = (server(), heartbeat(1, source=2))
+PROMISED: History = (*RECEIVED, [answer(1, source=1)])
 VOTES: History = (request_vote(2), server(2, 2))
 BY_TRANSFER = replace(request_vote(2, source=1), by_transfer=True)
 
@@ -66,9 +67,9 @@ BREACHES: list[tuple[str, History]] = [
     ("READ-CONFIRMED", (EMPTY, READ, [heartbeat(1)], success(0), [AT_0])),
     ("READ-CONFIRMED", (server(2, 1, LEADER), READ, [heartbeat(1, 2)], answer(1), [AT_0])),
     ("READ-CONFIRMED", (EMPTY, READ, [heartbeat(1)], replace(answer(1), source=4), [AT_0])),
-    ("READ-ROUND", (*PROMISED, [answer(2, source=1)])),
+    ("READ-ROUND", (*RECEIVED, [answer(2, source=1)])),
     ("READ-ROUND", (server(2), heartbeat(1, source=2), [answer(1, 2, source=1)])),
-    ("READ-ROUND", (*PROMISED, [replace(answer(1, 2, source=1), success=False)])),
+    ("READ-ROUND", (*RECEIVED, [replace(answer(1, 2, source=1), success=False)])),
     ("READ-APPLIED", (EMPTY, ClientRequest("a"), LED, success(1), COMMITTED, *CONFIRMED, [AT_1])),
     ("LEASE-GRANT", (EMPTY, TICK, [heartbeat(1)], READ, [AT_0])),
     ("LEASE-GRANT", (*LEASED, LeaseExpired(1), READ, [AT_0])),
@@ -121,7 +122,8 @@ LEGAL: dict[str, History] = {
         answer(1, 2),
         [AT_0],
     ),
-    "a late answer to a round": (*PROMISED, heartbeat(2, source=2), TICK, [answer(1, source=1)]),
+    "a late answer to a round": (*RECEIVED, heartbeat(2, source=2), TICK, [answer(1, source=1)]),
+    "a vote after a round that it has not answered": (*RECEIVED, *VOTES),
     "a vote after the timeout": (*PROMISED, ContactLost(), *VOTES),
     "a vote in the leader's own term": (*PROMISED, request_vote(1), server(1, 2)),
     "a vote in a transfer": (*PROMISED, replace(request_vote(2), by_transfer=True), server(2, 2)),
