@@ -193,6 +193,8 @@ class SimulationRun:
 
     def _clients(self, hosts: list[Host]) -> list[SimulatedClient | SimulatedSessionClient]:
         keys = [b"k%d" % n for n in range(self.scale.keys)]
+        # Even numbers count with a list (see `counting`), which is refused before the upgrade.
+        stride = 2 if self.scale.upgrade else 1
         clients: list[SimulatedClient | SimulatedSessionClient] = [
             SimulatedClient(
                 number, self.queue, self.chance, hosts, self.history, keys, self.scale.seconds
@@ -203,7 +205,7 @@ class SimulationRun:
             SimulatedSessionClient(
                 number, self.queue, self.chance, hosts, self.history, self.scale.seconds
             )
-            for number in range(1001, 1001 + self.scale.session_clients)
+            for number in range(1001, 1001 + stride * self.scale.session_clients, stride)
         ]
         return clients
 
