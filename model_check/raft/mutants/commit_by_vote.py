@@ -10,6 +10,7 @@ from raft_ref import (
     CommitClaim,
     Config,
     Event,
+    Follower,
     Leader,
     NodeState,
     Receive,
@@ -49,7 +50,8 @@ def commits_by_vote(config: Config, state: NodeState, event: Event) -> Transitio
     commits it.
 
     Logs with an entry of the same index and term are the same up to it (Log Matching). So the
-    receiver commits only entries that the sender has committed.
+    receiver commits only entries that the sender has committed. If these change the members on
+    apply, a candidate gives up: it has asked the old ones for their votes.
     """
     transition = _with_claims(_STEP(config, state, event))
     after = transition.state
@@ -58,5 +60,12 @@ def commits_by_vote(config: Config, state: NodeState, event: Event) -> Transitio
             claim = vote.committed
             is_news = vote.term == after.current_term and claim.index > after.commit_index
             if is_news and not isinstance(after.role, Leader) and believes(after, claim):
+                is_new_change = after.log.configuration_index(claim.index) > after.last_applied
+                if (
+                    config.members_on_apply
+                    and is_new_change
+                    and not isinstance(after.role, Follower)
+                ):
+                    after = replace(after, role=Follower())
                 return commit.advance_commit(after, claim.index).then(*transition.outputs)
     return transition

@@ -21,7 +21,7 @@ from model_check.ladder.plan import RUNGS, ladder
 from model_check.ladder.rungs import SubjectKind
 from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.mutants import MUTANTS
-from spec.monitor.profiles import PROFILES
+from spec.monitor.profiles import PROFILES, VARIANT_FEATURES
 from tests.detection import record
 from tests.detection.mutants import core_mutants
 from tests.detection.trial import exit_code
@@ -137,3 +137,10 @@ def test_a_sample_of_the_mechanical_mutants_is_still_found(trial, tmp_path: Path
     assert sample
     for line in sample:
         assert exit_code(trial, mutants[line.key].written(tmp_path), line.harm[trial]) == 1, line
+
+
+def test_a_core_that_commits_by_vote_may_change_members_on_apply() -> None:
+    subject = CoreSubject(mutant="commits-by-vote", declared=VARIANT_FEATURES)
+    rungs = [rung_named("core", name) for name in ("random-1", "random-4")]
+    assert climb(subject, rungs, Deadline()).faults == ()
+    assert "COMMIT-CLAIMED" in subject.profile.weakened
