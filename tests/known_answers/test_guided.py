@@ -7,6 +7,7 @@ from contextlib import closing
 import pytest
 
 from model_check.kernel.interning import Numbering
+from model_check.oracle.adapter import observed
 from model_check.oracle.consequences.guides import known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.describe import describe_action
@@ -15,6 +16,7 @@ from model_check.oracle.guided.adapter import AdapterServers, confirmed
 from model_check.oracle.guided.core import CoreServers, Swarm
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.shortening import shortened
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
@@ -105,6 +107,14 @@ def test_a_search_on_an_adapter(words, shortcuts, known, conversations):
         guided = search.GuidedSearch(servers, "0")
         assert guided.violating_run(260) is None
     known(*reach_of(guided), f"requests: {digest(conversations[-1].requests)}")
+
+
+def test_a_search_does_not_depend_on_what_is_cached(conversations, monkeypatch):
+    for size in (1 << 22, 0):
+        monkeypatch.setattr(observed, "_STATES", BoundedCache(most=size))
+        with closing(AdapterServers(setup_of("prevote"))) as servers:
+            assert search.GuidedSearch(servers, "0").violating_run(200) is None
+    assert conversations[0].requests == conversations[1].requests
 
 
 @pytest.mark.parametrize("name", ["any features", "fifo"])

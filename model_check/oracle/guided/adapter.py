@@ -198,6 +198,10 @@ class AdapterServers(Servers[ForeignMessage]):
             unchanged: MonitoredStep = Step(node, state, observed_event(event), state, ())
             return Stepped(unchanged, (), failure_label(failed.how))
         learnt = self._reader.read_from(self._cluster, node, reply)
+        after = learnt.state
+        if after is not state and after.fingerprint == state.fingerprint and after == state:
+            # A search knows an idle step by identity, which must not depend on a cache.
+            learnt = replace(learnt, state=state)
         if self._shortcuts is not None:
             self._shortcuts.add(node, state.fingerprint, event, learnt.state.fingerprint)
         outcome = outcome_of(state, event, learnt, len(self.initial))
