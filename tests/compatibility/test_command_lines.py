@@ -183,7 +183,11 @@ def test_no_old_option_is_shown_suggested_or_completed(words, capsys):
     command = (
         cli.commands[words] if words in {*cli.commands} else cli.commands[first].commands[second]
     )
-    present = {name for each in command.get_params(click.Context(command)) for name in each.opts}
+    present = {
+        name
+        for each in command.get_params(click.Context(command, **cli.context_settings))
+        for name in each.opts
+    }
     old = {each.opts[0] for each in command.params if isinstance(each, OldOption)} - present
     assert run([*words.split(), "--help"]) == 0
     for name in old:
@@ -228,7 +232,7 @@ def test_the_plugin_takes_its_old_values():
 
 @pytest.mark.parametrize(("option", "is_late"), [("--budget", True), ("--max-seconds", False)])
 def test_the_old_limit_does_not_count_the_start_of_the_process(option, is_late):
-    root = click.Context(cli, obj=-100.0)
+    root = click.Context(cli, obj=-100.0, **cli.context_settings)
     with cli.commands["trace"].make_context("trace", [option, "50", "FILE"], root):
         assert (deadline_of(50).left == 0) == is_late
 
@@ -252,7 +256,7 @@ def test_a_limit_for_each_search_ends_that_search_alone(is_interrupt, searched):
             budget.deadline.seconds = 0
         return question
 
-    with click.Context(cli) as context:
+    with click.Context(cli, **cli.context_settings) as context:
         adjust(context, Adjustments(seconds_per_search=50))
         assert [*output.in_turn("ab", "{}", find, Deadline())] == searched
 

@@ -40,7 +40,7 @@ def commands(group: click.Group, path: str = "raft-ref") -> Iterator[tuple[str, 
 
 def options(command: click.Command) -> set[str]:
     """Those of today: the pages show no old forms."""
-    params = command.get_params(click.Context(command))
+    params = command.get_params(click.Context(command, **cli.context_settings))
     return {name for each in params for name in (*each.opts, *each.secondary_opts)}
 
 
@@ -51,7 +51,9 @@ def misused(line: str) -> str | None:
     rest = shlex.split(words)
     while isinstance(command, click.Group) and rest and not rest[0].startswith("-"):
         try:
-            _, found, rest = command.resolve_command(click.Context(command), rest)
+            _, found, rest = command.resolve_command(
+                click.Context(command, **cli.context_settings), rest
+            )
         except click.UsageError:
             return rest[0]
         assert found is not None
@@ -84,7 +86,11 @@ def test_every_command_is_listed(name: str) -> None:
 def test_every_option_of_check_is_listed() -> None:
     text = text_of("bounds") + text_of("reports") + text_of("ladder")
     (check,) = (command for name, command in commands(cli) if name == "raft-ref check")
-    params = (each for each in check.get_params(click.Context(check)) if "--help" not in each.opts)
+    params = (
+        each
+        for each in check.get_params(click.Context(check, **cli.context_settings))
+        if "--help" not in each.opts
+    )
     names = [{*each.opts, *each.secondary_opts} for each in params]
     assert [each for each in names if not any(f"`{name}" in text for name in each)] == []
 
