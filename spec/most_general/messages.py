@@ -54,9 +54,10 @@ class AllowedMessages:
     def messages(self, after: MonitorState) -> tuple[Message, ...]:
         """All messages that a server in this state may send, without those that another one
         subsumes."""
-        known = after.evidence
+        known, is_writing = after.evidence, after.durable != after.state.persistent
         relevant = Evidence(
             confirmed_index=known.confirmed_index,
+            leader_commit=known.leader_commit if is_writing else 0,
             highest_applied=known.highest_applied if self._scope.snapshots else 0,
             reads=known.reads and ReadEvidence(received=known.reads.received),
             lease=known.lease and LeaseEvidence(is_transferee=known.lease.is_transferee),

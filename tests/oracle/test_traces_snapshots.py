@@ -177,15 +177,15 @@ def test_a_compaction_is_not_compared_with_applied_entries_that_may_lack_lines()
 @pytest.mark.parametrize(
     ("durable", "expected"),
     [
-        ({"snapshot_index": 5, "snapshot_term": 2}, "conforms"),
-        ({"last_log_index": 5}, "conforms"),
-        ({"last_log_index": 3}, "ACK-DURABLE"),
-        ({}, "ACK-DURABLE"),
+        ({"current_term": 2, "snapshot_index": 5, "snapshot_term": 2}, "conforms"),
+        ({"current_term": 2, "last_log_index": 5}, "conforms"),
+        ({"current_term": 2, "last_log_index": 3}, "conforms"),
+        ({"current_term": 1, "snapshot_index": 5, "snapshot_term": 2}, "ACK-DURABLE"),
     ],
 )
-def test_a_snapshot_is_acknowledged_only_when_it_is_durable(durable: Json, expected: str) -> None:
+def test_a_snapshot_is_acknowledged_only_in_a_durable_term(durable: Json, expected: str) -> None:
     header = SPARSE | {"complete": [*SPARSE["complete"], "persist"], "synchronous": False}
-    persists = {"event": "persist", "server": 1, "durable": {"current_term": 2, **durable}}
+    persists = {"event": "persist", "server": 1, "durable": durable}
     lines = [*HAS_THREE, based(offered(5, 2), 5, 2), persists, ACKNOWLEDGES]
     assert outcome([header, START, *lines]) == expected
 

@@ -1,4 +1,4 @@
-"""The extended proof needs each of its rules, and three of its assumptions.
+"""The extended proof needs each of its rules, and one of its assumptions.
 
 Without one, a run satisfies all other hypotheses of its actions, and breaks a property. So no proof
 can exist: some invariant does not survive that run.
@@ -31,7 +31,7 @@ from raft_ref.types import Members
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.checker import RuleChecker
 from spec.observation.monitor_state import MonitorState
-from spec.observation.observed_step import ObservedStep, observe
+from spec.observation.observed_step import observe
 from spec.proof.extended.actions import EXTENDED_ACTIONS
 from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
@@ -113,15 +113,14 @@ def test_every_invariant_is_used_for_something_else() -> None:
     assert [each.name for each in EXTENDED_INVARIANTS if not is_used(each.name)] == []
 
 
-# --- assumptions ---------------------------------------------------------------------------------
+# --- runs beyond the scopes of the most general server -------------------------------------------
 
 
-def against_assumption(cluster: ObservedCluster) -> tuple[set[str], set[str]]:
-    """The outcome of a run that obeys every rule."""
+def judged(cluster: ObservedCluster) -> tuple[set[str], set[str], set[str]]:
+    """The rules that a monitor finds broken in a run, and the run's `outcome`."""
     checker = RuleChecker(features=FEATURES)
-    steps: list[ObservedStep] = cluster.steps
-    assert [rule.id for step in steps for rule, _ in checker.verdicts(step)] == []
-    return outcome(ExtendedReplay(steps, frozenset(cluster.servers)))
+    rules = {rule.id for step in cluster.steps for rule, _ in checker.verdicts(step)}
+    return rules, *outcome(ExtendedReplay(cluster.steps, frozenset(cluster.servers)))
 
 
 def test_a_sole_voter_must_wait_for_its_vote() -> None:
@@ -141,8 +140,9 @@ def test_a_sole_voter_must_wait_for_its_vote() -> None:
         )
         if command == "a":
             cluster.deliver(1, 2)
-    refused, broken = against_assumption(cluster)
-    assert refused == {"sole-voter-waits"}
+    rules, refused, broken = judged(cluster)
+    assert rules == {"VOTE-REQUEST-DURABLE"}
+    assert refused == {"VOTE-REQUEST-DURABLE", "sole-voter-waits"}
     assert "LogMatching" in broken
 
 
@@ -166,7 +166,8 @@ def test_a_server_that_loses_its_term_must_forget_its_commits() -> None:
     learner = cluster.servers[4]
     again = (Apply(1, learner.state.log.entry_at(1)),)
     cluster.record(4, HeartbeatTimeout(), learner.state, again, learner.disk, ())
-    refused, broken = against_assumption(cluster)
+    rules, refused, broken = judged(cluster)
+    assert not rules
     assert refused == {"APPLY-COMMITTED"}  # in the proof, the crash has made it forget
     assert "StateMachineSafety" in broken
 
@@ -186,6 +187,6 @@ def test_an_unwritten_entry_must_not_be_discarded_before_its_acknowledgement_lea
     cluster.happen(2, Restart())
     cluster.lead(3, ElectionTimeout(), 2)
     assert isinstance(cluster.servers[3].state.role, Leader)
-    refused, broken = against_assumption(cluster)
-    assert refused == {"unwritten-is-not-discarded"}
+    rules, refused, broken = judged(cluster)
+    assert rules == refused == {"ACK-DURABLE"}
     assert "LeaderCompleteness" in broken

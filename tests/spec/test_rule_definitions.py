@@ -298,8 +298,11 @@ def _(s):
     )
 
 
-@breaks("VOTE-REQUEST-DURABLE", *DISKS)
+@breaks("VOTE-REQUEST-DURABLE", DISKS[0], "RequestVote AppendEntries InstallSnapshot", True)
 def _(s):
+    requests = leaving(s, "AppendEntries") + leaving(s, "InstallSnapshot")
+    if s.new.vote == 1 and any(would_forget(s, each.term, 1) for each in requests):
+        return True
     last, durable = s.new.members(s.new.last), s.observed.after.disk.durable
     if last and not last.is_voter(1) and s.new.vote != 1:
         return any(durable.current_term < each.term for each in leaving(s, "RequestVote"))

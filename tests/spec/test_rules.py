@@ -38,6 +38,7 @@ from raft_ref import (
     Restart,
     Send,
 )
+from raft_ref.messages import PreVoteReply
 from spec import formats
 from spec.observation.aspects import ASPECTS
 from spec.observation.events import UnknownMessage
@@ -96,6 +97,7 @@ def harmless(seen: ObservedStep) -> list[Output]:
         RequestVoteReply(**way, vote_granted=False),
         replace(append(term=term, source=1), destination=3),
         AppendEntriesReply(**way, success=False, match_index=0),
+        PreVoteReply(**way, vote_granted=False),
     )
     applied = [Apply(1, entry) for entry in (after.log.entry_at(1),) if entry is not None]
     return [*map(Send, messages), *applied]

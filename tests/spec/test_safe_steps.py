@@ -16,6 +16,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk, Write, WriteCompleted
+from spec.extensions.disk.evidence import Released
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.rules import RULES_BY_ID
@@ -25,7 +26,9 @@ from tests.support.observed_steps import (
     LEADER,
     A,
     B,
+    C,
     append,
+    compacted,
     request_vote,
     server,
     snapshot,
@@ -44,6 +47,26 @@ def asks(members: Entry, stored_term: int):
     before, after = server(log=(members,)), server(2, None, CANDIDATE, (members,))
     asking = step(before, ElectionTimeout(), after, request_vote(2, source=1))
     return writing(asking, server(stored_term, log=(members,)))
+
+
+def leads_alone(request, durable):
+    """A sole voter that is elected, and sends to its learner at once."""
+    before, after = server(log=(voters(1),)), server(2, 1, LEADER, (voters(1), C))
+    return writing(step(before, ElectionTimeout(), after, request), durable)
+
+
+def answers_snapshot(covered: int):
+    """It has not written its two entries, and acknowledges both when a snapshot arrives."""
+    held = server(log=(A, B))
+    return writing(step(held, snapshot(covered, 1), held, success(2, source=1)), server())
+
+
+def releases_late(now, durable):
+    """An acknowledgement of two entries of term 1 leaves while their write is outstanding."""
+    reply, made_in = success(2, source=1), server(log=(A, B)).persistent
+    disk = AsyncDisk(durable.persistent, (Write(made_in, (reply,)), Write(now.persistent)))
+    known = MonitorState(1, Members(OLD), now, disk=disk)
+    return observe(known, HeartbeatTimeout(), now, (Released(frozenset({reply})),), disk)
 
 
 def changes(pending: Members, new: Members):
@@ -71,6 +94,30 @@ NEIGHBOURS = {
             writing(step(server(), append(term=2), server(2), success(index, 2, 1)), server())
             for index in (0, 1)
         ),
+    ),
+    "acknowledged entries are committed": ("ACK-DURABLE", answers_snapshot(2), answers_snapshot(1)),
+    "acknowledged entries are all compacted": (
+        "ACK-DURABLE",
+        *(releases_late(compacted(server(log=(A, B)), base), server()) for base in (2, 1)),
+    ),
+    "they were committed in the term of the answer": (
+        "ACK-DURABLE",
+        *(releases_late(compacted(server(term, log=(A, B)), 2), server()) for term in (1, 2)),
+    ),
+    "the log of a later leader is durable": (
+        "ACK-DURABLE",
+        *(
+            releases_late(compacted(server(2, log=(A, C)), 2), durable)
+            for durable in (server(2, log=(A, C)), server())
+        ),
+    ),
+    "a sole voter sends entries once its term is durable": (
+        "VOTE-REQUEST-DURABLE",
+        *(leads_alone(append(C, term=2, source=1), it) for it in (server(2, 1), server(1, 1))),
+    ),
+    "and a snapshot once its vote is": (
+        "VOTE-REQUEST-DURABLE",
+        *(leads_alone(snapshot(1, 1, term=2, source=1), it) for it in (server(2, 1), server(2))),
     ),
     "a write starts an election": (
         "TERM-ADOPT",

@@ -105,6 +105,7 @@ LEGAL: dict[str, History] = {
     ),
     "a restart drops the entries kept": (APPLIED, Restart(), compacted(APPLIED, 2)),
     "a restart finds discarded entries": (compacted(APPLIED, 1), Restart(), HELD),
+    "an unwritten snapshot is acknowledged": (*UNWRITTEN, [success(2, 2, source=1)]),
     "a crash loses the snapshot, not the earlier commit": (
         *UNWRITTEN,
         Restart(),
@@ -121,7 +122,15 @@ BREACHES: list[tuple[str, History]] = [
     ("APPLY-COMMITTED", (*STALE, LATER, INSTALLED, [Apply(2, B)])),
     ("APPLY-ORDER", (*STALE, LATER, INSTALLED, [Restore(1, 1)])),
     ("RESTART-LOG", (INSTALLED, Restart(), server(2, log=(A, B)))),
-    ("ACK-DURABLE", (*UNWRITTEN, [success(2, 2, source=1)])),
+    (
+        "ACK-DURABLE",
+        (
+            *UNWRITTEN,
+            append(C, prev=(2, 2), term=2),
+            on_disk(INSTALLED.with_log(INSTALLED.log.append(C)), server(2, log=(A, B))),
+            [success(3, 2, source=1)],
+        ),
+    ),
     ("COMMIT-CONFIRMED", (*UNWRITTEN, Restart(), on_disk(server(2, log=(A, B), commit=2)))),
 ]
 

@@ -20,9 +20,10 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk, Write
-from raft_ref.messages import InstallSnapshot
+from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Members
 from spec.extensions.disk.evidence import Released
+from spec.observation.evidence import NO_EVIDENCE, Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.proof.extended.interpretation import subsets
@@ -40,10 +41,14 @@ LOGS = [
 
 
 def _leaving(
-    message: Message, made_in: PersistentState, durable: PersistentState, now: PersistentState
+    message: Message,
+    made_in: PersistentState,
+    durable: PersistentState,
+    now: PersistentState,
+    evidence: Evidence = NO_EVIDENCE,
 ) -> ObservedStep:
     disk, state = AsyncDisk(durable, (Write(made_in, (message,)),)), NodeState(now)
-    server = MonitorState(1, ALL, state, disk=disk)
+    server = MonitorState(1, ALL, state, evidence, disk)
     return observe(server, HeartbeatTimeout(), state, (Released(frozenset({message})),), disk)
 
 
@@ -53,19 +58,24 @@ def _votes() -> Iterator[ObservedStep]:
         way = {"source": 1, "destination": 2, "term": term}
         replies = (RequestVoteReply(**way, vote_granted=each) for each in (False, True))
         made_in = PersistentState(term, own, log)
-        for message in (RequestVote(**way, last_log_index=0, last_log_term=0), *replies):
+        requests = (
+            RequestVote(**way, last_log_index=0, last_log_term=0),
+            AppendEntries(**way, prev_log_index=0, prev_log_term=0, entries=(), leader_commit=0),
+            InstallSnapshot(**way, last_included_index=1, last_included_term=1),
+        )
+        for message in (*requests, *replies):
             yield _leaving(message, made_in, PersistentState(stored, vote), made_in)
 
 
 def _acknowledgements() -> Iterator[ObservedStep]:
-    for logs, index, (term, stored) in product(
-        product(LOGS, repeat=3), range(4), ((1, 1), (2, 1), (2, 2))
+    for logs, index, (term, stored, committed) in product(
+        product(LOGS, repeat=3), range(4), ((1, 1, 1), (2, 1, 0), (2, 2, 0), (2, 2, 1))
     ):
         reply = AppendEntriesReply(
             source=1, destination=2, term=term, success=True, match_index=index
         )
         states = (PersistentState(*it) for it in zip((2, stored, 2), VOTES, logs, strict=True))
-        yield _leaving(reply, *states)
+        yield _leaving(reply, *states, Evidence(leader_commit=committed))
 
 
 def _writes() -> Iterator[ObservedStep]:

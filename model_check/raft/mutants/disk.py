@@ -296,4 +296,6 @@ def leader_writes_in_parallel(
 
     This is still Raft: every committed entry is durable on a majority.
     """
+    if replace(persistent, log=disk.durable.log) != disk.durable:
+        return submit(disk, persistent, messages)  # a sole voter leads before its vote is durable
     return _submit_but(AppendEntries, disk, persistent, messages)

@@ -7,8 +7,8 @@ from functools import partial
 
 from model_check.raft.bounds import following
 from model_check.raft.mutants.compaction import BASE
-from model_check.raft.mutants.disk import STORED
-from model_check.raft.mutants.mutant import mutant
+from model_check.raft.mutants.disk import ENTRIES, STORED
+from model_check.raft.mutants.mutant import control, mutant
 from model_check.raft.mutants.reads import OWN_TERM, wrong_read
 from raft_ref import (
     AppendEntriesReply,
@@ -54,6 +54,30 @@ def replies_bypass_snapshot_write(
     """
     is_writing = persistent.log.base != disk.durable.log.base
     early = tuple(each for each in messages if is_writing and isinstance(each, AppendEntriesReply))
+    disk, leaving = submit(disk, persistent, tuple(each for each in messages if each not in early))
+    return disk, leaving + early
+
+
+@control(
+    disk.submit,
+    rule=STORED,
+    seen_in="canonical raft, if its log has the snapshot's last entry",
+    bounds=replace(ENTRIES, servers=2, max_term=1, snapshots=True, max_writes=2),
+)
+def snapshot_acknowledged_before_write(
+    disk: AsyncDisk, persistent: PersistentState, messages: tuple[Message, ...]
+) -> tuple[AsyncDisk, tuple[Message, ...]]:
+    """An acknowledgement of entries that a snapshot covers waits only for its term.
+
+    These entries are committed, so the leader counts nothing because of it.
+    """
+    early = tuple(
+        each
+        for each in messages
+        if isinstance(each, AppendEntriesReply)
+        and each.match_index <= persistent.log.snapshot_index
+        and each.term <= disk.durable.current_term
+    )
     disk, leaving = submit(disk, persistent, tuple(each for each in messages if each not in early))
     return disk, leaving + early
 

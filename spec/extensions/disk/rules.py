@@ -8,13 +8,20 @@ durable before its messages leave, so that no step can break these rules.
 
 from __future__ import annotations
 
-from itertools import pairwise
+from itertools import chain, pairwise
 
 from raft_ref import disk, election, role_name
-from raft_ref.messages import AppendEntriesReply, RequestVote, RequestVoteReply
+from raft_ref.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    RequestVote,
+    RequestVoteReply,
+)
 from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
 from spec.describe import base_text, entry_at, entry_text
 from spec.extensions.disk.evidence import holds_base, last_common_index
+from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import candidate_text
@@ -48,7 +55,7 @@ def vote_durable(step: ObservedStep) -> Mismatch | None:
 )
 def vote_request_durable(step: ObservedStep) -> Mismatch | None:
     """A RequestVote leaves a server only once its term and the candidate's own vote, if it has
-    one, are durable."""
+    one, are durable; likewise the requests of a leader, which may have needed no other vote."""
     # The log need not be: a server that restarts can only be elected in a later term, with the log
     # that it then has. And a leader does not count itself for entries that it has not written.
     durable, own = step.after.durable, step.after.id
@@ -60,6 +67,11 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
         mismatch = _forgotten_vote(durable, request.term, request.source)
         if mismatch is not None:
             return mismatch
+    # A sole voter leads before any RequestVote has left. If a crash took its term or its vote, it
+    # could send other entries of that term to its learners.
+    for sent, made_in in chain(step.leaving(AppendEntries), step.leaving(InstallSnapshot)):
+        if made_in.voted_for == own and (mismatch := _forgotten_vote(durable, sent.term, own)):
+            return mismatch
     return None
 
 
@@ -68,35 +80,22 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
     cites="§5.3; Fig. 2, Persistent state: updated on stable storage before responding to RPCs",
     observes="current_term log outputs",
     concerns="disk",
+    allowed_by="leader_commit",
     exercised_by="outstanding_write",
     implemented_by=disk.submit,
 )
 def ack_durable(step: ObservedStep) -> Mismatch | None:
-    """An acknowledgement of entries leaves a server only once its term and these entries are
-    durable."""
+    """An acknowledgement of entries leaves a server only once its term is durable, and these
+    entries, unless it knows them to be committed."""
     # An answer to a heartbeat may confirm a read. It says that the server has not voted in a later
     # term, and no crash makes that false.
-    durable = step.after.durable
     for reply, made_in in step.leaving(AppendEntriesReply):
         if not reply.success or not reply.match_index:
             continue
-        if durable.current_term < reply.term:
-            return _forgotten_term(durable, reply.term)
-        if not holds_base(made_in.log, durable.log):
-            continue  # a later snapshot is durable, and covers all of these that can be committed
-        if not holds_base(durable.log, made_in.log):
-            if reply.match_index < made_in.log.snapshot_index:
-                continue  # these entries are committed anyway
-            return Mismatch("the snapshot on disk", base_text(made_in.log), base_text(durable.log))
-        first = last_common_index(made_in.log, durable.log) + 1
-        acknowledged = made_in.log.entry_at(first)
-        # If a later leader has replaced the entry since, this reply can no longer commit it.
-        is_held = step.after.state.log.entry_at(first) == acknowledged
-        # One write may store several steps, so that it already lacks the replaced entry.
-        is_replaced = acknowledged is None and reply.term < made_in.current_term
-        if first <= reply.match_index and is_held and not is_replaced:
-            held = f"{entry_text(acknowledged)}, as acknowledged"
-            return Mismatch(f"entry {first} on disk", held, entry_at(durable.log, first))
+        if step.after.durable.current_term < reply.term:
+            return _forgotten_term(step.after.durable, reply.term)
+        if mismatch := _unwritten_entry(step.after, reply, made_in):
+            return mismatch
     return None
 
 
@@ -150,6 +149,33 @@ def candidate_new_term(step: ObservedStep) -> Mismatch | None:
         return None
     term = f"the term of the new {role_name(after.role)}"
     return Mismatch(term, f"above {before.current_term}", str(after.current_term))
+
+
+def _unwritten_entry(
+    server: MonitorState, reply: AppendEntriesReply, made_in: PersistentState
+) -> Mismatch | None:
+    """The first entry that the disk lacks, although the leader may count ``reply`` to commit it."""
+    made, durable, log = made_in.log, server.durable.log, server.state.log
+    if not holds_base(made, durable) or durable.last_term > reply.term:
+        return None  # a later snapshot or leader's log is durable, with all that can be committed
+    # No quorum is counted again for a committed entry, not even after a change of members. A commit
+    # of a later term does not help: a crash may lose that term, and a leader in between be elected.
+    committed = made.snapshot_index
+    if reply.term == server.state.current_term:
+        committed = max(committed, log.snapshot_index, server.evidence.leader_commit)
+    first = max(committed, last_common_index(made, durable)) + 1
+    acknowledged = made.entry_at(first)
+    # If a later leader has replaced the entry since, this reply can no longer commit it. A snapshot
+    # may still hold it.
+    is_held = first <= log.snapshot_index or log.entry_at(first) == acknowledged
+    # One write may store several steps, so that it already lacks the replaced entry.
+    is_replaced = acknowledged is None and reply.term < made_in.current_term
+    if first > reply.match_index or not is_held or is_replaced:
+        return None
+    if not holds_base(durable, made):
+        return Mismatch("the snapshot on disk", base_text(made), base_text(durable))
+    held = f"{entry_text(acknowledged)}, as acknowledged"
+    return Mismatch(f"entry {first} on disk", held, entry_at(durable, first))
 
 
 def _term_and_vote(state: PersistentState) -> tuple[Term, NodeId | None]:

@@ -41,12 +41,10 @@ EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
     "is durable",
     "commits-are-lost-with-term": "a server that loses its term in a crash also forgets the "
     "commits that it has learnt of since it submitted its durable log",
-    "unwritten-is-not-discarded": "when an acknowledgement leaves, the server has discarded none "
-    "of its entries that the disk still lacks",
     "members-are-named": "all servers begin with the same members, and an InstallSnapshot that "
     "names no members stands for these",
 }
 """By name: what the proof assumes although no rule demands it. All but the last are about
-asynchronous disks. Without the third, fourth or fifth, servers can obey every rule and still break
-a property of Figure 3 (`tests/spec/test_proof_extended_needed.py`). The theorem about the core
-needs none of the five, since it reduces `raft_ref.disk` to a synchronous disk."""
+asynchronous disks. Without the fourth, servers can obey every rule and still break a property of
+Figure 3 (`tests/spec/test_proof_extended_needed.py`). The theorem about the core needs none of the
+four, since it reduces `raft_ref.disk` to a synchronous disk."""

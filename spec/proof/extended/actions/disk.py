@@ -7,8 +7,8 @@ from dataclasses import replace
 from spec.proof.actions import read
 from spec.proof.actions.action import SERVER, step_to, updated
 from spec.proof.extended.actions.action import ExtendedAction, with_disk
-from spec.proof.extended.actions.output import disk_has_discarded
-from spec.proof.extended.guards.disk import vote_stored_with_term
+from spec.proof.extended.actions.output import discarded_is_committed, disk_has_discarded
+from spec.proof.extended.guards.disk import first_promised, vote_stored_with_term
 from spec.proof.extended.invariants.disk import is_acknowledged_safely
 from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.extended.state import PRE, WRITTEN, WRITTEN_WITH_LOG, extended_post
@@ -118,7 +118,11 @@ def release() -> ExtendedAction:
     """A message that the server has made since its last crash leaves it."""
     message = ANY_EXTENDED_STEP.leaving.message
     leaving = replace(ANY_EXTENDED_STEP.leaving, is_leaving=TRUE, made_in=PRE.made_in(message))
-    made, first, term = leaving.made_in.log, leaving.first_unwritten, message_term(message)
+    step, made, term = (
+        replace(_UNCHANGED, leaving=leaving),
+        leaving.made_in.log,
+        message_term(message),
+    )
 
     @lemma("Int")
     def acknowledges_safely(index: Expr) -> LemmaProof:
@@ -130,7 +134,9 @@ def release() -> ExtendedAction:
             PRE.committed_index(term) < index,
             Not(PRE.overruled(term, index)),
         )
-        is_compared = And(is_open, HAS_ASYNCHRONOUS_DISKS, base < index)
+        is_durable, is_later = holds(_DURABLE.log.whole, term, index), term < _DURABLE.log.last_term
+        is_compared = And(is_open, HAS_ASYNCHRONOUS_DISKS, base < index, Not(is_later))
+        known = Max(PRE.log_base(SERVER), PRE.received_leader_commit(SERVER))
         return LemmaProof(
             given=And(
                 Not(PRE.released(message)),
@@ -149,9 +155,20 @@ def release() -> ExtendedAction:
                     is_open, And(made.base < index, made.whole.has_prefix(leader, index))
                 ),
                 "made-holds-base": Implies(is_compared, holds_base(made, _DURABLE.log)),
-                "disk-holds-base": Implies(is_compared, holds_base(_DURABLE.log, made)),
-                "is-written": Implies(is_compared, index < first),
-                "is-durable": Implies(is_open, holds(_DURABLE.log.whole, term, index)),
+                "is-not-known": Implies(
+                    And(is_open, Equal(term, PRE.current_term(SERVER))), known < index
+                ),
+                "is-not-promised": Implies(is_compared, index < first_promised(step)),
+                "is-written": Implies(
+                    is_compared,
+                    And(holds_base(_DURABLE.log, made), index < leaving.first_unwritten),
+                ),
+                "later-is-created": Implies(
+                    And(is_open, is_later),
+                    PRE.is_created(_DURABLE.log.last_term, _DURABLE.log.length),
+                ),
+                "later-log-has-it": Implies(And(is_open, is_later), is_durable),
+                "is-durable": Implies(is_open, is_durable),
             },
             shows=is_acknowledged_safely(PRE, SERVER, term, index),
         )
@@ -159,18 +176,17 @@ def release() -> ExtendedAction:
     return ExtendedAction(
         "release",
         "lets a message leave",
-        replace(_UNCHANGED, leaving=leaving),
+        step,
         replace(PRE, released=lambda m: Or(PRE.released(m), Equal(m, message))),
         (
             "VOTE-DURABLE",
             "VOTE-REQUEST-DURABLE",
             "ACK-DURABLE",
-            "unwritten-is-not-discarded",
             "synchronous-is-durable",
         ),
         lambda step: {"first-unwritten": step.defines_first_unwritten},
         {"was-made": And(PRE.sent(message), Equal(source(message), SERVER))},
-        (*disk_has_discarded(), acknowledges_safely),
+        (*disk_has_discarded(), *discarded_is_committed(), acknowledges_safely),
     )
 
 

@@ -47,7 +47,6 @@ STEP_ASSUMPTIONS: dict[str, ExtendedGuard] = {
     "synchronous-is-durable": disk.synchronous_is_durable,
     "log-is-stored-with-term": disk.log_is_stored_with_term,
     "sole-voter-waits": disk.sole_voter_waits,
-    "unwritten-is-not-discarded": disk.unwritten_is_not_discarded,
 }
 """By name: what the proof assumes of each step, although no rule demands it. For what it assumes
 of a crash, see `spec.proof.extended.actions.disk.crash`."""

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from spec.proof.extended.step import ExtendedStep, persistent_of
-from spec.proof.extended.vocabulary import HAS_ASYNCHRONOUS_DISKS, hold_bases, holds_base, is_active
-from spec.proof.logic.formulas import And, Distinct, Equal, Expr, If, Implies, Not, Or
+from spec.proof.extended.vocabulary import HAS_ASYNCHRONOUS_DISKS, holds_base, is_active
+from spec.proof.logic.formulas import And, Distinct, Equal, Expr, If, Implies, Max, Not, Or
 from spec.proof.vocabulary import (
+    APPEND_ENTRIES,
+    INSTALL_SNAPSHOT,
     REQUEST_VOTE,
     destination,
     is_acknowledgement,
@@ -30,23 +32,35 @@ def vote_request_durable(step: ExtendedStep) -> Expr:
     is_kept = Or(
         And(abstains, term <= durable.current_term), durable.keeps_vote(term, source(request))
     )
-    return Implies(And(_leaves(step), Equal(kind(request), REQUEST_VOTE)), is_kept)
+    replicates = Or(Equal(kind(request), APPEND_ENTRIES), Equal(kind(request), INSTALL_SNAPSHOT))
+    is_of_leader = And(replicates, leaving.made_in.has_vote_for(step.server))
+    return And(
+        Implies(And(_leaves(step), Equal(kind(request), REQUEST_VOTE)), is_kept),
+        Implies(And(_leaves(step), is_of_leader), durable.keeps_vote(term, step.server)),
+    )
 
 
 def ack_durable(step: ExtendedStep) -> Expr:
-    reply, made_in, first = step.leaving.message, step.leaving.made_in, step.leaving.first_unwritten
-    made, durable, log = made_in.log, step.durable.log, step.after.log
-    is_held = If(made.covers(first), log.has(first, made.at(first)), Not(log.covers(first)))
-    is_replaced = And(Not(made.covers(first)), message_term(reply) < made_in.current_term)
-    has_entries = If(
-        holds_base(durable, made),
-        Or(match_index(reply) < first, Not(is_held), is_replaced),
-        match_index(reply) < made.base,
-    )
-    has_term = message_term(reply) <= step.durable.current_term
-    return Implies(
-        _acknowledges(step), And(has_term, Implies(holds_base(made, durable), has_entries))
-    )
+    leaving, reply, term = step.leaving, step.leaving.message, message_term(step.leaving.message)
+    made, durable, log = leaving.made_in.log, step.durable.log, step.after.log
+    is_superseded = Or(Not(holds_base(made, durable)), term < durable.last_term)
+    first = first_promised(step)
+    is_same = If(made.covers(first), log.has(first, made.at(first)), Not(log.covers(first)))
+    is_held = Or(first <= log.base, is_same)
+    is_replaced = And(Not(made.covers(first)), term < leaving.made_in.current_term)
+    has_entries = Or(is_superseded, match_index(reply) < first, Not(is_held), is_replaced)
+    acknowledges = And(_leaves(step), is_acknowledgement(reply), Distinct(match_index(reply), 0))
+    return Implies(acknowledges, And(term <= step.durable.current_term, has_entries))
+
+
+def first_promised(step: ExtendedStep) -> Expr:
+    """The first index of an acknowledgement's log that is neither durable nor known to be committed
+    in its term."""
+    leaving, made = step.leaving, step.leaving.made_in.log
+    written = If(holds_base(step.durable.log, made), leaving.first_unwritten - 1, made.base)
+    is_current = Equal(message_term(leaving.message), step.after.current_term)
+    committed = If(is_current, Max(step.after.log.base, step.evidence.leader_commit), 0)
+    return Max(written, committed) + 1
 
 
 def vote_stored_with_term(step: ExtendedStep) -> Expr:
@@ -77,11 +91,6 @@ def _leaves(step: ExtendedStep) -> Expr:
     return And(HAS_ASYNCHRONOUS_DISKS, step.leaving.is_leaving)
 
 
-def _acknowledges(step: ExtendedStep) -> Expr:
-    reply = step.leaving.message
-    return And(_leaves(step), is_acknowledgement(reply), Distinct(match_index(reply), 0))
-
-
 # --- assumptions ---------------------------------------------------------------------------------
 
 
@@ -105,15 +114,3 @@ def sole_voter_waits(step: ExtendedStep) -> Expr:
         step.durable.has_vote_for(step.server),
     )
     return Implies(And(HAS_ASYNCHRONOUS_DISKS, step.becomes_leader, step.is_alone), is_durable)
-
-
-def unwritten_is_not_discarded(step: ExtendedStep) -> Expr:
-    """When an acknowledgement leaves, the server has discarded none of its entries that the disk
-    still lacks. ACK-DURABLE would take such an entry for one that a later leader has replaced."""
-    leaving = step.leaving
-    is_unwritten = And(
-        hold_bases(leaving.made_in.log, step.durable.log),
-        leaving.first_unwritten <= match_index(leaving.message),
-    )
-    is_kept = step.after.log.base < leaving.first_unwritten
-    return Implies(And(_acknowledges(step), is_unwritten), is_kept)
