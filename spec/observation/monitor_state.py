@@ -32,7 +32,6 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
-    Term,
 )
 from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
 from spec.extensions.elections import evidence as elections
@@ -185,10 +184,14 @@ def _settled_index(state: NodeState, evidence: Evidence) -> Index:
 
 
 def updated_evidence(
-    before: MonitorState, event: ObservedEvent, after: NodeState, outputs: tuple[Output, ...] = ()
+    before: MonitorState,
+    event: ObservedEvent,
+    after: NodeState,
+    outputs: tuple[Output, ...] = (),
+    disk: AsyncDisk | None = None,
 ) -> Evidence:
     """The evidence after a step: ``event`` has happened, and the server is in the state ``after``
-    and has put out ``outputs``.
+    and has put out ``outputs``. ``disk`` is its disk then, if that has changed.
 
     A message by which a server becomes a candidate was sent before the server asked for votes in
     its new term, so it brings no evidence of that term.
@@ -210,7 +213,8 @@ def updated_evidence(
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
         evidence = _with_replaced_log(evidence, before, log)
-        evidence = _with_confirmed_earlier(evidence, before, after.current_term)
+        stored = (disk or before.disk).durable.current_term
+        evidence = _with_confirmed_earlier(evidence, before, range(stored, after.current_term))
     if evidence.reads or evidence.lease:
         members = before.members
         keeps_members = log is state.log and evidence.effective_index is None
@@ -331,13 +335,14 @@ def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> 
     return replace(evidence, replaced_log=log.truncate_from(committed + 1))
 
 
-def _with_confirmed_earlier(evidence: Evidence, before: MonitorState, term: Term) -> Evidence:
+def _with_confirmed_earlier(evidence: Evidence, before: MonitorState, terms: range) -> Evidence:
+    """``terms`` are the earlier ones to which a crash may return the server after the step."""
     known, state = evidence.confirmed_earlier, before.state
-    if not known and term == state.current_term:
+    if not known and state.current_term not in terms:
         return evidence
     if confirmed := before.evidence.confirmed_index:
         known += (PersistentState(state.current_term, log=state.log.truncate_from(confirmed + 1)),)
-    kept = (each for each in known if before.durable.current_term <= each.current_term < term)
+    kept = (each for each in known if each.current_term in terms)
     return changed(evidence, confirmed_earlier=tuple(kept))
 
 

@@ -338,7 +338,7 @@ def observe(
     if Released in map(type, outputs):
         made = tuple(each for each in outputs if not isinstance(each, Released))
         released = next(each for each in outputs if isinstance(each, Released))
-    evidence = updated_evidence(before, event, state, made)
+    evidence = updated_evidence(before, event, state, made, disk)
     if state is before.state and evidence is before.evidence and disk is before.disk:
         return ObservedStep(before, event, before, made, released)
     after = MonitorState(before.id, before.default_members, state, evidence, disk)
