@@ -26,6 +26,8 @@ from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import candidate_text
 
+_OF_LEADERS: tuple[type[AppendEntries | InstallSnapshot], ...] = (AppendEntries, InstallSnapshot)
+
 
 @rule(
     "disk",
@@ -69,7 +71,7 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
             return mismatch
     # A sole voter leads before any RequestVote has left. If a crash took its term or its vote, it
     # could send other entries of that term to its learners.
-    for sent, made_in in chain(step.leaving(AppendEntries), step.leaving(InstallSnapshot)):
+    for sent, made_in in chain.from_iterable(map(step.leaving, _OF_LEADERS)):
         if made_in.voted_for == own and (mismatch := _forgotten_vote(durable, sent.term, own)):
             return mismatch
     return None
