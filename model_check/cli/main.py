@@ -6,8 +6,10 @@ import gc
 import os
 import signal
 import sys
+import traceback
 from collections.abc import Mapping, Sequence
 from functools import partial
+from inspect import isclass
 from typing import NoReturn
 
 import click
@@ -115,10 +117,25 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         _silence_stdout()
         return EXIT_INCONCLUSIVE
     except Exception as error:
-        if (problem := _problem(error)) is None:
+        if (problem := _missing_from_core(error) or _problem(error)) is None:
             raise
         complain(f"raft-ref: {problem}")
     return EXIT_USAGE
+
+
+def _missing_from_core(error: Exception) -> str | None:
+    """The message for a module that cannot be imported, since a name in the core was changed."""
+    frame = traceback.extract_tb(error.__traceback__)[-1]
+    if isinstance(error, AttributeError):
+        home = error.obj.__module__ if isclass(error.obj) else getattr(error.obj, "__name__", None)
+    else:
+        home = error.name if isinstance(error, ImportError) else None
+    if frame.name != "<module>" or not str(home).startswith("raft_ref."):
+        return None
+    return (
+        f"{frame.filename}:{frame.lineno}: {error}. The rules and the catalogue name functions of "
+        "the core: if you have renamed or removed one, keep its name, or change it there, too"
+    )
 
 
 def _problem(error: Exception) -> str | None:

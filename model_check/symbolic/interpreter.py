@@ -71,8 +71,10 @@ def _call_function(
     node = definition_of(function.__code__)
     defaults = [lifted(each) for each in function.__defaults__ or ()]
     named = {name: lifted(each) for name, each in (function.__kwdefaults__ or {}).items()}
+    if (summary := machine.summaries.get(function)) is None:
+        machine.called.add(function)  # also if the arguments do not fit
     values = bind(node.args, defaults, named, arguments)
-    if (summary := machine.summaries.get(function)) is not None:
+    if summary is not None:
         given = [values[each.arg] for each in (*node.args.posonlyargs, *node.args.args)]
         if len(given) == len(values) and (run := summary(given)) is not None:
             return run()

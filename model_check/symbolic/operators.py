@@ -122,6 +122,8 @@ def _arithmetic(operator: type, one: Sym, other: Sym) -> Sym:
         return one * (1 << constant) if operator is ast.LShift else one // (1 << constant)
     if operator is ast.Pow and one.op == "number" and 0 <= constant <= _LARGEST_EXPONENT:
         return term_of(one.data**constant)
+    if operator is ast.Div:
+        raise OutsideSubset("the operator /, whose result is a float: use //, or multiply instead")
     raise OutsideSubset(f"the operator {operator.__name__} on these numbers: it is not linear")
 
 

@@ -66,3 +66,20 @@ def test_what_was_foreseen_ends_as_before(
     assert end_of(["check", "--servers", "0"], monkeypatch) == 2
     assert end_of(["mutants", "list"], monkeypatch) == 0
     assert "internal error" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from raft_ref import election; election.renamed",
+        "from raft_ref.election import renamed",
+        "from raft_ref import Log; Log.renamed",
+    ],
+)
+def test_a_name_that_the_core_has_lost_is_shown_with_the_line_that_needs_it(
+    source: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    module = compile(source, "a_rule.py", "exec")
+    monkeypatch.setattr("model_check.cli.main.cli.main", lambda *_, **__: exec(module, {}))  # noqa: S102
+    assert end_of(["prove"], monkeypatch) == 2
+    assert capsys.readouterr().err.startswith("raft-ref: a_rule.py:1: ")

@@ -196,7 +196,7 @@ def test_a_construct_outside_the_subset_is_refused_with_its_line(tmp_path, capsy
     mutant = Rewrite("is_up_to_date", source, VOTE).mutant(tmp_path)
     assert run(["prove", "core", "--figure-2", "--mutant", mutant, "--jobs", "1"]) == 4
     out = " ".join(capsys.readouterr().out.split())
-    assert "mine.py:7: the operator Div" in out
+    assert "mine.py:7: the operator /" in out
     assert "return term / 1 > log.last_term" in out
 
 

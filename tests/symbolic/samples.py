@@ -520,7 +520,7 @@ def multiplies(n, xs, ids):
     return n * len(xs)  # here
 
 
-@outside("not linear")
+@outside("a float")
 def divides_exactly(n, xs, ids):
     return n / 2  # here
 

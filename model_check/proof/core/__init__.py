@@ -23,7 +23,8 @@ None of the rest is trusted for a proof:
 
 - `refutation` turns a failed goal into a run: `models` finds a concrete state and event, as usual
   as `wishes` can make them; `history` leads a new server there; and `replay` runs the real step
-  under the real monitor. Where that cannot work, `random_runs` tries small clusters.
+  under the real monitor, with `monitor_methods`. Where that cannot work, `random_runs` tries small
+  clusters, and `backlogs` a disk that stalls.
 - `paths` lists every path, `witnesses` finds inputs that take it, and `vectors` writes these as
   test vectors.
 - `report` and `text` give the results as JSON, and for a terminal.

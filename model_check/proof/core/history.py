@@ -248,3 +248,7 @@ class _Peers:
         for peer in self._peers:
             if number := reads.answered.get(peer, reads.confirmed):
                 self._reply(peer, number=number)
+        role = self.run.state.role  # a model may have several reads in a round, and no run has
+        lacking = len(reads.waiting) - len(role.reads.waiting) if isinstance(role, Leader) else 0
+        for number in _within_reach(lacking):
+            self._take(events.ReadRequest(2 * 10**6 + number))

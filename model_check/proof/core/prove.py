@@ -13,6 +13,7 @@ from typing import Literal, TypeAlias, TypeVar
 
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
+from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import CaseResult, names_of, prove_case, proved_contracts
 from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
@@ -54,7 +55,7 @@ class CoreProof:
     is_asynchronous: bool = False
     """Whether it includes `disks`."""
     random_breach: RuleBreach | None = None
-    """A breach from `random_runs`."""
+    """A breach from `random_runs` or `backlogs`."""
 
     @property
     def breach(self) -> RuleBreach | None:
@@ -211,6 +212,7 @@ class _ProofRun:
         subject, features = self.proof.subject, self.proof.features
         with enforced(self._deadline):
             found = breach_in_cluster(subject, features, is_asynchronous=is_asynchronous)
+            found = found or (breach_in_backlog(subject) if is_asynchronous else None)
         self.proof = replace(self.proof, random_breach=found)
 
     def _begin(self) -> None:

@@ -21,7 +21,13 @@ from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, StepGivenUp
 from model_check.proof.core.scope import ProofCase
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.wishes import for_readers, have_commands, is_plausible, of_a_run
+from model_check.proof.core.wishes import (
+    for_readers,
+    has_one_leader,
+    have_commands,
+    is_plausible,
+    of_a_run,
+)
 from model_check.proof.solvers import missing
 from model_check.symbolic.terms import TRUE, Sym
 
@@ -76,7 +82,8 @@ def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
     fails = goal.assumed & goals.is_possible & is_plausible(step) & ~goal.formula
     for size in _sizes(step, fails):
         universe = universe_of(size)
-        wishes = [*of_a_run(step), *for_readers(step, universe), have_commands(step)]
+        wishes = [has_one_leader(step), *of_a_run(step), *for_readers(step, universe)]
+        wishes.append(have_commands(step))
         search = ModelSearch(step, fails, universe, [*wishes, *harms])
         if search.solve([], []):
             for harm in harms:

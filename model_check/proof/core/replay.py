@@ -14,6 +14,7 @@ from functools import partial
 from types import FrameType
 from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
 
+from model_check.proof.core.monitor_methods import monitor_methods
 from model_check.proof.core.subject import ProofSubject
 from model_check.raft.system import StepFunction
 from model_check.symbolic.machine import SourceLine
@@ -147,13 +148,15 @@ class MonitoredServerRun:
             return breached(None, f"{type(error).__name__}: {error}".removesuffix(": "), None)
         try:
             seen = (*taken.outputs, *([Released(frozenset(left))] if own else ()))
-            observed = observe(self.monitor, event, taken.state, seen, after)
-            verdicts = [it for it in self.checker.verdicts(observed) if isinstance(it[1], Mismatch)]
+            with monitor_methods():
+                observed = observe(self.monitor, event, taken.state, seen, after)
+                every = self.checker.verdicts(observed)
+                verdicts = [(rule, str(it)) for rule, it in every if isinstance(it, Mismatch)]
             addressed = self.addressed.union((each.destination, each.term) for each in left)
         except (AttributeError, TypeError) as error:
             raise StepGivenUp from error
         if verdicts:
-            return breached(verdicts[0][0].id, str(verdicts[0][1]), taken)
+            return breached(verdicts[0][0].id, verdicts[0][1], taken)
         run = replace(self, monitor=observed.after, events=events, left=left, addressed=addressed)
         return replace(run, written=self._written(event, taken.state.persistent))
 

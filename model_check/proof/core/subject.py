@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, is_dataclass, replace
 from functools import cache
+from inspect import isfunction, unwrap
 
 from model_check.proof.core.scope import has_changes
 from model_check.raft.mutants import Mutant
@@ -64,6 +65,11 @@ class ProofSubject:
             return "it has a driver of its own, and the proof knows only raft_ref.disk"
         if own and type(own.initial) is not NodeState:
             return "it has a state of its own, and the proof knows only NodeState"
+        for each in () if self.mutant in ALL_MUTANTS else self.replacements:
+            if not isfunction(each):
+                code = getattr(unwrap(each), "__code__", None)
+                place = f"{code.co_filename}:{code.co_firstlineno}" if code else self.mutant
+                return f"the prover cannot read {place}: it needs a def without such a decorator"
         return None
 
     def obstacle(self, features: frozenset[str], *, is_asynchronous: bool = False) -> str | None:

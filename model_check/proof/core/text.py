@@ -5,7 +5,7 @@ from __future__ import annotations
 import linecache
 import os
 import textwrap
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -29,7 +29,7 @@ MOST_ELEMENTS, MOST_EVENTS, MOST_OPEN_GOALS = 4, 12, 5
 _BOUNDS = "for any number of servers, terms and log length"
 _CORE = Path(raft_ref.__file__).parent
 _OF_VALUES = ("basic_types", "config", "events", "members", "messages", "types", "wellformed")
-"""The modules of the core whose lines are left out of a path: nearly every step runs them."""
+"""The modules of the core whose lines are shown by number only: nearly every step runs them."""
 
 
 def _row(label: str, text: str) -> Iterator[str]:
@@ -38,12 +38,16 @@ def _row(label: str, text: str) -> Iterator[str]:
         yield f"  {'' if number else label:<12} {line}"
 
 
-def _place(line: SourceLine) -> str:
+def _file(line: SourceLine) -> str:
     path = Path(line.file)
     for root in (_CORE.parent, Path.cwd()):
         if path.is_relative_to(root):
-            return f"{path.relative_to(root).as_posix()}:{line.number}"
-    return f"{line.file}:{line.number}"
+            return path.relative_to(root).as_posix()
+    return line.file
+
+
+def _place(line: SourceLine) -> str:
+    return f"{_file(line)}:{line.number}"
 
 
 def _source(line: SourceLine) -> str:
@@ -73,12 +77,12 @@ def work_lines(proof: CoreProof) -> Iterator[str]:
     """A summary of the interpreted source, and of the questions to the solvers."""
     cases, solvers = proof.cases, " and ".join(proof.solvers)
     goals, asked = sum(each.goals for each in cases), sum(each.asked for each in cases)
-    functions = len({name for each in cases for name in each.functions})
+    functions = count(len({name for each in cases for name in each.functions}), "function")
     queries = sum(each.queries for each in cases)
     left_out = f" ({proof.left_out} more not tried)" if proof.left_out else ""
     yield from _row(
         "goals",
-        f"{goals:,} in {count(len(cases), 'case')}{left_out}, from {functions} functions; "
+        f"{goals:,} in {count(len(cases), 'case')}{left_out}, from {functions}; "
         f"{asked:,} needed {solvers}, in {queries:,} queries; {proof.seconds:.1f} s",
     )
 
@@ -185,13 +189,19 @@ def _breach_lines(proof: CoreProof, breach: RuleBreach) -> Iterator[str]:
 
 def _path_lines(breach: RuleBreach) -> Iterator[str]:
     hidden = [_CORE / "compat", Path(os.__file__).parent, Path(__file__).parent]
-    hidden += [] if features_of(breach.config) else [_CORE / "extensions"]
+    idle = None if features_of(breach.config) else _CORE / "extensions"
+    brief: dict[str, list[int]] = defaultdict(list)
     for line in breach.lines:
         path, source = Path(line.file), _source(line)
-        is_hidden = path.parent in hidden or (path.parent == _CORE and path.stem in _OF_VALUES)
         is_noise = not source or source.startswith("case ") or source.endswith(",")
-        if not (is_hidden or is_noise):
+        if is_noise or path.parent in hidden:
+            continue
+        if path.parent == idle or (path.parent == _CORE and path.stem in _OF_VALUES):
+            brief[_file(line)].append(line.number)
+        else:
             yield f"  {_place(line):<42} {source}"
+    for name, numbers in sorted(brief.items()):
+        yield f"  {name:<42} also {', '.join(map(str, sorted(numbers)))}"
 
 
 def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:

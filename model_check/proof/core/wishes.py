@@ -32,6 +32,7 @@ from model_check.symbolic.sequences import at, for_each, length
 from model_check.symbolic.terms import SERVERS, TRUE, ZERO, Sym, conjunction
 from model_check.symbolic.values import Stretch, SymObject, SymSequence, SymValue, lifted
 from raft_ref import messages, types
+from raft_ref.messages import LeaderRequest
 from raft_ref.schema import fields_of
 from spec.extensions.membership.rules import are_adjacent
 
@@ -105,6 +106,17 @@ def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
         yield for_all(SERVERS, lambda it: votes.has(it).implies(config.is_server(it)))
     for most in (40, 8, 3):
         yield from (each <= most for each in step.lengths)
+
+
+def has_one_leader(step: InterpretedCase) -> Sym:
+    """Whether a request of a follower's term comes from the leader that it knows, if any."""
+    message, before = step.message, step.before
+    is_follower = step.case.role is types.Follower
+    if message is None or not is_follower or not issubclass(message.kind, LeaderRequest):
+        return TRUE
+    knows_one, leader = optional(part(before.role, "leader"))
+    is_current = knows_one & term(message, "term").equals(before.term)
+    return is_current.implies(term(message, "source").equals(leader))
 
 
 def _of_changes(step: InterpretedCase) -> Iterator[Sym]:
