@@ -20,13 +20,14 @@ from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
 from spec.proof.invariants.invariant import Invariant, Layer
 from spec.proof.obligations import PROPERTY_LAYERS
+from spec.proof.state import ClusterState
 
 
 @dataclass(frozen=True, slots=True)
 class ProofRow:
     """An invariant, or a consequence of invariants."""
 
-    invariant: Invariant
+    invariant: Invariant[ClusterState]
     is_consequence: bool
 
 

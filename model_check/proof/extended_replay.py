@@ -8,15 +8,15 @@ theirs; or, if they break a rule, which invariant is lost.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
 from itertools import product
 from typing import Any
 
-from model_check.proof.replay import DEFAULTS, UNDEFINED
+from model_check.proof.replay import DEFAULTS, UNDEFINED, initial_parts, new_values
 from raft_ref import Apply, Leader, Message, NodeId, Output, PersistentState, Receive, Send
 from raft_ref.events import ReadLost, ReadReady, ReadRequest, Restore
-from raft_ref.types import Candidate, Entry, Index, Log, Members
+from raft_ref.types import Entry, Index, Log
 from spec.monitor.checker import atomic_steps
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
@@ -25,13 +25,13 @@ from spec.proof.extended.interpretation import (
     leaving_messages,
     release_symbols,
     rigid_symbols,
-    subsets,
 )
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
 from spec.proof.extended.state import PRE, WRITTEN
-from spec.proof.interpretation import step_symbols
+from spec.proof.interpretation import role_number, step_symbols, subsets
 from spec.proof.logic.evaluation import Interpretation, compiled
-from spec.proof.logic.formulas import And, Expr, Sort, constant, subexpressions
+from spec.proof.logic.formulas import And, Expr, Sort, subexpressions
+from spec.proof.state import parts_of
 
 _ACTIONS = {each.name: each for each in EXTENDED_ACTIONS}
 
@@ -71,7 +71,7 @@ class ExtendedReplay:
         self._verdicts: dict[str, tuple[tuple[object, ...], bool]] = {}
         initial = first.members_at(0)
         self.state: dict[str, Any] = {
-            **_initial_state(initial),
+            **initial_parts(PRE, {"Quorum": frozenset(), "Members": initial}),
             **rigid_symbols(UNDEFINED, self.servers, initial),
             "changes_members": self.changes_members,
             "has_asynchronous_disks": any(each.after.disk for each in self.steps),
@@ -175,7 +175,7 @@ class ExtendedReplay:
 
     def _term_vote_and_role(self, step: ObservedStep, given: dict[str, Any]) -> None:
         after, node = step.after.state, step.after.id
-        role = 2 if isinstance(after.role, Leader) else int(isinstance(after.role, Candidate))
+        role = role_number(after)
         if not step.keeps_term:
             self._take(
                 "enter-term", given | {"new_term": after.current_term, "new_role": min(role, 1)}
@@ -281,16 +281,6 @@ class ExtendedReplay:
         return {"first_unwritten": release_symbols(server, message, made_in)["first_unwritten"]}
 
 
-def _initial_state(members: Members) -> dict[str, object]:
-    values = {"Bool": False, "Int": 0, "Node": 1, "Quorum": frozenset(), "Members": members}
-    parts: dict[str, object] = {}
-    for part in fields(PRE):
-        symbol = getattr(PRE, part.name)
-        value = values.get(symbol.sort, UNDEFINED.entry)
-        parts[part.name] = (lambda *_, value=value: value) if symbol.arity else value
-    return parts
-
-
 def _event_constants(step: ObservedStep) -> dict[str, object]:
     symbols = step_symbols(step, UNDEFINED)
     return {
@@ -361,14 +351,7 @@ def _conditions(action: str) -> Expr:
 
 @cache
 def _changes(action: str) -> dict[str, tuple[list[str], Expr]]:
-    """By part of the state that an action changes: names for its arguments, and its value."""
-    changes = {}
-    for part in fields(PRE):
-        function, symbol = getattr(_ACTIONS[action].post, part.name), getattr(PRE, part.name)
-        if function is not symbol:
-            names = [f"argument_{number}" for number in range(symbol.arity)]
-            changes[part.name] = names, function(*(constant(each, "Int") for each in names))
-    return changes
+    return new_values(PRE, _ACTIONS[action].post)
 
 
 def _symbols_of(expr: Expr) -> set[str]:
@@ -378,6 +361,6 @@ def _symbols_of(expr: Expr) -> set[str]:
 @cache
 def _invariants() -> dict[str, tuple[Expr, list[str]]]:
     """By name: an invariant, and the parts of the state that it reads."""
-    parts = {part.name for part in fields(PRE)}
+    parts = parts_of(PRE).keys()
     formulas = {each.name: each.formula(PRE) for each in EXTENDED_INVARIANTS}
     return {name: (each, sorted(parts & _symbols_of(each))) for name, each in formulas.items()}

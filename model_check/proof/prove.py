@@ -50,7 +50,7 @@ some hypotheses is also one from all, and where these do not suffice, all are tr
 EXTENDED_UNSAT_CORES: dict[str, list[str]] = json.loads(
     (files("spec.proof.extended") / "unsat_cores.json").read_text("utf-8")
 )
-"""Likewise, for `spec.proof.extended`."""
+"""The unsat cores of `spec.proof.extended`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ read.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from functools import cache
 from itertools import product
 from typing import Any, get_args
@@ -17,13 +17,13 @@ from model_check.proof.execution import FIRST, NEW, OLD, SENT, SERVERS, ProofSte
 from raft_ref import NodeId, RoleName
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import ProofAction
-from spec.proof.interpretation import Undefined, majorities, message_symbols
+from spec.proof.interpretation import Undefined, entry_and_set_symbols, majorities, message_symbols
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
 from spec.proof.invariants.invariant import Invariant
 from spec.proof.logic.evaluation import Interpretation, compiled
 from spec.proof.logic.formulas import Expr, Sort, constant
-from spec.proof.state import PRE, ClusterState
+from spec.proof.state import PRE, ClusterState, changed_parts, parts_of
 
 MAJORITIES = majorities(SERVERS)
 MAX_NUMBER = 3
@@ -41,9 +41,7 @@ UNDEFINED = Undefined(server=1, entry=OLD, message=SENT[0], number=0)
 RIGID: dict[str, object] = {
     **message_symbols(UNDEFINED, SERVERS),
     "is_majority_alone": lambda node: False,
-    "is_member": lambda node, majority: node in majority,
-    "common_member": lambda one, other: min(one & other),
-    "entry_term": lambda entry: entry.term,
+    **entry_and_set_symbols(UNDEFINED),
 }
 """The symbols whose values never change."""
 
@@ -123,13 +121,25 @@ def replay(steps: Iterable[ProofStep]) -> Iterator[StepResult]:
 
 def initial_state() -> dict[str, object]:
     """The state in which every execution begins."""
-    defaults = {"Bool": False, "Int": 0, "Node": 1, "Quorum": FIRST, "Entry": OLD}
-    parts: dict[str, object] = {}
-    for part in fields(ClusterState):
-        symbol = getattr(PRE, part.name)
-        default = defaults[symbol.sort]
-        parts[part.name] = (lambda *_, value=default: value) if symbol.arity else default
-    return {**RIGID, **parts}
+    return {**RIGID, **initial_parts(PRE, {"Quorum": FIRST})}
+
+
+def initial_parts(pre: ClusterState, others: Mapping[Sort, object]) -> dict[str, object]:
+    """The initial value of each part of a state, by name; ``others`` has those of further sorts."""
+    values = {"Bool": False, "Int": 0, "Node": 1, "Entry": OLD, **others}
+    return {
+        name: (lambda *_, value=values[symbol.sort]: value) if symbol.arity else values[symbol.sort]
+        for name, symbol in parts_of(pre).items()
+    }
+
+
+def new_values(pre: ClusterState, post: ClusterState) -> dict[str, tuple[list[str], Expr]]:
+    """By part of the state that an action changes: names for its arguments, and its value."""
+    values = {}
+    for name, function in changed_parts(pre, post).items():
+        arguments = [f"argument_{number}" for number in range(getattr(pre, name).arity)]
+        values[name] = arguments, function(*(constant(each, "Int") for each in arguments))
+    return values
 
 
 @cache
@@ -158,14 +168,8 @@ def _changes(
     post: ClusterState, max_number: int
 ) -> list[tuple[str, list[str], Callable[[Interpretation], object]]]:
     """The parts in which a state differs from `PRE`: name, names of arguments, and value."""
-    changes = []
-    for part in fields(ClusterState):
-        function, symbol = getattr(post, part.name), getattr(PRE, part.name)
-        if function is not symbol:
-            arguments = [f"argument_{number}" for number in range(symbol.arity)]
-            body = _finite(function(*(constant(each, "Int") for each in arguments)), max_number)
-            changes.append((part.name, arguments, body))
-    return changes
+    values = new_values(PRE, post).items()
+    return [(name, arguments, _finite(body, max_number)) for name, (arguments, body) in values]
 
 
 def _function(
@@ -190,5 +194,5 @@ def broken_invariants(state: Interpretation) -> tuple[str, ...]:
 
 
 @cache
-def _finite_invariant(invariant: Invariant) -> Callable[[Interpretation], object]:
+def _finite_invariant(invariant: Invariant[ClusterState]) -> Callable[[Interpretation], object]:
     return _finite(invariant.formula(PRE))

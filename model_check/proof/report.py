@@ -45,13 +45,14 @@ class ProveReport(Report, frozen=True, kw_only=True):
     without_invariants: Sequence[str]
     """Invariants that were left out."""
     verdict: CoreVerdict
-    """Of the rules, and of the core if `core` is there. Only the core can be `violated`."""
+    """The verdict on the rules, and on the core if `core` is there. Only the core can be
+    `violated`."""
     properties: Annotated[Sequence[str], Meta(min_length=1)]
     solvers: Annotated[Sequence[SolverName], Meta(min_length=1)]
     seed: Count
     seconds: Duration
     obligations: Sequence[ObligationResult]
-    """Those of the rules."""
+    """The obligations of the proof of the rules."""
     core: CorePart | UnsetType = UNSET
     """The proof that the core obeys the rules, with its own features and assumptions."""
 
@@ -82,8 +83,8 @@ class SatisfiableReport(Report, frozen=True, kw_only=True):
     extended_actions: Mapping[str, bool] = {}
     """By action of the extended proof: whether a run of the core takes it."""
     extended_run: Sequence[StepPart] = ()
-    """That run, with asynchronous disks and changes. Invariants are evaluated after each step of
-    the core, and reported with its last action."""
+    """The run of the core, with asynchronous disks and changes. Invariants are evaluated after each
+    of its steps, and reported with its last action."""
 
 
 def prove_report(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from textwrap import wrap
 
@@ -44,10 +45,18 @@ def proof_lines(
     if extended:
         yield from _listed("clusters", map(str, BASIC_CLUSTERS + EXTENDED_CLUSTERS))
         yield from _listed("assumed, too", EXTENDED_ASSUMPTIONS.values())
-    kinds: dict[str, int] = {}
-    for each in proof.findings:
-        if each.solver == solvers[0]:
-            kinds[each.kind] = kinds.get(each.kind, 0) + 1
+    yield from _work_lines(proof, solvers)
+    yield f"  time         {proof.seconds:.1f} s"
+    for each in proof.unknown[:10]:
+        yield f"  not proved   {each.name}, by {each.solver}"
+    if len(proof.unknown) > 10:
+        yield f"               and {len(proof.unknown) - 10} more"
+    yield from without_guard(WITHOUT_GUARD)
+
+
+def _work_lines(proof: ProofResult, solvers: tuple[SolverName, ...]) -> Iterator[str]:
+    """The obligations by kind, and the work of each solver."""
+    kinds = Counter(each.kind for each in proof.findings if each.solver == solvers[0])
     shares = ", ".join(f"{count} {kind}" for kind, count in kinds.items())
     yield f"  obligations  {proof.obligations} ({shares})"
     for solver in solvers:
@@ -59,12 +68,6 @@ def proof_lines(
             f"  {solver:<12} {len(proved)} proved, {retried} of them not at the first attempt; "
             f"longest {slowest.seconds:.1f} s ({slowest.name})"
         )
-    yield f"  time         {proof.seconds:.1f} s"
-    for each in proof.unknown[:10]:
-        yield f"  not proved   {each.name}, by {each.solver}"
-    if len(proof.unknown) > 10:
-        yield f"               and {len(proof.unknown) - 10} more"
-    yield from without_guard(WITHOUT_GUARD)
 
 
 def _listed(heading: str, items: Iterable[str]) -> Iterator[str]:

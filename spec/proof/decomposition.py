@@ -70,7 +70,7 @@ class Substep:
 def step_hypotheses() -> dict[str, Expr]:
     """All that is assumed of the whole step: it obeys every rule, and its server did so before."""
     before, after = ANY_STEP.before, ANY_STEP.after
-    has_own_vote = And(before.has_voted, Equal(before.voted_for, ANY_STEP.server))
+    has_own_vote = before.has_vote_for(ANY_STEP.server)
     return {
         **ASSUMPTIONS,
         **guards_of(ANY_STEP),
@@ -88,16 +88,22 @@ def step_hypotheses() -> dict[str, Expr]:
 
 def substeps() -> tuple[Substep, ...]:
     """The substeps of any step, in order."""
+    before, keeps_term = ANY_STEP.before, ANY_STEP.keeps_term
+    in_term = replace(
+        before,
+        current_term=ANY_STEP.after.current_term,
+        has_voted=And(keeps_term, before.has_voted),
+        role=If(keeps_term, before.role, If(ANY_STEP.leads_with_peers, LEADER, FOLLOWER)),
+    )
+    return substeps_through(in_term)
+
+
+def substeps_through(in_term: SymbolicServer) -> tuple[Substep, ...]:
+    """The substeps of any step, if the first one leads to the state ``in_term``."""
     before, after = ANY_STEP.before, ANY_STEP.after
     keeps_term, keeps_log = ANY_STEP.keeps_term, ANY_STEP.keeps_log
     ends_as_leader = Equal(after.role, LEADER)
     # The state between two substeps is named after the earlier one.
-    in_term = replace(
-        before,
-        current_term=after.current_term,
-        has_voted=And(keeps_term, before.has_voted),
-        role=If(keeps_term, before.role, If(ANY_STEP.leads_with_peers, LEADER, FOLLOWER)),
-    )
     voted = replace(in_term, has_voted=after.has_voted, voted_for=after.voted_for)
     in_role = replace(voted, role=If(ends_as_leader, voted.role, after.role))
     logged = replace(in_role, log=after.log)

@@ -41,6 +41,7 @@ from raft_ref.types import (
     Members,
     NodeId,
     NodeState,
+    PersistentState,
     PreCandidate,
 )
 from spec.observation.observed_step import ObservedStep
@@ -98,9 +99,22 @@ class FiniteGuard:
 
 def majorities(servers: frozenset[NodeId]) -> list[frozenset[NodeId]]:
     """All sets of more than half of the servers."""
-    least = len(servers) // 2 + 1
+    return subsets(servers, least=len(servers) // 2 + 1)
+
+
+def subsets(servers: frozenset[NodeId], least: int = 0) -> list[frozenset[NodeId]]:
+    """All sets of at least ``least`` of these servers."""
     sizes = range(least, len(servers) + 1)
     return [frozenset(each) for size in sizes for each in combinations(sorted(servers), size)]
+
+
+def entry_and_set_symbols(undefined: Undefined) -> dict[str, object]:
+    """The functions on entries and on sets of servers, by name."""
+    return {
+        "entry_term": lambda entry: entry.term,
+        "is_member": lambda server, some: server in some,
+        "common_member": lambda one, other: min(one & other, default=undefined.server),
+    }
 
 
 def message_symbols(undefined: Undefined, servers: frozenset[NodeId]) -> dict[str, object]:
@@ -163,27 +177,35 @@ def step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]:
         "first_removed": next(differences(before.log, after.log, until=last_index), last_index + 1),
         "keeps_log": before.log == after.log,
         "is_majority_alone": lambda server: step.after.members.is_quorum(frozenset({server})),
-        "is_member": lambda server, majority: server in majority,
-        "entry_term": lambda entry: entry.term,
+        **entry_and_set_symbols(undefined),
+    }
+
+
+def persistent_symbols(
+    name: str, state: PersistentState, vote: NodeId, entry: Entry
+) -> dict[str, object]:
+    """The symbols of `any_persistent`. ``vote`` and ``entry`` stand where the state has none."""
+    return {
+        f"{name}_current_term": state.current_term,
+        f"{name}_has_voted": state.voted_for is not None,
+        f"{name}_voted_for": vote if state.voted_for is None else state.voted_for,
+        f"{name}_log_length": state.log.last_index,
+        f"{name}_log_entry": lambda index: state.log.entry_at(index) or entry,
+        f"{name}_log_base": state.log.snapshot_index,
+        f"{name}_log_base_term": state.log.snapshot_term,
     }
 
 
 def _server_symbols(moment: str, state: NodeState, vote: NodeId, entry: Entry) -> dict[str, object]:
-    """``vote`` and ``entry`` stand where the state has none."""
     return {
-        f"{moment}_current_term": state.current_term,
-        f"{moment}_has_voted": state.voted_for is not None,
-        f"{moment}_voted_for": vote if state.voted_for is None else state.voted_for,
-        f"{moment}_role": _role(state),
-        f"{moment}_log_length": state.log.last_index,
-        f"{moment}_log_entry": lambda index: state.log.entry_at(index) or entry,
-        f"{moment}_log_base": state.log.snapshot_index,
-        f"{moment}_log_base_term": state.log.snapshot_term,
+        **persistent_symbols(moment, state.persistent, vote, entry),
+        f"{moment}_role": role_number(state),
         f"{moment}_commit_index": state.commit_index,
     }
 
 
-def _role(state: NodeState) -> int:
+def role_number(state: NodeState) -> int:
+    """The value of a server's role in formulas."""
     match state.role:
         case Follower() | PreCandidate():
             return 0

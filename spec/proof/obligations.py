@@ -30,7 +30,7 @@ from spec.proof.invariants.invariant import Invariant, Layer
 from spec.proof.logic.formulas import FALSE, TRUE, Expr, subgoals
 from spec.proof.logic.smtlib import is_alpha_equivalent
 from spec.proof.properties import ACTION_PROPERTIES, STATE_PROPERTIES
-from spec.proof.state import INITIAL, PRE
+from spec.proof.state import INITIAL, PRE, ClusterState
 from spec.proof.vocabulary import ASSUMPTIONS
 
 ObligationKind: TypeAlias = Literal[
@@ -98,7 +98,7 @@ class Obligation:
 class Theory:
     """The parts of a proof: its invariants, its actions, and the rules that servers obey."""
 
-    invariants: tuple[Invariant, ...] = INVARIANTS
+    invariants: tuple[Invariant[ClusterState], ...] = INVARIANTS
     without: frozenset[str] = frozenset()
     """Rules that servers need not obey."""
     actions: tuple[ProofAction, ...] = ACTIONS
@@ -179,7 +179,7 @@ class Theory:
                     yield from _split("property", name, action.name, known, goal)
 
     def _known(
-        self, layer: Layer, consequences: tuple[Invariant, ...] = CONSEQUENCES
+        self, layer: Layer, consequences: tuple[Invariant[ClusterState], ...] = CONSEQUENCES
     ) -> dict[str, Expr]:
         """All that a proof in a layer may assume of a reachable state."""
         invariants = (*self.invariants, *consequences)
@@ -199,7 +199,7 @@ class Theory:
 
 
 @cache
-def _assumed(invariant: Invariant) -> Expr:
+def _assumed(invariant: Invariant[ClusterState]) -> Expr:
     """An invariant as a hypothesis, which hundreds of obligations share."""
     return invariant.formula(PRE)
 

@@ -67,7 +67,7 @@ def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]
 
 
 def received_obligations() -> Iterator[Obligation]:
-    """That the facts hold in every state in which the invariants do."""
+    """The obligations that the facts hold in every state in which the invariants do."""
     invariants = {each.name: each for each in (*INVARIANTS, *CONSEQUENCES)}
     for name, fact in of_received(PRE.server(SERVER), EVENT).items():
         known = {each: invariants[each].formula(PRE) for each in (*_OF_REQUESTS, *_NEEDED[name])}

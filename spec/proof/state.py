@@ -9,11 +9,11 @@ with some of these functions replaced, so no frame conditions are needed for the
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
-from typing import Annotated, TypeAlias, get_type_hints
+from typing import Annotated, Any, TypeAlias, TypeVar, get_type_hints
 
-from spec.proof.logic.formulas import FALSE, Expr, FunctionSymbol, expr_of
+from spec.proof.logic.formulas import FALSE, Expr, FunctionSymbol, Sort, expr_of
 from spec.proof.step import SymbolicEvidence, SymbolicRead, SymbolicServer
 from spec.proof.vocabulary import SymbolicLog
 
@@ -182,24 +182,40 @@ class ClusterState:
         return SymbolicLog(self.start_length(node, term), lambda i: self.start_entry(node, term, i))
 
 
-PRE = ClusterState(
-    **{
-        name: FunctionSymbol(name, *part.__metadata__)
-        for name, part in get_type_hints(ClusterState, include_extras=True).items()
-    }
-)
-"""The pre-state of every action: all parts are uninterpreted functions."""
+State = TypeVar("State", bound=ClusterState)
 
 
-def _initially(symbol: FunctionSymbol) -> StateSymbol:
-    if symbol.sort in ("Bool", "Int"):
-        value = FALSE if symbol.sort == "Bool" else expr_of(0)
-        return lambda *_: value
-    return symbol
+def uninterpreted(kind: type[State]) -> State:
+    """The state of which all parts are uninterpreted functions."""
+    parts = get_type_hints(kind, include_extras=True).items()
+    return kind(**{name: FunctionSymbol(name, *part.__metadata__) for name, part in parts})
 
 
-INITIAL = ClusterState(
-    **{part.name: _initially(getattr(PRE, part.name)) for part in fields(ClusterState)}
-)
+def initial(pre: State, values: Mapping[Sort, Expr]) -> State:
+    """An `uninterpreted` state in which each part has the value of its sort, if there is one."""
+
+    def initially(symbol: FunctionSymbol) -> StateSymbol:
+        value = values.get(symbol.sort)
+        return symbol if value is None else lambda *_: value
+
+    return replace(pre, **{name: initially(symbol) for name, symbol in parts_of(pre).items()})
+
+
+def parts_of(state: ClusterState) -> dict[str, Any]:
+    """The parts of a state, by name. In an `uninterpreted` one, each is a `FunctionSymbol`."""
+    return {part.name: getattr(state, part.name) for part in fields(state)}
+
+
+def changed_parts(pre: ClusterState, post: ClusterState) -> dict[str, StateSymbol]:
+    """The parts of a post-state that an action has replaced."""
+    return {name: part for name, part in parts_of(post).items() if part is not getattr(pre, name)}
+
+
+PRE = uninterpreted(ClusterState)
+"""The pre-state of every action."""
+
+ZEROS: Mapping[Sort, Expr] = {"Bool": FALSE, "Int": expr_of(0)}
+
+INITIAL = initial(PRE, ZEROS)
 """The initial state: all servers are followers in term 0 with empty logs, and nothing has
 happened."""

@@ -26,7 +26,8 @@ from spec.proof.vocabulary import (
     APPEND_ENTRIES,
     INSTALL_SNAPSHOT,
     LEADER,
-    SymbolicLog,
+    SymbolicPersistent,
+    any_persistent,
     is_majority_alone,
     is_member,
     kind,
@@ -38,15 +39,10 @@ from spec.proof.vocabulary import (
 
 
 @dataclass(frozen=True, slots=True)
-class SymbolicServer:
+class SymbolicServer(SymbolicPersistent):
     """The state of a server."""
 
-    current_term: Expr
-    has_voted: Expr
-    voted_for: Expr
-    """Meaningful only if the server has voted."""
     role: Expr
-    log: SymbolicLog
     commit_index: Expr
 
 
@@ -110,7 +106,7 @@ class SymbolicOutput:
     is_restore: Expr
     is_answer: Expr
     index: Expr
-    """That of the entry, the snapshot or the answer."""
+    """The index of the entry, the snapshot or the answer."""
     entry: Expr
 
 
@@ -338,18 +334,10 @@ class SymbolicStep:
 
 
 def _any_server(moment: str) -> SymbolicServer:
+    own = any_persistent(moment)
+    role, commit_index = (constant(f"{moment}_{part}", "Int") for part in ("role", "commit_index"))
     return SymbolicServer(
-        current_term=constant(f"{moment}_current_term", "Int"),
-        has_voted=constant(f"{moment}_has_voted", "Bool"),
-        voted_for=constant(f"{moment}_voted_for", "Node"),
-        role=constant(f"{moment}_role", "Int"),
-        log=SymbolicLog(
-            constant(f"{moment}_log_length", "Int"),
-            FunctionSymbol(f"{moment}_log_entry", "Entry", 1),
-            constant(f"{moment}_log_base", "Int"),
-            constant(f"{moment}_log_base_term", "Int"),
-        ),
-        commit_index=constant(f"{moment}_commit_index", "Int"),
+        own.current_term, own.has_voted, own.voted_for, own.log, role, commit_index
     )
 
 

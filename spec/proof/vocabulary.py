@@ -1,6 +1,6 @@
-"""The symbols for servers, majorities, entries and messages.
+"""The symbols for servers, majorities, entries and messages; and logs and persistent states.
 
-None of them changes with time: a message has its fields whether or not it was ever sent.
+No symbol changes with time: a message has its fields whether or not it was ever sent.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from spec.proof.logic.formulas import (
     Implies,
     Or,
     Sort,
+    constant,
     expr_of,
 )
 
@@ -165,7 +166,7 @@ class SymbolicLog:
         )
 
     def accepts(self, index: Expr, term: Expr) -> Expr:
-        """As `has_term`; before the base, any term passes, since it cannot be compared."""
+        """Whether the log `has_term`, or the index is before the base and cannot be compared."""
         return Or(index < self.base, self.has_term(index, term))
 
     def has(self, index: Expr, entry: Expr) -> Expr:
@@ -191,7 +192,7 @@ class SymbolicLog:
         return And(If(Equal(index, 0), Equal(term, 0), self.has_term(index, term)), entries)
 
     def contains(self, request: Expr) -> Expr:
-        """As `matches`, but whatever the snapshot covers passes."""
+        """Whether the log `matches` a request in all that its snapshot does not cover."""
         entries = ForAll(
             ("Int",),
             lambda i: Implies(
@@ -205,3 +206,41 @@ def is_up_to_date(term: Expr, index: Expr, other_term: Expr, other_index: Expr) 
     """Whether a log whose last entry is ``index`` of ``term`` is at least as up-to-date as the
     other (§5.4.1)."""
     return If(Equal(term, other_term), other_index <= index, other_term < term)
+
+
+# --- persistent states ----------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class SymbolicPersistent:
+    """A persistent state: in memory, in a write, or on the disk."""
+
+    current_term: Expr
+    has_voted: Expr
+    voted_for: Expr
+    """Meaningful only if the server has voted."""
+    log: SymbolicLog
+
+    def has_vote_for(self, candidate: Expr) -> Expr:
+        """Whether it has a vote, and for this server."""
+        return And(self.has_voted, Equal(self.voted_for, candidate))
+
+    def keeps_vote(self, term: Expr, candidate: Expr) -> Expr:
+        """Whether it has a vote for a candidate in a term, or is in a later term."""
+        is_there = And(Equal(self.current_term, term), self.has_vote_for(candidate))
+        return Or(term < self.current_term, is_there)
+
+
+def any_persistent(name: str) -> SymbolicPersistent:
+    """An unconstrained persistent state, whose symbols begin with ``name``."""
+    return SymbolicPersistent(
+        current_term=constant(f"{name}_current_term", "Int"),
+        has_voted=constant(f"{name}_has_voted", "Bool"),
+        voted_for=constant(f"{name}_voted_for", "Node"),
+        log=SymbolicLog(
+            constant(f"{name}_log_length", "Int"),
+            FunctionSymbol(f"{name}_log_entry", "Entry", 1),
+            constant(f"{name}_log_base", "Int"),
+            constant(f"{name}_log_base_term", "Int"),
+        ),
+    )

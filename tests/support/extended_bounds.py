@@ -26,7 +26,7 @@ from spec.extensions.disk.evidence import Released
 from spec.observation.evidence import NO_EVIDENCE, Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
-from spec.proof.extended.interpretation import subsets
+from spec.proof.interpretation import subsets
 from tests.support.extended_steps import ALL, SERVERS
 
 TERMS, VOTES = (1, 2), (None, 1, 2)

@@ -30,7 +30,7 @@ from model_check.symbolic.values import SymObject, SymValue, lifted
 from raft_ref.types import Members
 from spec.extensions.membership import rules
 from spec.proof.extended import vocabulary
-from spec.proof.extended.step import ANY_EXTENDED_STEP, SymbolicWrite, persistent_of
+from spec.proof.extended.step import ANY_EXTENDED_STEP, SymbolicWrite
 from spec.proof.logic import formulas
 
 _STEP = ANY_EXTENDED_STEP
@@ -65,11 +65,9 @@ def step_translation(
         _STEP.members_after(_ANY_INDEX).head: cache(partial(members_in, config, after.log)),
         **({} if is_exact else {SAME_ENTRIES: are_same_entries}),
     }
-    step, stored = of_step(config, before, event, after, meanings), persistent_of(_STEP.after)
+    step, stored = of_step(config, before, event, after, meanings), _STEP.after
     vote = stored.has_voted, stored.voted_for
-    whole = SymbolicWrite(
-        formulas.TRUE, persistent_of(_STEP.before), stored.current_term, *vote, formulas.TRUE
-    )
+    whole = SymbolicWrite(formulas.TRUE, _STEP.before, stored.current_term, *vote, formulas.TRUE)
     return step.extended({**step.paired(_STEP.durable, stored), **step.paired(_STEP.write, whole)})
 
 

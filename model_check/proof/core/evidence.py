@@ -74,7 +74,7 @@ class _Action(NamedTuple):
     """An action of the basic proof or of the extended one."""
 
     own: ProofAction | ExtendedAction
-    substep: Substep | decomposition.ExtendedSubstep | None
+    substep: Substep | None
     definitions: tuple[Expr, ...]
     posts: dict[str, Any]
     """By each field of the evidence that it changes: the new value."""
@@ -90,7 +90,7 @@ def _actions(*, with_changes: bool) -> list[_Action]:
     crash but a restart, and its writes change no evidence."""
     basic = {each.name: each for each in ACTIONS}
     actions: list[ProofAction | ExtendedAction] = [*(EXTENDED_ACTIONS if with_changes else ACTIONS)]
-    parts: list[Any] = [*(decomposition.substeps() if with_changes else substeps())]
+    parts = decomposition.substeps() if with_changes else substeps()
     return [
         _Action(
             each,

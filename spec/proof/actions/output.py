@@ -43,14 +43,12 @@ def commit() -> ProofAction:
     restart resets it."""
     own, term = PRE.server(SERVER), PRE.current_term(SERVER)
     index = constant("new_commit_index", "Int")
-    replicated, quorum = constant("replicated_index", "Int"), constant("replicas", "Quorum")
     step = step_to(replace(own, commit_index=index))
+    replicas = counted_replicas(step)
+    replicated, quorum = replicas.constants
     leads = step.commits_as_leader
     learns, is_highest = PRE.known_index(SERVER) < index, PRE.highest_commit() < index
     commit_term = If(learns, If(leads, term, PRE.leader_commit_term(term)), PRE.commit_term(SERVER))
-
-    def is_countable(i: Expr, q: Expr) -> Expr:
-        return And(step.is_replicated_on(q, i), Equal(entry_term(own.log.at(i)), term))
 
     def raises_committed(t: Expr) -> Expr:
         return And(Equal(t, term), leads, PRE.committed_index(term) < replicated)
@@ -86,7 +84,6 @@ def commit() -> ProofAction:
         ),
         leader_commit_term=lambda t: If(raises_leader_commit(t), term, PRE.leader_commit_term(t)),
     )
-    replicas = SkolemConstants(("Int", "Quorum"), is_countable, (replicated, quorum))
     is_in_leader_log = Implies(step.commits, own.log.has_prefix(PRE.leader_log(term), index))
     return ProofAction(
         "commit",
@@ -97,6 +94,17 @@ def commit() -> ProofAction:
         {"replicas": replicas},
         {"commits-from-leader-log": is_in_leader_log},
     )
+
+
+def counted_replicas(step: SymbolicStep) -> SkolemConstants:
+    """The index of an entry of the leader's term, and a quorum that is known to hold it."""
+
+    def is_countable(i: Expr, q: Expr) -> Expr:
+        is_own = Equal(entry_term(step.after.log.at(i)), step.after.current_term)
+        return And(step.is_replicated_on(q, i), is_own)
+
+    constants = constant("replicated_index", "Int"), constant("replicas", "Quorum")
+    return SkolemConstants(("Int", "Quorum"), is_countable, constants)
 
 
 def _has_commit_index(step: SymbolicStep) -> dict[str, Expr]:

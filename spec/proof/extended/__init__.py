@@ -28,7 +28,7 @@ its synchronous writes:
 
 - The facts about quorums in `vocabulary.COUNTING`. A test checks them for up to five servers.
 - `scope.EXTENDED_ASSUMPTIONS`: what servers and disks must do, although no rule says so.
-- `actions.disk.crash` is what `MonitorState.after_crash` does. Tests compare them along runs.
+- `actions.crash` is what `MonitorState.after_crash` does. Tests compare them along runs.
 - Induction over natural numbers, as `lemma.Lemma.goals` states it.
 
 **Reading order.** `scope`; `vocabulary`, `step` and `guards`; `state`, `actions` and

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import combinations, product
-from typing import Any
+from itertools import product
 
 from raft_ref.messages import Message
 from raft_ref.types import Index, Members, NodeId, PersistentState
@@ -21,16 +20,18 @@ from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
 from spec.proof.extended.guards import ExtendedGuard
 from spec.proof.extended.step import ANY_EXTENDED_STEP
-from spec.proof.interpretation import Undefined, message_symbols, output_symbols, step_symbols
+from spec.proof.interpretation import (
+    Undefined,
+    entry_and_set_symbols,
+    message_symbols,
+    output_symbols,
+    persistent_symbols,
+    step_symbols,
+    subsets,
+)
 from spec.proof.logic.evaluation import Interpretation, compiled
 from spec.proof.logic.formulas import Sort
 from spec.proof.vocabulary import KINDS
-
-
-def subsets(servers: frozenset[NodeId]) -> list[frozenset[NodeId]]:
-    """All sets of these servers."""
-    sizes = range(len(servers) + 1)
-    return [frozenset(each) for size in sizes for each in combinations(sorted(servers), size)]
 
 
 def rigid_symbols(
@@ -39,9 +40,7 @@ def rigid_symbols(
     """The symbols whose values are the same in all steps of a cluster, except the switches."""
     return {
         **message_symbols(undefined, servers),
-        "entry_term": lambda entry: entry.term,
-        "is_member": lambda server, some: server in some,
-        "common_member": lambda one, other: min(one & other, default=undefined.server),
+        **entry_and_set_symbols(undefined),
         "initial_members": initial,
         "is_configuration": lambda entry: entry.members is not None,
         "entry_members": lambda entry: entry.members or _undefined_members(undefined),
@@ -95,7 +94,7 @@ def interpretations(
     symbols = {
         **step_symbols(step, undefined),
         **rigid_symbols(undefined, servers, step.after.default_members),
-        **_persistent_symbols("durable", step.after.durable, undefined),
+        **persistent_symbols("durable", step.after.durable, undefined.server, undefined.entry),
         "has_asynchronous_disks": step.after.disk is not None,
         "keeps_log": before.base == after.base and not any(differences(before, after)),
         "before_members": _members_at(step.before, undefined),
@@ -129,24 +128,12 @@ def _undefined_state(undefined: Undefined) -> PersistentState:
     return replace(state, log=state.log.append(undefined.entry))
 
 
-def _persistent_symbols(name: str, state: PersistentState, undefined: Undefined) -> dict[str, Any]:
-    return {
-        f"{name}_current_term": state.current_term,
-        f"{name}_has_voted": state.voted_for is not None,
-        f"{name}_voted_for": undefined.server if state.voted_for is None else state.voted_for,
-        f"{name}_log_length": state.log.last_index,
-        f"{name}_log_entry": lambda index: state.log.entry_at(index) or undefined.entry,
-        f"{name}_log_base": state.log.snapshot_index,
-        f"{name}_log_base_term": state.log.snapshot_term,
-    }
-
-
 def _write_symbols(
     write: tuple[PersistentState, PersistentState] | None, undefined: Undefined
 ) -> dict[str, object]:
     previous, stored = write or (PersistentState(), _undefined_state(undefined))
     return {
-        **_persistent_symbols("previous", previous, undefined),
+        **persistent_symbols("previous", previous, undefined.server, undefined.entry),
         "is_submitted": write is not None,
         "stored_term": stored.current_term,
         "stored_has_voted": stored.voted_for is not None,
@@ -160,7 +147,7 @@ def _leaving_symbols(
 ) -> dict[str, object]:
     message, made_in = leaving or (undefined.message, _undefined_state(undefined))
     return {
-        **_persistent_symbols("made_in", made_in, undefined),
+        **persistent_symbols("made_in", made_in, undefined.server, undefined.entry),
         **release_symbols(step.after, message, made_in),
         "is_leaving": leaving is not None,
     }

@@ -22,7 +22,7 @@ from spec.proof.extended.properties import action_properties
 from spec.proof.extended.state import INITIAL, PRE
 from spec.proof.extended.vocabulary import AXIOMS
 from spec.proof.guards import READ_GUARDS
-from spec.proof.logic.formulas import FALSE, TRUE, And, Expr, Implies, subexpressions
+from spec.proof.logic.formulas import FALSE, TRUE, Expr, subgoals
 from spec.proof.logic.smtlib import is_alpha_equivalent
 from spec.proof.obligations import PROPERTY_LAYERS, Obligation, ObligationKind
 from spec.proof.properties import STATE_PROPERTIES
@@ -135,27 +135,7 @@ def _split(
     """An obligation for each subgoal of ``goal``, except where it is that of ``old``, which is a
     hypothesis."""
     known = {name: formula for name, formula in hypotheses.items() if formula is not TRUE}
-    for number, (part, same) in enumerate(zip_longest(_parts(goal), _parts(old))):
+    pairs = zip_longest(*(subgoals(each, splits_ground=False) for each in (goal, old)))
+    for number, (part, same) in enumerate(pairs):
         if part is not None and (same is None or not is_alpha_equivalent(part, same)):
             yield ExtendedObligation(kind, about, action, number, known, part)
-
-
-def _parts(goal: Expr) -> Iterator[Expr]:
-    """As `spec.proof.logic.formulas.subgoals`, but conjuncts without quantifiers stay together:
-    solvers instantiate a hypothesis with the terms of all of them."""
-    match goal:
-        case Expr(head="and", arguments=parts) if _is_quantified(goal):
-            yield from _parts(And(*(each for each in parts if not _is_quantified(each))))
-            for part in filter(_is_quantified, parts):
-                yield from _parts(part)
-        case Expr(head="=>", arguments=(condition, consequence)):
-            for part in _parts(consequence):
-                yield Implies(condition, part)
-        case Expr(head="forall", arguments=(body,)):
-            yield from _parts(body)
-        case _ if goal != TRUE:
-            yield goal
-
-
-def _is_quantified(formula: Expr) -> bool:
-    return any(each.bound for each in subexpressions(formula))

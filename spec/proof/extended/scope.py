@@ -23,7 +23,7 @@ class ProvedCluster:
 
 
 BASIC_CLUSTERS = (ProvedCluster("synchronous", "fixed"),)
-"""Those of `spec.proof`."""
+"""The clusters of `spec.proof`."""
 
 EXTENDED_CLUSTERS = (
     ProvedCluster("asynchronous", "fixed"),

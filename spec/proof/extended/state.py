@@ -8,20 +8,18 @@ that still wait from `sent`.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
-from typing import Annotated, get_type_hints
+from dataclasses import dataclass, replace
+from typing import Annotated
 
 from spec.proof.extended.step import follow_entries
 from spec.proof.extended.vocabulary import (
     CHANGES_MEMBERS,
     INITIAL_MEMBERS,
-    SymbolicPersistent,
     holds,
     is_active,
     voters_of,
 )
 from spec.proof.logic.formulas import (
-    FALSE,
     And,
     Equal,
     Expr,
@@ -30,11 +28,10 @@ from spec.proof.logic.formulas import (
     If,
     Not,
     Or,
-    expr_of,
 )
 from spec.proof.state import PRE as BASIC_PRE
-from spec.proof.state import ClusterState, StateSymbol
-from spec.proof.vocabulary import CANDIDATE, SymbolicLog, entry_term, is_member
+from spec.proof.state import ZEROS, ClusterState, StateSymbol, changed_parts, initial, uninterpreted
+from spec.proof.vocabulary import CANDIDATE, SymbolicLog, SymbolicPersistent, entry_term, is_member
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,16 +101,9 @@ class ExtendedClusterState(ClusterState):
 
         return replace(self, **{name: stored(getattr(self, f"written_{name}")) for name in WRITTEN})
 
-    def persistent(self, node: Expr) -> SymbolicPersistent:
-        """The persistent state of a server."""
-        server = self.server(node)
-        return SymbolicPersistent(
-            server.current_term, server.has_voted, server.voted_for, server.log
-        )
-
     def written(self, node: Expr, write: Expr) -> SymbolicPersistent:
         """The state that a write of a server stores."""
-        return self.as_written(write).persistent(node)
+        return self.as_written(write).server(node)
 
     def durable(self, node: Expr) -> SymbolicPersistent:
         """The state that a crash of a server would keep."""
@@ -199,32 +189,17 @@ WRITTEN_WITH_LOG = (
 WRITTEN = ("current_term", "has_voted", "voted_for", *WRITTEN_WITH_LOG)
 """The parts of a server's state of which each write has a copy."""
 
-PRE = ExtendedClusterState(
-    **{
-        name: FunctionSymbol(name, *part.__metadata__)
-        for name, part in get_type_hints(ExtendedClusterState, include_extras=True).items()
-    }
-)
+PRE = uninterpreted(ExtendedClusterState)
 """The pre-state of every action. Its symbols include those of `spec.proof.state.PRE`."""
 
-
-def _initially(symbol: FunctionSymbol) -> StateSymbol:
-    value = {"Bool": FALSE, "Int": expr_of(0), "Members": INITIAL_MEMBERS}.get(symbol.sort)
-    return symbol if value is None else lambda *_: value
-
-
-INITIAL = ExtendedClusterState(
-    **{part.name: _initially(getattr(PRE, part.name)) for part in fields(PRE)}
-)
+INITIAL = initial(PRE, {**ZEROS, "Members": INITIAL_MEMBERS})
 """The initial state: as `spec.proof.state.INITIAL`, on the disks, too; and all servers have the
 same members."""
 
 
 def extended_post(post: ClusterState, **changes: StateSymbol) -> ExtendedClusterState:
     """The post-state of an action of `spec.proof.actions`, with further changes."""
-    names = (each.name for each in fields(ClusterState))
-    changed = (name for name in names if getattr(post, name) is not getattr(BASIC_PRE, name))
-    return replace(PRE, **{name: getattr(post, name) for name in changed} | changes)
+    return replace(PRE, **changed_parts(BASIC_PRE, post) | changes)
 
 
 log_members = FunctionSymbol("log_members", "Members", 2)

@@ -8,7 +8,6 @@ from typing import Any, TypeAlias
 
 from spec.proof.extended.vocabulary import (
     HAS_ASYNCHRONOUS_DISKS,
-    SymbolicPersistent,
     agree_up_to,
     entry_members,
     have_same_entries,
@@ -33,8 +32,15 @@ from spec.proof.logic.formulas import (
     Or,
     constant,
 )
-from spec.proof.step import ANY_STEP, SymbolicServer, SymbolicStep
-from spec.proof.vocabulary import LEADER, SymbolicLog, is_member, last_included_index
+from spec.proof.step import ANY_STEP, SymbolicStep
+from spec.proof.vocabulary import (
+    LEADER,
+    SymbolicLog,
+    SymbolicPersistent,
+    any_persistent,
+    is_member,
+    last_included_index,
+)
 
 MembersAt: TypeAlias = Callable[[Expr], Expr]
 """The members that a log defines as of an index; meaningful from its base to its end."""
@@ -181,38 +187,19 @@ def follow_entries(members_at: MembersAt, log: SymbolicLog) -> Expr:
     return ForAll(("Int",), follows)
 
 
-def persistent_of(server: SymbolicServer) -> SymbolicPersistent:
-    """The persistent part of a server's state."""
-    return SymbolicPersistent(server.current_term, server.has_voted, server.voted_for, server.log)
-
-
 def extended_step(step: SymbolicStep, **parts: Any) -> ExtendedStep:
     """A step with the further parts of an `ExtendedStep`."""
     return ExtendedStep(**{each.name: getattr(step, each.name) for each in fields(step)}, **parts)
-
-
-def _any_persistent(name: str) -> SymbolicPersistent:
-    return SymbolicPersistent(
-        current_term=constant(f"{name}_current_term", "Int"),
-        has_voted=constant(f"{name}_has_voted", "Bool"),
-        voted_for=constant(f"{name}_voted_for", "Node"),
-        log=SymbolicLog(
-            constant(f"{name}_log_length", "Int"),
-            FunctionSymbol(f"{name}_log_entry", "Entry", 1),
-            constant(f"{name}_log_base", "Int"),
-            constant(f"{name}_log_base_term", "Int"),
-        ),
-    )
 
 
 ANY_EXTENDED_STEP = extended_step(
     ANY_STEP,
     members_before=FunctionSymbol("before_members", "Members", 1),
     members_after=FunctionSymbol("after_members", "Members", 1),
-    durable=_any_persistent("durable"),
+    durable=any_persistent("durable"),
     write=SymbolicWrite(
         is_submitted=constant("is_submitted", "Bool"),
-        previous=_any_persistent("previous"),
+        previous=any_persistent("previous"),
         term=constant("stored_term", "Int"),
         has_voted=constant("stored_has_voted", "Bool"),
         voted_for=constant("stored_voted_for", "Node"),
@@ -221,7 +208,7 @@ ANY_EXTENDED_STEP = extended_step(
     leaving=SymbolicLeaving(
         is_leaving=constant("is_leaving", "Bool"),
         message=constant("leaving_message", "Message"),
-        made_in=_any_persistent("made_in"),
+        made_in=any_persistent("made_in"),
         was_no_voter=constant("was_no_voter", "Bool"),
         first_unwritten=constant("first_unwritten", "Int"),
     ),

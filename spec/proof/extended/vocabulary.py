@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from spec.proof.logic.formulas import (
     And,
     Equal,
@@ -86,27 +84,7 @@ AXIOMS: dict[str, Expr] = {
     ),
 }
 
-# --- persistent states and logs ------------------------------------------------------------------
-
-
-@dataclass(frozen=True, slots=True)
-class SymbolicPersistent:
-    """A persistent state: in memory, in a write, or on the disk."""
-
-    current_term: Expr
-    has_voted: Expr
-    voted_for: Expr
-    """Meaningful only if the server has voted."""
-    log: SymbolicLog
-
-    def has_vote_for(self, candidate: Expr) -> Expr:
-        """Whether it has a vote, and for this server."""
-        return And(self.has_voted, Equal(self.voted_for, candidate))
-
-    def keeps_vote(self, term: Expr, candidate: Expr) -> Expr:
-        """Whether it has a vote for a candidate in a term, or is in a later term."""
-        is_there = And(Equal(self.current_term, term), self.has_vote_for(candidate))
-        return Or(term < self.current_term, is_there)
+# --- roles and logs -------------------------------------------------------------------------------
 
 
 def is_active(role: Expr) -> Expr:
@@ -120,7 +98,7 @@ def holds(log: SymbolicLog, term: Expr, index: Expr) -> Expr:
 
 
 def holds_base(log: SymbolicLog, other: SymbolicLog) -> Expr:
-    """As `spec.extensions.disk.evidence.holds_base`."""
+    """Whether a log holds the base of another: see `spec.extensions.disk.evidence.holds_base`."""
     return Or(other.base < log.base, log.has_term(other.base, other.base_term))
 
 

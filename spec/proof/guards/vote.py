@@ -23,7 +23,7 @@ def vote_once(step: SymbolicStep) -> Expr:
 
 
 def vote_self(step: SymbolicStep) -> Expr:
-    is_own = And(step.after.has_voted, Equal(step.after.voted_for, step.server))
+    is_own = step.after.has_vote_for(step.server)
     return Implies(Equal(step.after.role, CANDIDATE), is_own)
 
 

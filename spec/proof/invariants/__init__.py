@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from spec.proof.invariants import commit, completeness, election, log_matching, read, snapshot
-from spec.proof.invariants.invariant import Invariant
+from spec.proof.invariants.invariant import Invariant, defined_in
+from spec.proof.state import ClusterState
 
-INVARIANTS: tuple[Invariant, ...] = tuple(
-    value
-    for module in (election, log_matching, completeness, commit, snapshot, read)
-    for value in vars(module).values()
-    if isinstance(value, Invariant)
+INVARIANTS: tuple[Invariant[ClusterState], ...] = defined_in(
+    election, log_matching, completeness, commit, snapshot, read
 )
 """All invariants."""

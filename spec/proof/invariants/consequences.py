@@ -49,7 +49,7 @@ def later_leaders_have_committed_entries(state: ClusterState) -> Expr:
     )
 
 
-CONSEQUENCES: tuple[Invariant, ...] = (
+CONSEQUENCES: tuple[Invariant[ClusterState], ...] = (
     one_leader_per_term,
     majorities_reach_terms_with_leader,
     later_leaders_have_committed_entries,

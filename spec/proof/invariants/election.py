@@ -49,7 +49,7 @@ def voted_for_is_vote_of_term(state: ClusterState) -> Expr:
         ("Node", "Node"),
         lambda n, c: Equal(
             state.voted(n, state.current_term(n), c),
-            And(state.has_voted(n), Equal(state.voted_for(n), c)),
+            state.server(n).has_vote_for(c),
         ),
     )
 
@@ -59,9 +59,7 @@ def candidates_vote_for_themselves(state: ClusterState) -> Expr:
     """A candidate has voted for itself."""
     return ForAll(
         ("Node",),
-        lambda n: Implies(
-            Equal(state.role(n), CANDIDATE), And(state.has_voted(n), Equal(state.voted_for(n), n))
-        ),
+        lambda n: Implies(Equal(state.role(n), CANDIDATE), state.server(n).has_vote_for(n)),
     )
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from inspect import getdoc
-from typing import Literal, TypeAlias
+from types import ModuleType
+from typing import Any, Generic, Literal, TypeAlias, TypeVar
 
 from spec.proof.logic.formulas import Expr
 from spec.proof.state import ClusterState
@@ -23,21 +24,31 @@ Invariants on messages belong to the layer of what the messages state.
 """
 
 
-@dataclass(frozen=True, slots=True)
-class Invariant:
-    """A formula that holds in every reachable state."""
+State_contra = TypeVar("State_contra", bound=ClusterState, contravariant=True)
+
+
+@dataclass(frozen=True)
+class Invariant(Generic[State_contra]):
+    """A formula that holds in every reachable state. One on `ClusterState` applies to the state of
+    the extended proof, too."""
 
     name: str
     layer: Layer
     statement: str
-    formula: Callable[[ClusterState], Expr]
+    formula: Callable[[State_contra], Expr]
 
 
-def invariant(layer: Layer) -> Callable[[Callable[[ClusterState], Expr]], Invariant]:
+def invariant(layer: Layer) -> Callable[[Callable[[State_contra], Expr]], Invariant[State_contra]]:
     """A decorator that makes an invariant of a formula: its docstring becomes the statement."""
 
-    def make(formula: Callable[[ClusterState], Expr]) -> Invariant:
+    def make(formula: Callable[[State_contra], Expr]) -> Invariant[State_contra]:
         name = formula.__name__.replace("_", "-")
         return Invariant(name, layer, " ".join((getdoc(formula) or "").split()), formula)
 
     return make
+
+
+def defined_in(*modules: ModuleType) -> tuple[Invariant[Any], ...]:
+    """The invariants of some modules, in the order of their definitions."""
+    values = (value for module in modules for value in vars(module).values())
+    return tuple(value for value in values if isinstance(value, Invariant))

@@ -153,8 +153,8 @@ def received_answers_were_given(state: ClusterState) -> Expr:
 # --- pending reads -------------------------------------------------------------------------------
 
 
-def _of_reads(state: ClusterState, holds: Callable[[Expr, Expr], Expr], *, confirmed: bool) -> Expr:
-    """That something holds of all pending reads that require an entry, by server and id."""
+def _of_reads(state: ClusterState, claim: Callable[[Expr, Expr], Expr], *, confirmed: bool) -> Expr:
+    """Whether ``claim`` holds of all pending reads that require an entry, by server and id."""
 
     def is_one(n: Expr, r: Expr) -> Expr:
         is_confirmed = state.read_is_confirmed(n, r)
@@ -164,7 +164,7 @@ def _of_reads(state: ClusterState, holds: Callable[[Expr, Expr], Expr], *, confi
             is_confirmed if confirmed else Not(is_confirmed),
         )
 
-    return ForAll(("Node", "Int"), lambda n, r: Implies(is_one(n, r), holds(n, r)))
+    return ForAll(("Node", "Int"), lambda n, r: Implies(is_one(n, r), claim(n, r)))
 
 
 @invariant("read")

@@ -43,12 +43,12 @@ def bases_are_known(state: ClusterState) -> Expr:
     return ForAll(("Node",), lambda n: state.log_base(n) <= state.known_index(n))
 
 
-def _of_sent_snapshots(state: ClusterState, holds: Callable[[Expr, Expr], Expr]) -> Expr:
-    """That something holds of each InstallSnapshot sent, and its term."""
+def _of_sent_snapshots(state: ClusterState, claim: Callable[[Expr, Expr], Expr]) -> Expr:
+    """Whether ``claim`` holds of each InstallSnapshot sent, and its term."""
     return ForAll(
         ("Message",),
         lambda m: Implies(
-            And(state.sent(m), Equal(kind(m), INSTALL_SNAPSHOT)), holds(m, message_term(m))
+            And(state.sent(m), Equal(kind(m), INSTALL_SNAPSHOT)), claim(m, message_term(m))
         ),
     )
 

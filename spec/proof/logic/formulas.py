@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from itertools import count
+from functools import partial
+from itertools import count, filterfalse
 from typing import Literal, TypeAlias
 
 Sort: TypeAlias = Literal["Bool", "Int", "Node", "Quorum", "Entry", "Message", "Members"]
@@ -189,24 +190,33 @@ def _quantified(head: str, sorts: Iterable[Sort], body: Callable[..., Expr]) -> 
 # --- taking apart --------------------------------------------------------------------------------
 
 
-def subgoals(goal: Expr) -> Iterator[Expr]:
+def subgoals(goal: Expr, *, splits_ground: bool = True) -> Iterator[Expr]:
     """Formulas that are all valid if and only if ``goal`` is.
 
     Conjunctions are split. Variables that ``goal`` binds universally become free constants: the
-    Skolem constants of its negation.
+    Skolem constants of its negation. Unless it ``splits_ground`` formulas, conjuncts without
+    quantifiers stay together: solvers then instantiate a hypothesis with the terms of all of them.
     """
+    split = partial(subgoals, splits_ground=splits_ground)
     match goal:
-        case Expr(head="and", arguments=parts):
+        case Expr(head="and", arguments=parts) if splits_ground:
             for part in parts:
-                yield from subgoals(part)
+                yield from split(part)
+        case Expr(head="and", arguments=parts) if _is_quantified(goal):
+            yield from split(And(*filterfalse(_is_quantified, parts)))
+            for part in filter(_is_quantified, parts):
+                yield from split(part)
         case Expr(head="=>", arguments=(condition, consequence)):
-            for part in subgoals(consequence):
+            for part in split(consequence):
                 yield Implies(condition, part)
         case Expr(head="forall", arguments=(body,)):
-            yield from subgoals(body)
-        case _:
-            if goal != TRUE:
-                yield goal
+            yield from split(body)
+        case _ if goal != TRUE:
+            yield goal
+
+
+def _is_quantified(formula: Expr) -> bool:
+    return any(each.bound for each in subexpressions(formula))
 
 
 def subexpressions(expr: Expr) -> Iterator[Expr]:

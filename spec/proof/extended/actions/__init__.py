@@ -1,26 +1,26 @@
 """The actions of a server with a disk and configurations.
 
 Most are those of `spec.proof.actions`, with further ghost variables. Four are new: `disk.submit`,
-`disk.complete`, `disk.release` and `disk.crash`.
+`disk.complete`, `disk.release` and `crash.crash`.
 """
 
 from __future__ import annotations
 
 from spec.proof.actions import output as basic_output
 from spec.proof.actions import read
-from spec.proof.extended.actions import disk, election, log, output
+from spec.proof.extended.actions import crash, disk, election, log, output, proposal
 from spec.proof.extended.actions.action import ExtendedAction, extended
 from spec.proof.guards import READ_GUARDS
 
 EXTENDED_ACTIONS: tuple[ExtendedAction, ...] = (
-    disk.crash(),
+    crash.crash(),
     extended(read.forget()),
     extended(read.begin_read()),
     election.enter_term(),
     election.vote(),
     election.change_role(),
     log.append(),
-    log.propose(),
+    proposal.propose(),
     log.compact(),
     log.replace_log(),
     log.receive(),

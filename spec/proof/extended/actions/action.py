@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
-from spec.proof.actions.action import DELIVERY, MESSAGE, RECEIVED, SERVER, ProofAction
+from spec.proof.actions.action import DELIVERY, MESSAGE, RECEIVED, SERVER, ProofAction, step_to
 from spec.proof.extended.guards import STEP_CONDITIONS
 from spec.proof.extended.lemma import Lemma, plain
 from spec.proof.extended.state import PRE, ExtendedClusterState, extended_post, log_members
@@ -39,7 +39,7 @@ class ExtendedAction:
     lemmas: tuple[Lemma, ...] = ()
     """Each is proved from the hypotheses and the lemmas before it; then it is a hypothesis."""
     read_lemmas: tuple[Lemma, ...] = ()
-    """Likewise, in the read layer."""
+    """Lemmas that only the read layer may use."""
 
     @property
     def hypotheses(self) -> dict[str, Expr]:
@@ -64,6 +64,10 @@ def with_disk(step: SymbolicStep, members_after: MembersAt = own_members) -> Ext
         write=NO_WRITE,
         leaving=NOTHING_LEAVES,
     )
+
+
+UNCHANGED = with_disk(step_to(PRE.server(SERVER)))
+"""The step in which nothing changes at `SERVER`."""
 
 
 def extended(action: ProofAction, *rules: str) -> ExtendedAction:

@@ -164,8 +164,8 @@ _LAST, _LENGTH = _LOG.last_term, _LOG.length
 def _election_lemmas() -> tuple[Lemma, ...]:
     durable, recorded = PRE.durable(SERVER), PRE.leader_log(_TERM)
 
-    def of_voters(holds: Expr, m: Expr) -> Expr:
-        return Implies(is_member(m, _VOTERS), holds)
+    def of_voters(claim: Expr, m: Expr) -> Expr:
+        return Implies(is_member(m, _VOTERS), claim)
 
     def is_leaders(i: Expr) -> Expr:
         return Implies(_LOG.covers(i), Equal(_LOG.at(i), PRE.leader_entry(_LAST, i)))

@@ -1,4 +1,4 @@
-"""Actions on the log: entries, configurations and snapshots."""
+"""Actions by which a log follows that of the leader, or is compacted."""
 
 from __future__ import annotations
 
@@ -7,13 +7,12 @@ from dataclasses import replace
 from spec.proof.actions import log, snapshot
 from spec.proof.actions.action import MESSAGE, SERVER, ProofAction, updated
 from spec.proof.actions.log import NEW_LOG
-from spec.proof.extended.actions.action import ExtendedAction, extended, own_members, with_disk
+from spec.proof.extended.actions.action import ExtendedAction, extended, with_disk
 from spec.proof.extended.invariants.disk import keeps_entries
-from spec.proof.extended.invariants.members import is_orderly_change
 from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
-from spec.proof.extended.state import PRE, ExtendedClusterState
+from spec.proof.extended.state import PRE
 from spec.proof.extended.step import ExtendedStep, follow_entries
-from spec.proof.extended.vocabulary import CHANGES_MEMBERS, holds
+from spec.proof.extended.vocabulary import holds
 from spec.proof.logic.formulas import (
     And,
     Distinct,
@@ -21,10 +20,8 @@ from spec.proof.logic.formulas import (
     Expr,
     ForAll,
     FunctionSymbol,
-    If,
     Implies,
     Not,
-    Or,
     expr_of,
 )
 from spec.proof.vocabulary import entry_term, last_new_index, message_term, prev_log_index
@@ -36,7 +33,7 @@ _TERM, _LOG, _BASE = PRE.current_term(SERVER), PRE.log(SERVER), PRE.log_base(SER
 _LEADER, _KNOWN = PRE.leader_log(_TERM), PRE.known_index(SERVER)
 
 
-def _changing_entries(basic: ProofAction, *rules: str) -> ExtendedAction:
+def changing_entries(basic: ProofAction, *rules: str) -> ExtendedAction:
     """An action that keeps the base of the log."""
 
     def side_conditions(step: ExtendedStep) -> dict[str, Expr]:
@@ -82,7 +79,7 @@ def _following_lemmas() -> tuple[Lemma, ...]:
 
 def append() -> ExtendedAction:
     """The log of a non-leader changes, by an AppendEntries."""
-    action = _changing_entries(
+    action = changing_entries(
         log.append(),
         "LOG-SOURCE",
         "FOLLOWER-CURRENT-TERM",
@@ -182,120 +179,4 @@ def _has_leader_prefixes(last: Expr, index: Expr) -> LemmaProof:
         given=And(expr_of(1) <= index, index <= last, last <= NEW_LOG.length),
         steps={"are-leaders": And(PRE.has_leader(_TERM), *are_leaders)},
         shows=And(PRE.is_created(term, last), PRE.leader_log(term).has(index, NEW_LOG.at(index))),
-    )
-
-
-def propose() -> ExtendedAction:
-    """A leader appends commands or configurations. Each is recorded with its members, and with the
-    last entry of the term in which the leader knows its log to be committed."""
-    action = _changing_entries(
-        log.propose(),
-        "LEADER-APPEND-ONLY",
-        "LEADER-ENTRY-TERM",
-        "MEMBERS-ADJACENT",
-        "MEMBERS-ONE",
-        "MEMBERS-OWN-TERM",
-    )
-    settled = If(expr_of(0) < _KNOWN, PRE.committed_index(PRE.commit_term(SERVER)), 0)
-
-    def is_new(t: Expr, i: Expr) -> Expr:
-        return And(Equal(t, _TERM), _LOG.length < i)
-
-    post = replace(
-        action.post,
-        created_members=lambda t, i: If(is_new(t, i), new_members(i), PRE.created_members(t, i)),
-        settled_index=lambda t, i: If(is_new(t, i), settled, PRE.settled_index(t, i)),
-    )
-    lemmas = _proposal_lemmas(action.step, post, settled)
-    return replace(action, post=post, lemmas=(*action.lemmas, *lemmas))
-
-
-def _proposal_lemmas(
-    step: ExtendedStep, post: ExtendedClusterState, settled: Expr
-) -> tuple[Lemma, ...]:
-    @lemma("Int", by_induction=True)
-    def old_members_stay(index: Expr) -> LemmaProof:
-        before = index - 1
-        return LemmaProof(
-            given=And(index >= _BASE, index <= _LOG.length),
-            steps={
-                "before": Implies(index > _BASE, Equal(new_members(before), own_members(before)))
-            },
-            shows=Equal(new_members(index), own_members(index)),
-        )
-
-    @lemma("Int")
-    def new_changes_are_orderly(index: Expr) -> LemmaProof:
-        old, new = (post.leader_voters(_TERM, each) for each in (index - 1, index))
-        return LemmaProof(
-            given=And(_LOG.length < index, index <= NEW_LOG.length),
-            steps={
-                "has-voters": And(
-                    Equal(old, step.voters_at(index - 1)), Equal(new, step.voters_at(index))
-                ),
-                "is-configuration": Implies(
-                    Distinct(old, new), And(CHANGES_MEMBERS, step.appends_configuration(index))
-                ),
-            },
-            shows=is_orderly_change(post, _TERM, index),
-        )
-
-    @lemma("Int", "Int")
-    def old_changes_stay_orderly(term: Expr, index: Expr) -> LemmaProof:
-        def stays(i: Expr) -> Expr:
-            return Equal(post.leader_voters(term, i), PRE.leader_voters(term, i))
-
-        return LemmaProof(
-            given=PRE.is_created(term, index),
-            steps={
-                "was-orderly": is_orderly_change(PRE, term, index),
-                "voters-stay": And(stays(index - 1), stays(index)),
-            },
-            shows=is_orderly_change(post, term, index),
-        )
-
-    def is_own(i: Expr) -> Expr:
-        return Implies(And(_LOG.length < i, i <= NEW_LOG.length), holds(NEW_LOG, _TERM, i))
-
-    def is_recorded(i: Expr) -> Expr:
-        is_in_log = And(i >= _BASE, i <= NEW_LOG.length)
-        return Implies(is_in_log, Equal(post.members_in(NEW_LOG, i), new_members(i)))
-
-    def is_unchanged(t: Expr, i: Expr) -> Expr:
-        old, new = PRE.leader_log(t), post.leader_log(t)
-        is_same = Equal(post.members_in(new, i), PRE.members_in(old, i))
-        return Implies(And(PRE.has_leader(t), i <= old.length), is_same)
-
-    is_counted = PRE.is_counted(entry_term(_LOG.at(settled)), settled)
-    return (
-        *plain(
-            {
-                "log-is-recorded": And(
-                    PRE.has_leader(_TERM),
-                    Equal(_LOG.length, _LEADER.length),
-                    _LOG.has_prefix(_LEADER, _LOG.length),
-                    _LOG.length <= NEW_LOG.length,
-                ),
-                "new-entries-are-own": ForAll(("Int",), is_own),
-            }
-        ),
-        old_members_stay,
-        *plain(
-            {
-                "members-are-recorded": ForAll(("Int",), is_recorded),
-                "recorded-members-stay": ForAll(("Int", "Int"), is_unchanged),
-                "settled-is-counted": And(
-                    expr_of(0) <= _BASE,
-                    step.settled_index <= settled,
-                    settled <= _LOG.length,
-                    Or(Equal(settled, 0), is_counted),
-                ),
-                "settled-is-own": Or(
-                    Not(step.before.log.has_term(step.settled_index, _TERM)),
-                    holds(_LOG, _TERM, settled),
-                ),
-            }
-        ),
-        new_changes_are_orderly,
-        old_changes_stay_orderly,
     )

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from spec.proof.actions import output, read
-from spec.proof.actions.action import READ, SERVER, SkolemConstants, step_to
-from spec.proof.extended.actions.action import ExtendedAction, extended, with_disk
+from spec.proof.actions.action import READ, SERVER
+from spec.proof.extended.actions.action import UNCHANGED, ExtendedAction, extended
 from spec.proof.extended.invariants.disk import backs
 from spec.proof.extended.invariants.read import NO_INDEX
 from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
@@ -15,7 +15,7 @@ from spec.proof.extended.step import ExtendedStep
 from spec.proof.extended.vocabulary import holds, intersect, is_quorum_of
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, expr_of
 from spec.proof.state import StateSymbol
-from spec.proof.vocabulary import common_member, entry_term, is_member
+from spec.proof.vocabulary import common_member, is_member
 
 _TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
 _VOTERS = PRE.leader_voters(_TERM, PRE.leader_length(_TERM))
@@ -42,20 +42,16 @@ def disk_has_discarded() -> tuple[Lemma, ...]:
 
 def commit() -> ExtendedAction:
     """The commit index changes. A leader records how it has counted each entry."""
-    basic = output.commit()
     rules = "COMMIT-QUORUM", "COMMIT-CURRENT-TERM", "COMMIT-CONFIRMED", "COMMIT-CLAIMED"
-    action = extended(basic, *rules, "COMMIT-MONOTONIC", "synchronous-is-durable")
-    step, (replicated, quorum) = action.step, basic.skolem_constants["replicas"].constants
-
-    def is_countable(i: Expr, q: Expr) -> Expr:
-        return And(step.is_replicated_on(q, i), Equal(entry_term(_LOG.at(i)), _TERM))
+    action = extended(output.commit(), *rules, "COMMIT-MONOTONIC", "synchronous-is-durable")
+    step, replicas = action.step, output.counted_replicas(action.step)
+    replicated, quorum = replicas.constants
 
     def is_new(t: Expr, i: Expr) -> Expr:
         return And(Equal(t, _TERM), step.commits_as_leader, PRE.committed_index(t) < i)
 
-    replicas = SkolemConstants(("Int", "Quorum"), is_countable, (replicated, quorum))
     has_counted = And(
-        is_countable(replicated, quorum),
+        replicas.condition(replicated, quorum),
         is_quorum_of(quorum, _VOTERS),
         PRE.is_created(_TERM, replicated),
         Equal(_LOG.length, PRE.leader_length(_TERM)),
@@ -85,8 +81,8 @@ def _counts_secured_entries(step: ExtendedStep, replicated: Expr, quorum: Expr) 
         electors = PRE.election_quorum(PRE.overruled_in(_TERM, index))
         is_overruled = PRE.overruled(_TERM, index)
 
-        def of_counted(holds: Expr, m: Expr) -> Expr:
-            return Implies(is_member(m, quorum), holds)
+        def of_counted(claim: Expr, m: Expr) -> Expr:
+            return Implies(is_member(m, quorum), claim)
 
         is_written = holds(PRE.durable(SERVER).log.whole, _TERM, index)
         is_acknowledged = replicated <= PRE.acknowledged_index(SERVER, SERVER)
@@ -165,7 +161,7 @@ def _voters_have_moved_on(node: Expr, read: Expr, term: Expr) -> LemmaProof:
 
 def check_read() -> ExtendedAction:
     """The server leads while a read is unconfirmed, and counts the answers of its members."""
-    basic = read.check_read(with_disk(step_to(PRE.server(SERVER))).is_quorum)
+    basic = read.check_read(UNCHANGED.is_quorum)
     action, confirmers = extended(basic), basic.skolem_constants["confirmers"]
     (quorum,) = confirmers.constants
     electors = PRE.election_quorum(PRE.overruled_in(_TERM, NO_INDEX))

@@ -49,7 +49,7 @@ STEP_ASSUMPTIONS: dict[str, ExtendedGuard] = {
     "sole-voter-waits": disk.sole_voter_waits,
 }
 """By name: what the proof assumes of each step, although no rule demands it. For what it assumes
-of a crash, see `spec.proof.extended.actions.disk.crash`."""
+of a crash, see `spec.proof.extended.actions.crash`."""
 
 STEP_CONDITIONS: dict[str, ExtendedGuard] = {**EXTENDED_GUARDS, **STEP_ASSUMPTIONS}
 """All that a step must satisfy."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from spec.proof.extended.step import ExtendedStep, persistent_of
+from spec.proof.extended.step import ExtendedStep
 from spec.proof.extended.vocabulary import HAS_ASYNCHRONOUS_DISKS, holds_base, is_active
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, If, Implies, Max, Not, Or
 from spec.proof.vocabulary import (
@@ -64,7 +64,7 @@ def first_promised(step: ExtendedStep) -> Expr:
 
 
 def vote_stored_with_term(step: ExtendedStep) -> Expr:
-    write, previous, after = step.write, step.write.previous, persistent_of(step.after)
+    write, previous, after = step.write, step.write.previous, step.after
 
     def is_vote_of(has_voted: Expr, candidate: Expr) -> Expr:
         is_same = Implies(has_voted, Equal(write.voted_for, candidate))
@@ -109,7 +109,7 @@ def log_is_stored_with_term(step: ExtendedStep) -> Expr:
 def sole_voter_waits(step: ExtendedStep) -> Expr:
     """A server that is a quorum by itself becomes leader only once its own vote is durable."""
     is_durable = And(
-        persistent_of(step.after).has_vote_for(step.server),
+        step.after.has_vote_for(step.server),
         Equal(step.durable.current_term, step.after.current_term),
         step.durable.has_vote_for(step.server),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from spec.proof.extended.step import ExtendedStep, persistent_of
+from spec.proof.extended.step import ExtendedStep
 from spec.proof.extended.vocabulary import (
     CHANGES_MEMBERS,
     are_adjacent,
@@ -47,7 +47,7 @@ def members_own_term(step: ExtendedStep) -> Expr:
 def members_candidate(step: ExtendedStep) -> Expr:
     before, after = step.before, step.after
     stands = Or(Equal(after.role, CANDIDATE), step.becomes_leader)
-    has_own_vote = persistent_of(after).has_vote_for(step.server)
+    has_own_vote = after.has_vote_for(step.server)
     is_allowed = And(
         Implies(step.keeps_term, Equal(before.role, CANDIDATE)),
         Implies(And(step.becomes_leader, Not(step.keeps_term)), has_own_vote),
@@ -74,7 +74,7 @@ def restart_log(step: ExtendedStep) -> Expr:
     return And(restart.restart_log(step), Implies(step.event.is_restart, step.keeps_base_members))
 
 
-def _of_new(step: ExtendedStep, holds: Callable[[Expr], Expr]) -> Expr:
-    """That something holds of the index of each configuration entry that a leader appends."""
-    of_all = ForAll(("Int",), lambda i: Implies(step.appends_configuration(i), holds(i)))
+def _of_new(step: ExtendedStep, claim: Callable[[Expr], Expr]) -> Expr:
+    """Whether ``claim`` holds of the index of each configuration entry that a leader appends."""
+    of_all = ForAll(("Int",), lambda i: Implies(step.appends_configuration(i), claim(i)))
     return Implies(CHANGES_MEMBERS, of_all)

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from spec.proof.extended.invariants.invariant import invariant
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.extended.vocabulary import holds, is_quorum_of
+from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not, Or, expr_of
 from spec.proof.vocabulary import is_member
 
@@ -88,9 +88,9 @@ def candidates_have_matched_entries(state: ExtendedClusterState) -> Expr:
 # --- counted entries -----------------------------------------------------------------------------
 
 
-def _of_counted(state: ExtendedClusterState, holds: Callable[[Expr, Expr], Expr]) -> Expr:
-    """That something holds of the term and index of each counted entry."""
-    return ForAll(("Int", "Int"), lambda t, i: Implies(state.is_counted(t, i), holds(t, i)))
+def _of_counted(state: ExtendedClusterState, claim: Callable[[Expr, Expr], Expr]) -> Expr:
+    """Whether ``claim`` holds of the term and index of each counted entry."""
+    return ForAll(("Int", "Int"), lambda t, i: Implies(state.is_counted(t, i), claim(t, i)))
 
 
 @invariant("commit")

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from spec.proof.extended.invariants.invariant import invariant
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.extended.vocabulary import holds
+from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, expr_of
 from spec.proof.vocabulary import (
     SymbolicLog,
@@ -20,9 +20,9 @@ from spec.proof.vocabulary import (
 # --- writes --------------------------------------------------------------------------------------
 
 
-def _of_writes(state: ExtendedClusterState, holds: Callable[[Expr, Expr], Expr]) -> Expr:
-    """That something holds of each server, and each write to which a crash may return it."""
-    return ForAll(("Node", "Int"), lambda n, w: Implies(state.may_return_to(n, w), holds(n, w)))
+def _of_writes(state: ExtendedClusterState, claim: Callable[[Expr, Expr], Expr]) -> Expr:
+    """Whether ``claim`` holds of each server, and each write to which a crash may return it."""
+    return ForAll(("Node", "Int"), lambda n, w: Implies(state.may_return_to(n, w), claim(n, w)))
 
 
 def keeps_entries(state: ExtendedClusterState, old: SymbolicLog, new: SymbolicLog) -> Expr:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from spec.proof.extended.invariants.invariant import invariant
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.extended.vocabulary import is_active, is_quorum_of
+from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, Implies, expr_of
 from spec.proof.vocabulary import (
     REQUEST_VOTE,
@@ -27,7 +27,7 @@ def candidates_and_leaders_have_own_vote(state: ExtendedClusterState) -> Expr:
     """A candidate or leader has voted for itself, in a term after the initial one."""
 
     def has_own_vote(n: Expr) -> Expr:
-        return And(state.persistent(n).has_vote_for(n), expr_of(0) < state.current_term(n))
+        return And(state.server(n).has_vote_for(n), expr_of(0) < state.current_term(n))
 
     return ForAll(("Node",), lambda n: Implies(is_active(state.role(n)), has_own_vote(n)))
 
@@ -44,12 +44,12 @@ def candidates_have_earlier_entries(state: ExtendedClusterState) -> Expr:
 # --- requests for votes --------------------------------------------------------------------------
 
 
-def _of_requests(state: ExtendedClusterState, holds: Callable[[Expr, Expr, Expr], Expr]) -> Expr:
-    """That something holds of each RequestVote, its sender and its term."""
+def _of_requests(state: ExtendedClusterState, claim: Callable[[Expr, Expr, Expr], Expr]) -> Expr:
+    """Whether ``claim`` holds of each RequestVote, its sender and its term."""
     return ForAll(
         ("Message",),
         lambda m: Implies(
-            And(state.sent(m), Equal(kind(m), REQUEST_VOTE)), holds(m, source(m), message_term(m))
+            And(state.sent(m), Equal(kind(m), REQUEST_VOTE)), claim(m, source(m), message_term(m))
         ),
     )
 

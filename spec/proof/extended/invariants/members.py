@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from spec.proof.extended.invariants.invariant import invariant
 from spec.proof.extended.invariants.shared import of_writes
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.extended.vocabulary import (
@@ -15,13 +14,14 @@ from spec.proof.extended.vocabulary import (
     is_direct_change,
     sent_members,
 )
+from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, If, Implies, expr_of
 from spec.proof.vocabulary import INSTALL_SNAPSHOT, kind, last_included_index, message_term
 
 
-def _of_created(state: ExtendedClusterState, holds: Callable[[Expr, Expr], Expr]) -> Expr:
-    """That something holds of the term and index of each entry that a leader has appended."""
-    return ForAll(("Int", "Int"), lambda t, i: Implies(state.is_created(t, i), holds(t, i)))
+def _of_created(state: ExtendedClusterState, claim: Callable[[Expr, Expr], Expr]) -> Expr:
+    """Whether ``claim`` holds of the term and index of each entry that a leader has appended."""
+    return ForAll(("Int", "Int"), lambda t, i: Implies(state.is_created(t, i), claim(t, i)))
 
 
 @invariant("log matching")

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from spec.proof.extended.invariants.invariant import invariant
 from spec.proof.extended.invariants.shared import without_followers
 from spec.proof.extended.state import ExtendedClusterState
+from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, expr_of
 
 NO_INDEX = expr_of(0)

@@ -73,13 +73,6 @@ _OF_FORMER_LEADERS = (
 a follower, as it does in a crash; it then stays one for the rest of the term."""
 
 
-def unchanged(invariant: Invariant) -> ExtendedInvariant:
-    """An invariant as it is."""
-    return ExtendedInvariant(
-        invariant.name, invariant.layer, invariant.statement, invariant.formula
-    )
-
-
 def of_writes(invariant: ExtendedInvariant) -> ExtendedInvariant:
     """An invariant on persistent states, of each write."""
 
@@ -87,7 +80,7 @@ def of_writes(invariant: ExtendedInvariant) -> ExtendedInvariant:
         return ForAll(("Int",), lambda write: invariant.formula(state.as_written(write)))
 
     statement = f"In every write: {invariant.statement}"
-    return ExtendedInvariant(f"written-{invariant.name}", invariant.layer, statement, formula)
+    return Invariant(f"written-{invariant.name}", invariant.layer, statement, formula)
 
 
 def without_followers(state: ExtendedClusterState) -> ExtendedClusterState:
@@ -97,16 +90,16 @@ def without_followers(state: ExtendedClusterState) -> ExtendedClusterState:
     )
 
 
-def _until_follower(invariant: Invariant) -> ExtendedInvariant:
+def _until_follower(invariant: ExtendedInvariant) -> ExtendedInvariant:
     return replace(
-        unchanged(invariant),
+        invariant,
         statement=f"{invariant.statement} (A follower does not count as a former leader.)",
         formula=lambda state: invariant.formula(without_followers(state)),
     )
 
 
 SHARED: tuple[ExtendedInvariant, ...] = (
-    *map(unchanged, _UNCHANGED),
+    *_UNCHANGED,
     *map(_until_follower, _OF_FORMER_LEADERS),
-    *(of_writes(unchanged(each)) for each in _OF_PERSISTENT_STATE),
+    *map(of_writes, _OF_PERSISTENT_STATE),
 )
