@@ -35,6 +35,7 @@ from tests.support.trace_lines import (
     START,
     UNCLAIMED,
     Json,
+    campaign,
     encoded,
     receives,
     request,
@@ -197,4 +198,47 @@ FOLLOWS = showing(request(1, [ENTRY], 1), current_term=1, commit_index=1, **ONE)
 )
 def test_entries_count_once_they_are_durable(lines: list[Json], rule: str | None) -> None:
     found = verdict_on(encoded([WRITES, START, *lines]))
+    assert (found.violation and found.violation.name, found.reason) == (rule, None)
+
+
+def state(term: int, vote: int | None, *entries: Json, commit: int = 0) -> Json:
+    shown: Json = {"current_term": term, "voted_for": vote, "role": "follower"}
+    return shown | {"commit_index": commit, "log": {"from": 1, "entries": list(entries)}}
+
+
+VOTES_FOR_2 = showing(campaign(2, source=2), **state(2, 2))
+VOTES_FOR_3 = [
+    showing(RESTART, **state(0, None)),
+    showing(campaign(2, source=3), **state(2, 3)),
+    persists(current_term=2, voted_for=3),
+    sends("RequestVoteReply", 3, term=2, vote_granted=True),
+]
+STORED = [
+    showing(request(1, [ENTRY], 0), **state(1, None, ENTRY)),
+    persists(current_term=1, **ONE),
+    ACKNOWLEDGES,
+]
+COMMITS_BY_HEARTBEAT = [
+    showing(RESTART, **state(1, None, ENTRY)),
+    showing(request(1, [], 1), **state(1, None, ENTRY, commit=1)),
+]
+UNWRITTEN = showing(request(1, [ENTRY, ENTRY], 0), **state(1, None, ENTRY, ENTRY))
+NEXT_TERM = showing(campaign(2), **state(2, 3, ENTRY))
+
+
+@pytest.mark.parametrize(
+    ("lines", "rule"),
+    [
+        pytest.param([VOTES_FOR_2, *VOTES_FOR_3], None, id="a-vote"),
+        pytest.param(
+            [VOTES_FOR_2, persists(current_term=2, voted_for=2), *VOTES_FOR_3],
+            "RESTART-TERM",
+            id="but-not-a-written-one",
+        ),
+        pytest.param([*STORED, UNWRITTEN, *COMMITS_BY_HEARTBEAT], None, id="a-later-entry"),
+        pytest.param([*STORED, NEXT_TERM, *COMMITS_BY_HEARTBEAT], None, id="a-later-term"),
+    ],
+)
+def test_a_crash_undoes_only_the_unwritten_steps(lines: list[Json], rule: str | None) -> None:
+    found = verdict_on(encoded([WRITES | {"synchronous": True}, START, *lines]))
     assert (found.violation and found.violation.name, found.reason) == (rule, None)

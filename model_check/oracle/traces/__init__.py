@@ -18,7 +18,8 @@ that were never sent.
 lists the possible values, and `lookahead` limits them by what the trace shows later or elsewhere.
 
 **Acceptance.** A step is accepted if the rules (`spec.rules`) allow it from at least one belief to
-at least one candidate. The candidates that are allowed are the new beliefs.
+at least one candidate. The candidates that are allowed are the new beliefs. A crash that loses
+writes takes a server back to one of its `earlier_states`.
 
 **Potential violations.** If no rule allows a step, it may have come apart (`late`), or a line
 before it may be missing. Only what a trace claims (`claims`) makes it a violation. Otherwise it is
@@ -37,6 +38,6 @@ without beliefs (`routine`, `native.plain`).
 
 Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `native.reader`,
 `delivery`, `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`,
-`late`, `promises`, `refusals`, `server`, `inconclusive`, `cluster_properties`, `reads`,
-`state_machines`, `single_steps`, `property_checks`, `monitor`, `judge`, `fallbacks`.
+`late`, `promises`, `refusals`, `earlier_states`, `server`, `inconclusive`, `cluster_properties`,
+`reads`, `state_machines`, `single_steps`, `property_checks`, `monitor`, `judge`, `fallbacks`.
 """

@@ -158,13 +158,18 @@ class EstimatedServer:
         )
         return replace(self, beliefs=tuple(noted))
 
-    def after_torn_write(self, stored: ObservedFields) -> EstimatedServer:
-        """The server with only as much of its term, vote and log as a crash has left."""
+    def after_torn_write(
+        self, stored: ObservedFields, known: Evidence, earlier: Iterable[Belief]
+    ) -> EstimatedServer:
+        """The server with only as much of its term, vote and log as a crash has left. That may be
+        the log of an ``earlier`` state. ``known`` is its last evidence in that term."""
+        now, end = self.beliefs[0], stored.last_log_index
+        assert not isinstance(end, UnsetType)
 
         def left(belief: Belief) -> Belief:
-            end = stored.last_log_index
-            log = belief.log if isinstance(end, UnsetType) else belief.log.until(end)
+            log = belief.log.until(end)
             term, vote = stored.current_term, stored.voted_for
+            own = belief.evidence if belief.current_term == term else known
             return replace(
                 belief,
                 log=log,
@@ -172,13 +177,18 @@ class EstimatedServer:
                 voted_for=belief.voted_for if isinstance(vote, UnsetType) else vote,
                 role="follower",
                 commit_index=min(belief.commit_index, log.last_index),
-                evidence=belief.evidence.in_next_term().up_to(log.last_index),
+                evidence=_after_loss(now.evidence, own).up_to(log.last_index),
             )
 
-        return replace(self, beliefs=tuple(dict.fromkeys(map(left, self.beliefs))))
+        possible = [
+            each
+            for each in (*self.beliefs, *earlier)
+            if each.log.beginning.last_index <= end <= each.log.last_index
+        ]
+        return replace(self, beliefs=tuple(dict.fromkeys(map(left, possible or self.beliefs))))
 
-    def with_only(self, durable: PersistentState) -> EstimatedServer:
-        """The server after a crash that has left nothing but ``durable``."""
+    def with_only(self, durable: PersistentState, known: Evidence) -> EstimatedServer:
+        """Likewise, the server after a crash that has left nothing but ``durable``."""
         log = durable.log
         assert isinstance(log, SharedLog)
 
@@ -192,7 +202,7 @@ class EstimatedServer:
                 voted_for=durable.voted_for,
                 role="follower",
                 commit_index=min(belief.commit_index, kept),
-                evidence=belief.evidence.in_next_term().up_to(kept),
+                evidence=_after_loss(belief.evidence, known).up_to(kept),
             )
 
         return replace(self, beliefs=tuple(dict.fromkeys(map(left, self.beliefs))))
@@ -358,3 +368,14 @@ def allowed_changes(
         if any(step.before is before and step.after == after for step in allowed)
     ]
     return list(dict.fromkeys(changes))
+
+
+def _after_loss(evidence: Evidence, known: Evidence) -> Evidence:
+    """The evidence after a crash has lost writes. As in any restart, the entries that it keeps
+    remain confirmed: the leader of the term may still count on its acknowledgements."""
+    return replace(
+        evidence.in_next_term(),
+        confirmed_index=known.confirmed_index,
+        leader_commit=known.leader_commit,
+        leaders=known.leaders,
+    )

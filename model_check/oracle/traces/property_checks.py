@@ -187,7 +187,7 @@ class PropertyChecks:
         if not server.is_certain:
             return _violation(step, next(self.cluster.show(step), None))
         violated = self.cluster.update(
-            step.server, server.estimated.beliefs, is_durable=server.claims.is_synchronous
+            step.server, server.estimated.beliefs, is_durable=not server.may_lose_writes
         )
         return _violation(step, next(violated, None))
 

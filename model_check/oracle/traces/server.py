@@ -11,12 +11,12 @@ from msgspec import UnsetType
 from model_check.oracle.traces.belief import belief_amid, first_belief, recording
 from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.claims import WHOLE_STEP_RULES, Claims
+from model_check.oracle.traces.earlier_states import EarlierStates
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.late import VOTES_LATER, Past, is_late, may_only_be_late
 from model_check.oracle.traces.promises import Promises, last_index, last_term
 from model_check.oracle.traces.refusals import Refusals
 from model_check.oracle.traces.steps import (
-    NOTHING_OBSERVED,
     ElidedEntries,
     LogBase,
     MessageArrival,
@@ -92,11 +92,14 @@ class TracedServer:
     """The base in its first line, which need not be committed."""
     first_term: Term | UnsetType
     """The term in that line."""
+    may_lose_writes: bool
+    """Whether a crash may undo steps that its lines have shown."""
     promises: Promises = field(default_factory=Promises)
     offered: Index = 0
     """The highest index of a snapshot that has arrived."""
     refusals: Refusals = field(default_factory=Refusals)
     _past: Past = field(default_factory=Past)
+    _earlier: EarlierStates = field(default_factory=EarlierStates)
     _running: RuleChecker | None = None
     """While it is shut down: the checker for its next run."""
 
@@ -126,6 +129,9 @@ class TracedServer:
             durable=belief.state.persistent if claims.has_all_writes else None,
             first_base=step.observed.base,
             first_term=step.observed.current_term,
+            may_lose_writes=(
+                claims.has_all_writes or trace.steps.has_torn_writes or not claims.is_synchronous
+            ),
         )
 
     @property
@@ -146,8 +152,9 @@ class TracedServer:
         if self.durable is None or not isinstance(context.event, Restart):
             return []
         # No message has promised what the crash has lost: see `premature`.
-        possible = self.estimated.with_only(self.durable).possible_steps(context, self.checker)
-        return [each for each in possible if not each.broken]
+        known = self._earlier.evidence_in(self.durable.current_term)
+        left = self.estimated.with_only(self.durable, known)
+        return [each for each in left.possible_steps(context, self.checker) if not each.broken]
 
     def broken_rule(self, context: StepContext) -> BrokenRule | None:
         """The rule that a step breaks which has no allowed way; None if no event leads to its log.
@@ -198,6 +205,8 @@ class TracedServer:
 
     def prepare(self, step: TraceStep) -> None:
         """Note what the cause of its next step changes, before the rules look at that step."""
+        if self.may_lose_writes:
+            self._earlier.add(step.place, self.estimated.beliefs)
         match step.cause:
             case MessageArrival(InstallSnapshot(last_included_index=index)):
                 self.offered = max(self.offered, index)
@@ -209,8 +218,10 @@ class TracedServer:
                 self.checker = replace(running, ignored=running.ignored.union(idle))
             case Restart():
                 self.checker, self._running = self._running or self.checker, None
-                if step.stored != NOTHING_OBSERVED:
-                    self.estimated = self.estimated.after_torn_write(step.stored)
+                if not isinstance(term := step.stored.current_term, UnsetType):
+                    known = self._earlier.evidence_in(term)
+                    earlier = self._earlier.after(step.written_until or step.place)
+                    self.estimated = self.estimated.after_torn_write(step.stored, known, earlier)
             case _:
                 pass
 

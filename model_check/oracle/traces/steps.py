@@ -275,6 +275,8 @@ class TraceStep:
     last_line: Place | None = None
     """The place of its last line; None if it has only one."""
     restored: tuple[SnapshotLoaded, ...] = ()
+    written_until: Place | None = None
+    """With a torn write: the steps after this line may have replaced entries only in memory."""
 
     @property
     def to_state_machine(self) -> Sequence[EntryApplied | SnapshotLoaded]:

@@ -14,6 +14,7 @@ from model_check.oracle.traces.claims import ALL_CLAIMS, NO_CLAIMS, Claims
 from model_check.oracle.traces.reading import Reading
 from model_check.oracle.traces.spilling import SpillingList
 from model_check.oracle.traces.steps import (
+    NOTHING_OBSERVED,
     ElidedEntries,
     LogBase,
     ObservedFields,
@@ -24,6 +25,7 @@ from model_check.oracle.traces.steps import (
 from raft_ref import (
     NodeId,
     ReadRequest,
+    Restart,
 )
 from raft_ref.features import MEMBERSHIP
 from raft_ref.types import ReadRequestId
@@ -74,6 +76,7 @@ class TraceSteps:
         self.has_elided = False
         """Whether a request is shown without its entries."""
         self.has_restores = False
+        self.has_torn_writes = False
 
     def append(self, step: TraceStep) -> None:
         """Add the next step of a server."""
@@ -86,6 +89,7 @@ class TraceSteps:
             self.has_reads = True
         self.has_elided |= any(isinstance(each, ElidedEntries) for each in step.messages)
         self.has_restores |= bool(step.restored)
+        self.has_torn_writes |= isinstance(step.cause, Restart) and step.stored != NOTHING_OBSERVED
         self._count_shown(step.observed, 1)
 
     def append_packed(self, steps: PackedSteps) -> None:

@@ -223,6 +223,7 @@ class StepAssembler:
             tuple(sent),
             stored=state if draft.place in self.lost.torn else NOTHING_OBSERVED,
             intermediate=tuple(_states_within(draft)),
+            written_until=self.lost.torn.get(draft.place),
             last_line=draft.lines[-1][0],
         )
 
@@ -251,6 +252,8 @@ def _state_after(draft: _EtcdStepDraft) -> ObservedFields:
 
 def _states_within(draft: _EtcdStepDraft) -> Iterator[ObservedFields]:
     """The states in the reliable lines of a step; without the role if that changes in it."""
+    if isinstance(draft.cause, Restart):  # it has one state, whose commit index may have fallen
+        return
     has_become = any(event.name.startswith("Become") for _, event in draft.lines)
     for _, event in draft.lines:
         if event.name.startswith(("Become", "Send", "Commit")):
