@@ -46,7 +46,7 @@ from raft_ref import (
     TransferTimeout,
 )
 from tests.oracle.test_guided import core
-from tests.support import in_process, stalling
+from tests.support import in_process, stalling, unending
 
 COMMAND_1 = ClientRequest("v1")
 NO_RETRY, NO_ROUND_FOR_DEMOTED, NO_SECOND_ROUND, SLOW = (
@@ -111,6 +111,27 @@ CASES = {
         [3],
         "the leader S1 does not end its transfer to S3",
     ),
+    "forgotten read": (
+        f"{unending.__file__}:answer_reads",
+        ["read_index"],
+        [(1, ReadRequest(1), ()), (2, ElectionTimeout(), ALL)],
+        (),
+        "S1 has dropped read 1",
+    ),
+    "next change": (
+        f"{unending.__file__}:refusal",
+        ["single_server_changes"],
+        [(1, change([1, 2], learners=[3]), ALL), (2, ElectionTimeout(), ALL)],
+        (),
+        "the leader S2 accepts no change",
+    ),
+    "next transfer": (
+        f"{unending.__file__}:obeys",
+        ["transfer"],
+        [(1, TransferRequest(3), ALL)],
+        (),
+        "the leader S1 does not hand over to S2",
+    ),
     "election": (
         "vote-kept-in-higher-term",
         (),
@@ -127,6 +148,15 @@ def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
     stall = heal(led(features, *steps, mutant=mutant), frozenset(down)).stall
     assert stall.explanation.startswith(words)
     healing = heal(led(features, *steps), frozenset(down))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+
+
+@pytest.mark.parametrize("case", ["forgotten read", "next change", "next transfer"])
+def test_a_library_may_drop_a_read_and_refuse_an_operator(case):
+    mutant, features, steps, _, _ = CASES[case]
+    run = led(features, *steps, mutant=mutant)
+    run.servers.is_transparent = False
+    healing = heal(run)
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 

@@ -10,11 +10,13 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Generic, NamedTuple
 
+from model_check.oracle.adapter.configurations import change_towards
 from model_check.oracle.guided.run import Run, Sending
 from model_check.oracle.guided.servers import M
 from raft_ref import (
     AppendEntriesReply,
     Apply,
+    ChangeRequest,
     ClientRequest,
     Index,
     InstallSnapshot,
@@ -35,6 +37,8 @@ from spec.observation.observed_step import ShutDown
 
 MOST_READS = 3
 """A server gets so many reads, of which one must end: some servers drop one without a word."""
+MOST_CHANGES = 4
+"""The operator tries so many changes in turn: a Raft may refuse some on principle."""
 
 DEAD_END = (
     "no server can win an election, a known limit of configurations that take effect on apply"
@@ -51,17 +55,23 @@ class Lack(NamedTuple):
 
     words: str
     server: NodeId | None = None
-    request: ClientRequest | ReadRequest | None = None
-    """A client must send this to that server before the goal can be reached."""
+    request: ClientRequest | ReadRequest | ChangeRequest | TransferRequest | None = None
+    """A client or an operator must send this to that server before the goal can be reached."""
 
 
 class Asked(NamedTuple):
-    """The requests of clients to the leader of a term."""
+    """The requests of clients to the leader of a term, and those of the operator to any leader."""
 
     term: Term = -1
     last_index: Index | None = None
     """The end of its log before the first command."""
     reads: tuple[tuple[NodeId, ReadId], ...] = ()
+    changes: int = 0
+    """The number of refused changes, up to `MOST_CHANGES`; then it begins again."""
+    has_changed: bool = False
+    """Whether a leader has accepted a change."""
+    target: NodeId | None = None
+    """The server that is to take over."""
 
 
 class Goals(Generic[M]):
@@ -131,6 +141,12 @@ class Goals(Generic[M]):
             self.asked = asked._replace(last_index=step.before.log.last_index)
         elif isinstance(step.event, ReadRequest):
             self.asked = asked._replace(reads=(*asked.reads, (node, step.event.id)))
+        elif isinstance(step.event, ChangeRequest):
+            is_accepted = step.after.log.last_index > step.before.log.last_index
+            changes = (asked.changes + 1) % MOST_CHANGES
+            self.asked = asked._replace(changes=changes, has_changed=is_accepted)
+        elif isinstance(step.event, TransferRequest):
+            self.asked = asked._replace(target=step.event.target)
 
     def lack(self) -> Lack | None:
         """The first goal that is not reached; None if all are."""
@@ -138,9 +154,15 @@ class Goals(Generic[M]):
         if leader is None:
             return Lack("no leader is elected")
         if self.asked.term != self._term(leader):
-            self.asked = Asked(self._term(leader))
+            self.asked = self.asked._replace(term=self._term(leader), last_index=None, reads=())
+        if (target := self.asked.target) is not None:  # the last goal
+            return None if leader == target else _no_transfer(leader, target)
         command = Lack(f"the leader S{leader} accepts no command", leader, ClientRequest("v1"))
-        lacks = chain(self._when_idle(leader, command), self._with_clients(leader, command))
+        lacks = chain(
+            self._when_idle(leader, command),
+            self._with_clients(leader, command),
+            self._with_operator(leader),
+        )
         return next(lacks, None)
 
     def _when_idle(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
@@ -159,6 +181,10 @@ class Goals(Generic[M]):
         for node in self._readers(leader):
             for read in self._owed_reads(node):
                 yield Lack(f"S{node} does not end read {read}")
+        unanswered = self._run.unanswered if self._run.servers.is_transparent else ()
+        for node, read in sorted(unanswered):
+            if node in self.up and read not in self._run.servers.reads(self._state(node)).pending:
+                yield Lack(f"S{node} has dropped read {read} without an answer or a refusal")
 
     def _with_clients(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
         base, members = self.asked.last_index, self.members(leader)
@@ -178,6 +204,31 @@ class Goals(Generic[M]):
             if self._run.servers.reads(self._state(node)).pending.issuperset(reads):
                 another = ReadRequest(0) if len(reads) < MOST_READS else None
                 yield Lack(f"S{node} does not end a read", node, another)
+
+    def _with_operator(self, leader: NodeId) -> Iterator[Lack]:
+        """A core that has accepted a change or a transfer before must complete another. A library
+        may refuse them for reasons that its adapter does not show."""
+        accepted = self._run.accepted if self._run.servers.is_transparent else ()
+        if ChangeRequest in accepted and not self.asked.has_changed:
+            changes = self._changes(leader)
+            if changes and len(self.up) == len(self._run.states):
+                change = changes[self.asked.changes % len(changes)]
+                yield Lack(f"the leader S{leader} accepts no change of the members", leader, change)
+        if TransferRequest in accepted:
+            for target in sorted(self.members(leader).voters & self.up - {leader}):
+                yield _no_transfer(leader, target)
+
+    def _changes(self, leader: NodeId) -> list[ChangeRequest]:
+        """Changes that concern one other server, and that the environment may ask for."""
+        run, old = self._run, self.members(leader)
+        goals = []
+        for one in (frozenset({each}) for each in run.nodes if each != leader):
+            goals.append(Members(old.voters - one, learners=old.learners - one))
+            goals.append(Members(old.voters - one, learners=old.learners | one))
+        log, features = self._state(leader).log, self._checker.features
+        changes = (change_towards(each, log, features) for each in goals if each != old)
+        possible = (each for each in changes if next(run.moves_for(leader, each), None))
+        return [*dict.fromkeys(possible)][:MOST_CHANGES]
 
     def _readers(self, leader: NodeId) -> list[NodeId]:
         if "follower_reads" not in self._checker.features:
@@ -258,6 +309,11 @@ class Goals(Generic[M]):
         if snapshot.members is not None and node not in snapshot.members.servers:
             return OLD_SNAPSHOT if log.last_index < snapshot.last_included_index else None
         return LOST_SNAPSHOT if may_be_lost and not _is_answered(snapshot, later) else None
+
+
+def _no_transfer(leader: NodeId, target: NodeId) -> Lack:
+    words = f"the leader S{leader} does not hand over to S{target}, however often it is asked"
+    return Lack(words, leader, TransferRequest(target))
 
 
 def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[Sending[M] | None]) -> bool:

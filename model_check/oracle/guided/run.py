@@ -30,11 +30,14 @@ from raft_ref import (
     Members,
     NodeId,
     NodeState,
+    ReadLost,
+    ReadReady,
     ReadRequest,
     Receive,
     Restart,
     Send,
     Term,
+    TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
@@ -109,6 +112,10 @@ class Run(Generic[M]):
         """By link, the last snapshot that was sent; without any, the last unknown message."""
         self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
         """For each read, the term in which its leader sent a new round for it, if it did."""
+        self.unanswered: frozenset[tuple[NodeId, ReadId]] = frozenset()
+        """The reads that have been neither answered nor refused, nor ended by a crash."""
+        self.accepted: frozenset[type] = frozenset()
+        """The classes of an operator's requests that have had an effect."""
         self.overflows: tuple[tuple[NodeId, NodeId], ...] = ()
         """For each message that was lost because its link was full, that link."""
         self.network = servers.setup.network
@@ -293,11 +300,24 @@ class Run(Generic[M]):
             self._timers = _CLOCKS.remember(self._timers, fact)
         if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
             self._removed = _IDS.remember(self._removed, ids)
-        if isinstance(step.event, ReadRequest):
-            self.rounds_begun[step.node, step.event.id] = self._term_of_round(step)
+        self._note_requests(step)
         if self.is_judged:
             self.violated = self.judge.violated(step, self.states)
         return step
+
+    def _note_requests(self, step: MonitoredStep) -> None:
+        if isinstance(step.event, ReadRequest):
+            self.rounds_begun[step.node, step.event.id] = self._term_of_round(step)
+            self.unanswered |= {(step.node, step.event.id)}
+        elif isinstance(step.event, ChangeRequest | TransferRequest) and step.after != step.before:
+            self.accepted |= {type(step.event)}
+        if not self.unanswered:
+            return
+        if isinstance(step.event, Restart):
+            self.unanswered = frozenset(each for each in self.unanswered if each[0] != step.node)
+        for each in step.outputs:
+            if isinstance(each, ReadReady | ReadLost):
+                self.unanswered -= {(step.node, each.id)}
 
     def _term_of_round(self, step: MonitoredStep) -> Term | None:
         earlier = self.servers.reads(step.before).round
