@@ -39,8 +39,10 @@ from model_check.liveness.table import (
     LivenessCell,
     LivenessColumn,
     LivenessTable,
+    compared_with_unchanged,
     core_column,
     features_in,
+    require_call,
     table_rows,
 )
 from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
@@ -172,7 +174,7 @@ def liveness_command(
     on_worker = partial(_workers_cores, request.assumptions.servers, sets, mutant)
     is_plain = not given("dead", "members", *options_of(Assumptions))
     varied = partial(variation_cells, (features or ("all",)) if is_plain else (), mutant)
-    return _check(options, request, subject, columns, on_worker, varied)
+    return _check(options, request, subject, columns, on_worker, varied, mutant)
 
 
 @click.command("conform liveness")
@@ -258,6 +260,7 @@ def _check(
     columns: Sequence[LivenessColumn],
     on_worker: Callable[[], Sequence[LivenessColumn]],
     varied: Callable[[Budget, Callable[[str], None]], Iterable[LivenessCell]] = lambda *_: (),
+    mutant: str | None = None,
 ) -> int:
     assumptions, topologies = request.assumptions, request.topologies
     (budget, deadline), limit = request.budget.begun(), replace(request.budget, deadline=None)
@@ -271,7 +274,12 @@ def _check(
     with live_status("starting") as update:  # those that Ray has left are inconclusive at once
         rows += table_rows(topologies[len(rows) :], columns, assumptions, budget, update)
         variations = [*varied(budget, update)]
-    table = LivenessTable(subject, request.description, rows, variations)
+        table = LivenessTable(subject, request.description, rows, variations)
+        if mutant is not None and (variations or not options.spreading.is_spread()):
+            require_call(table, mutant)
+        if mutant is not None and variations:
+            update("comparing with the unchanged core")
+            table = compared_with_unchanged(table, budget)
     if write_json(liveness_report(columns[0].command, table), options.json_path):
         click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))
         if len(table.cells) == 1:
@@ -281,7 +289,7 @@ def _check(
             if variations:
                 show_table(text.variations_table(variations))
             click.echo(text.LEGEND)
-            for cell in [each for each in table.cells if each.result.failures][:1]:
+            for cell in (table.of_mutant or [it for it in table.cells if it.result.failures])[:1]:
                 click.echo(f"To see a lasso: {cell.command}")
     if (directory := options.html_path) is not None:
         # Imported here, since templates take time to import.

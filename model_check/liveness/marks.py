@@ -89,12 +89,12 @@ FAILURES: Mapping[FailureKind, FailurePattern] = {
         recurring=(STUCK,),
     ),
     "lagging member": FailurePattern(
-        "until a client writes again, an entry is not committed at all members that are reached",
+        "heartbeats alone do not commit an entry at all members that are reached",
         never=COMMITS | ELECTS,
         recurring=(LAGGING,),
     ),
     "stuck read": FailurePattern(
-        "the leader commits, but never answers a read",
+        "the leader commits, but it or a follower never answers a read",
         never=COMMITS | ELECTS,
         recurring=(UNREAD,),
     ),

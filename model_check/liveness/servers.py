@@ -43,7 +43,14 @@ TIMERS: dict[str, ExtensionTimer] = {
 
 ELECTION_FEATURES = (*features_on("elections"), *features_on("log"))
 """Those of elections, and no-ops. Each is a field of `Bounds`."""
-TIMED_FEATURES = (*ELECTION_FEATURES, "snapshots", "read_index", "pipelining", "conflict_hints")
+TIMED_FEATURES = (
+    *ELECTION_FEATURES,
+    "snapshots",
+    "read_index",
+    "follower_reads",
+    "pipelining",
+    "conflict_hints",
+)
 """The features that may be turned on, besides those of membership. Leases are not among them: each
 heartbeat begins a round, so no state would recur."""
 WINDOW = 2

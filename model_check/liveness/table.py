@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields, replace
+from functools import cache
 
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import UNLIMITED, Budget, ignore
@@ -12,7 +13,8 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.search import LivenessResult, LivenessVerdict, check_liveness
 from model_check.liveness.servers import TIMED_FEATURES, TimedCore, TimedServers
 from model_check.liveness.topology import Topology
-from model_check.raft.own_core import mutant_named
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.own_core import CALLED, mutant_named, never_called
 
 FEATURE_SETS = ("none", "pre-vote", "check-quorum,sticky", "all")
 """The default columns."""
@@ -98,6 +100,8 @@ class LivenessTable:
     rows: Sequence[Sequence[LivenessCell]]
     variations: Sequence[LivenessCell] = ()
     """See `model_check.liveness.variations`."""
+    of_mutant: Sequence[LivenessCell] | None = None
+    """The cells with a failure that the unchanged core does not have; None if not compared."""
 
     @property
     def cells(self) -> list[LivenessCell]:
@@ -128,3 +132,25 @@ def table_rows(
             assumed = replace(assumptions, dead=str(topology))
             rows.append([column.check(assumed, budget) for column in columns])
     return rows
+
+
+def require_call(table: LivenessTable, mutant: str) -> None:
+    """No cell is ``live`` if the core has never called the user's function in this process."""
+    if mutant not in (*ALL_MUTANTS, *CALLED):
+        for cell in table.cells:
+            cell.result.stopped_by = cell.result.stopped_by or never_called(mutant)
+
+
+def compared_with_unchanged(table: LivenessTable, budget: Budget = UNLIMITED) -> LivenessTable:
+    """The table of a mutant, with the failures that are its own. Raft without some features has
+    failures, too, and these would hide whether the mutant matters."""
+    column_for, own = cache(core_column), []
+    for cell in (each for each in table.cells if each.result.failures):
+        assumed = cell.result.assumptions
+        with enforced(budget.deadline):
+            of_core = column_for(assumed.servers, cell.column).check(assumed, budget).result
+        if not {it.kind for it in cell.result.failures} <= {it.kind for it in of_core.failures}:
+            if of_core.stopped_by is not None:
+                return table
+            own.append(cell)
+    return replace(table, of_mutant=own)

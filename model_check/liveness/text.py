@@ -123,6 +123,7 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
     where = "in some cases, " * (len(cells) > 1)
     rows = [
         ("checked", table.subject),
+        ("mutant", _comparison(table)),
         ("topologies", table.topologies),
         *assumption_rows(weakest, "as in each row" if len(table.rows) > 1 else None),
         ("variations", _VARIED.format(len(table.variations)) if table.variations else ""),
@@ -134,6 +135,15 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
         ("note", "Raft promises no transfer to a server with dead or flaky links" * cut_off),
     ]
     return [row for row in rows if row[1]]
+
+
+def _comparison(table: LivenessTable) -> str:
+    failing = sum(bool(cell.result.failures) for cell in table.cells)
+    if table.of_mutant is None or not failing:
+        return ""
+    if not table.of_mutant:
+        return "has no failure of its own: the unchanged core fails alike in these cases"
+    return f"has a failure that the unchanged core lacks in {len(table.of_mutant)} of these cases"
 
 
 def grid(table: LivenessTable) -> Table:

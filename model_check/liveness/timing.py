@@ -10,7 +10,7 @@ is one of these, with all the messages that follow from it:
 ``timeout``
     One expired election timer fires. Randomised timeouts are assumed to keep two apart.
 ``request``, ``read``, ``transfer``, ``reconfigure``
-    A client or an operator asks a leader.
+    A client or an operator asks a leader. With ``follower_reads``, followers get reads, too.
 ``compact``
     A server takes a snapshot.
 ``change``
@@ -34,6 +34,7 @@ from raft_ref import (
     Compact,
     ContactLost,
     ElectionTimeout,
+    Follower,
     HeartbeatTimeout,
     Leader,
     NodeId,
@@ -111,9 +112,10 @@ class TimingNetwork:
         """Likewise: whether that leader would not complete the next change of the members, although
         it reaches all the new members."""
         self.is_lagging = Memo(self._is_lagging)
-        """Likewise: whether heartbeats alone would not commit its log at each member it reaches."""
+        """Likewise: whether heartbeats alone would not commit its log at each member it reaches;
+        with snapshots or pipelining, also after a request."""
         self.is_unread = Memo(self._is_unread)
-        """Likewise: whether it would not answer a read."""
+        """Likewise: whether it, or a follower that it reaches, would not answer a read."""
 
     def initial(self) -> QuietState:
         """All servers have started, and their timers have expired."""
@@ -138,8 +140,15 @@ class TimingNetwork:
             own = self.servers.states[state.nodes[server - 1]]
             if "snapshots" in self.servers.features and own.commit_index > own.log.snapshot_index:
                 yield Stimulus("compact", server)
+            if self._forwards(own) and own.forwarding is None:
+                yield Stimulus("read", server)  # one in a run, since their numbers rise
         for leader in self.leaders[state.nodes]:
             yield from self._requests(state, leader)
+
+    def _forwards(self, own: NodeState) -> bool:
+        """Whether a server would ask its leader for the index of a read."""
+        is_led = isinstance(own.role, Follower) and own.role.leader is not None
+        return is_led and "follower_reads" in self.servers.features
 
     def _requests(self, state: QuietState, leader: NodeId) -> Iterator[Stimulus]:
         own = self.servers.states[state.nodes[leader - 1]]
@@ -168,7 +177,10 @@ class TimingNetwork:
         event = self._event(kind, target or 0, self.servers.states[state.nodes[server - 1]])
         if kind == "transfer" and target != self.assumptions.transfer_to:
             state = state._replace(transfers_left=state.transfers_left - 1)
-        if kind != "compact":  # a timer that fires has been used up, and a leader has none
+        if kind not in (
+            "compact",
+            "read",
+        ):  # a timer that fires has been used up, and a leader has none
             state = state._replace(expired=state.expired & ~(1 << server))
         return self._settle(state, [self.servers.events[server, event]])
 
@@ -314,7 +326,17 @@ class TimingNetwork:
         leader = self.committing[nodes]
         if leader is None:
             return False
-        own, state = self.servers.states[nodes[leader - 1]], QuietState(nodes, 0, True, 0, 0)
+        state = QuietState(nodes, 0, True, 0, 0)
+        if self._leaves_behind(state, leader):
+            return True
+        if self.servers.features.isdisjoint({"snapshots", "pipelining"}):
+            return False
+        # A member may have everything, but a leader that waits for its answer sends it no more.
+        request = self.servers.events[leader, _REQUEST]
+        return self._leaves_behind(self._in_order(state, [request], self.reliable.dead), leader)
+
+    def _leaves_behind(self, state: QuietState, leader: NodeId) -> bool:
+        own = self.servers.states[state.nodes[leader - 1]]
         if own.log.last_term != own.current_term:  # then only a request leads to a commit
             return False
         # It may go back and then forward by one entry for each heartbeat.
@@ -340,7 +362,21 @@ class TimingNetwork:
             *_, last = self._probe(nodes, leader, *requests)
             if isinstance(last.role, Leader) and last.role.reads.waiting:
                 return True
-        return False
+        return "follower_reads" in self.servers.features and self._is_unread_at_follower(
+            nodes, leader
+        )
+
+    def _is_unread_at_follower(self, nodes: tuple[int, ...], leader: NodeId) -> bool:
+        state = QuietState(nodes, 0, True, 0, 0)
+        last_index = self.servers.states[nodes[leader - 1]].log.last_index
+        # The follower may have to catch up first; see `_is_lagging`.
+        for event in (_REQUEST, *[HeartbeatTimeout()] * (PROBE_HEARTBEATS + 2 * last_index)):
+            state = self._in_order(state, [self.servers.events[leader, event]], self.reliable.dead)
+        states = self.states(state.nodes)
+        members = self.servers.members(leader, states[leader - 1]).servers
+        reached = (states[each - 1] for each in members & self.reliable.neighbours(leader))
+        is_waiting = any(each.forwarding and each.forwarding.waiting for each in reached)
+        return is_waiting and leader in self.leaders[state.nodes]
 
     def _probe(
         self,

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import UNLIMITED, Budget, ignore
 from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.servers import WINDOW
 from model_check.liveness.table import LivenessCell, LivenessColumn, core_column, features_in
 from model_check.liveness.topology import topologies_with_quorum
 
@@ -29,7 +30,7 @@ class Variation(NamedTuple):
 
 _LOSS, _LOSSES = Assumptions(max_losses=1), Assumptions(max_losses=2)
 _IDLE = replace(_LOSS, max_log=0)
-_LONGER = replace(_LOSS, max_log=2)
+_FULL_WINDOW = Assumptions(servers=2, max_log=1 + WINDOW, max_losses=WINDOW)
 _LATE = Assumptions(max_log=2, dead_before="3")
 _REPLACEMENT = Assumptions(servers=2, members="1,1+2,2")
 
@@ -40,9 +41,11 @@ VARIATIONS = (
     Variation("transfer", replace(_LOSS, max_transfers=1)),
     Variation("transfer", replace(_LOSS, transfer_to=2), ("3",)),
     Variation("read-index", _LOSSES, ("3",)),
-    Variation("snapshots", _LOSS),
+    Variation("read-index,follower-reads", replace(_LOSS, servers=2), ("none",)),
+    Variation("snapshots", _LOSSES, ("none",)),
+    Variation("snapshots", _LOSS, ("3",)),
     Variation("snapshots", _LATE, ("none", "1")),
-    Variation("pipelining,conflict-hints", replace(_LONGER, servers=2, max_losses=2), ("none",)),
+    Variation("pipelining,conflict-hints", _FULL_WINDOW, ("none",)),
     Variation("pipelining,snapshots", _LATE, ("1",)),
     Variation("single", replace(_LOSS, members="1+2+3,1+2"), ("none",)),
     Variation("single", Assumptions(members="1+2,1+2+L3,1+2+3"), ("none",)),

@@ -11,12 +11,14 @@ import jsonschema
 import pytest
 
 from docs.site.links import broken_links
+from model_check.cli import liveness
 from model_check.cli.main import run
 from model_check.liveness import variations
 from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.topology import Topology
 from model_check.oracle.adapter.cluster import Adapter
 from spec import formats
-from tests.support import in_process, stalling
+from tests.support import in_process, stalling, unending
 from tests.support.paths import ROOT
 
 Captured = pytest.CaptureFixture[str]
@@ -137,6 +139,41 @@ def test_a_leader_that_commits_must_also_finish_the_rest(capsys, options, functi
     line = f"liveness --dead none --servers 2 {options}"
     assert report(capsys, line)[0] == 0
     assert kinds(report(capsys, f"{line} --mutant {stalling.__file__}:{function}")[1]) == [[kind]]
+
+
+@pytest.mark.parametrize(
+    ("options", "function", "kind"),
+    [
+        ("--features all,read-index,follower-reads", "handle_read_index", "stuck read"),
+        ("--features all,pipelining --max-log 3 --max-losses 2", "back_off", "stalled leader"),
+    ],
+)
+def test_a_lost_message_must_not_block_a_follower(capsys, options, function, kind) -> None:
+    line = f"liveness --dead none --servers 2 --max-losses 1 {options}"
+    assert report(capsys, line)[0] == 0
+    assert kind in kinds(report(capsys, f"{line} --mutant {unending.__file__}:{function}")[1])[0]
+
+
+def test_a_function_that_is_never_called_is_not_live(capsys, tmp_path) -> None:
+    (tmp_path / "unused.py").write_text("def may_compact(state, index): return False")
+    line = f"liveness --dead none --servers 2 --features all --mutant {tmp_path}/unused.py"
+    code, found = report(capsys, f"{line}:may_compact")
+    assert (code, "never called" in found["cells"][0]["stopped_by"]) == (4, True)
+
+
+def test_the_failures_of_a_mutant_are_told_from_those_of_the_core(capsys, monkeypatch) -> None:
+    small = (
+        variations.Variation("", Assumptions(max_log=0), ("1-2",)),
+        variations.Variation("read-index", Assumptions(servers=2, max_losses=1), ("none",)),
+    )
+    monkeypatch.setattr(variations, "VARIATIONS", small)
+    monkeypatch.setattr(liveness, "chosen_topologies", lambda *_: ([Topology(3, frozenset())], ""))
+    line = f"liveness --features none --mutant {stalling.__file__}:number_heartbeats"
+    assert run(line.split()) == 1
+    shown = capsys.readouterr().out
+    assert "violated: 2 of 3 cases" in shown
+    assert "that the unchanged core lacks in 1 of these cases" in shown
+    assert "lasso: raft-ref liveness --servers 2" in shown
 
 
 def test_only_the_plain_command_has_variations(capsys, monkeypatch, tmp_path) -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from model_check.oracle.adapter.core import COMMAND
 from tests.liveness.test_liveness_commands import Captured, kinds, report
-from tests.support import stalling
+from tests.support import stalling, unending
 
 ALL = "--option pre_vote=true --option sticky=true --option check_quorum=true"
 
@@ -33,6 +33,21 @@ def test_the_core_fails_alike_behind_an_adapter(
 def test_the_core_is_live_in_every_variation(capsys: Captured, features: str) -> None:
     code, found = report(capsys, f"liveness --features {features}")
     assert (code, len(found["cells"]) > 30) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("function", "kind"),
+    [
+        ("handle_read_index", "stuck read"),
+        ("handle_install_snapshot", "lagging member"),
+        ("back_off", "stalled leader"),
+    ],
+)
+def test_the_plain_command_finds_a_follower_that_waits_in_vain(
+    capsys: Captured, function: str, kind: str
+) -> None:
+    code, found = report(capsys, f"liveness --features all --mutant {unending.__file__}:{function}")
+    assert (code, any(kind in each for each in kinds(found))) == (1, True)
 
 
 @pytest.mark.parametrize(
