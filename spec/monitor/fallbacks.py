@@ -46,8 +46,11 @@ class Accusation(NamedTuple):
 def rules_behind(name: str, profile: Profile) -> frozenset[str]:
     """The ids of the rules that a run must obey for ``profile`` to clear it of ``name``.
 
-    It may break others: an implementation with a bug still has its harmless departures.
+    It may break others: an implementation with a bug still has its harmless departures. But it
+    must keep the promises, which are judged with the rules of their departures.
     """
+    if name in RULES_BY_ID:
+        return frozenset({name, *(it.rule.id for it in profile.departures if it.promises.parts)})
     is_of_votes = name == "VoteOncePerTerm" and name in profile.replaced_properties
     return profile.weakened | {restart_vote.id if is_of_votes else name}
 

@@ -9,8 +9,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import replace
 from itertools import count, islice
 from typing import NamedTuple
 
@@ -49,15 +48,11 @@ IS_A_BUG_WITH = {
 """The features with which a control is unsafe."""
 
 
-@dataclass
 class WithAllFeatures(CoreSubject):
-    withheld: frozenset[str] = frozenset()
-    """Features that only those get which were written for them."""
-
     def _features(self) -> frozenset[str]:
         others = VARIANT_FEATURES - self._variant if self._variant is not None else set()
         wrong = IS_A_BUG_WITH.get(self.mutant or "", set())
-        return supported((super()._features() | ALL_FEATURES - self.withheld) - others - wrong)
+        return supported(ALL_FEATURES - others - wrong)
 
 
 class Trial(NamedTuple):
@@ -70,10 +65,10 @@ def trials(seed: int, subjects: list[str | None]) -> Iterator[Trial]:
     return (Trial(subjects[each % len(subjects)], seed + each) for each in count())
 
 
-def judged(trial: Trial, withheld: frozenset[str] = frozenset()) -> tuple[int, list[str]]:
+def judged(trial: Trial) -> tuple[int, list[str]]:
     """The steps of a trial, and what they were accused of."""
     control, seed = trial
-    subject = WithAllFeatures(mutant=control, seed=seed, withheld=withheld)
+    subject = WithAllFeatures(mutant=control, seed=seed)
     is_live = control is None or not MUTANTS[control].stops_progress
     ignored = frozenset(() if is_live and seed % HEALED == 0 else [PROGRESS])
     shapes = SHAPES[0], SHAPES[seed % len(SHAPES)], SHAPES[seed // 3 % len(SHAPES)]
@@ -90,14 +85,12 @@ def judged(trial: Trial, withheld: frozenset[str] = frozenset()) -> tuple[int, l
 @click.option("--seed", default=1000)
 @click.option("--workers", type=click.IntRange(1), default=cores())
 @click.option("--control", "controls", multiple=True, type=click.Choice(CONTROLS))
-@click.option("--own-disk", is_flag=True, help="Leave each control the disk of the catalogue.")
-def main(*, steps: int, seed: int, workers: int, controls: tuple[str, ...], own_disk: bool) -> None:
+def main(*, steps: int, seed: int, workers: int, controls: tuple[str, ...]) -> None:
     """Judge so many steps of the core and its controls; exit with 1 if any is accused."""
     planned = [*islice(trials(seed, [*controls] or [None, *CONTROLS]), -(-steps // sum(STEPS)))]
-    judge = partial(judged, withheld=frozenset([ASYNC_DISK] if own_disk else []))
     total = accused = 0
     with ProcessPoolExecutor(workers) as pool:
-        for trial, (taken, names) in zip(planned, pool.map(judge, planned), strict=True):
+        for trial, (taken, names) in zip(planned, pool.map(judged, planned), strict=True):
             total, accused = total + taken, accused + bool(names)
             click.echo(f"{total:,} steps: {trial}: {', '.join(names) or 'not accused'}")
     sys.exit(1 if accused else 0)

@@ -8,7 +8,14 @@ import pytest
 
 from raft_ref import Members
 from raft_ref.features import MEMBERSHIP
-from spec.monitor.fallbacks import FALLBACKS, Accusation, clearing, fallbacks_for, fits
+from spec.monitor.fallbacks import (
+    FALLBACKS,
+    Accusation,
+    clearing,
+    fallbacks_for,
+    fits,
+    rules_behind,
+)
 from spec.monitor.profiles import (
     BUILT_IN,
     DEPARTURES,
@@ -105,6 +112,19 @@ def test_an_earlier_choice_gives_way_to_one_that_goes_with_a_later() -> None:
     broken_promise = Accusation("VOTE-SELF", lambda it: "VOTE-SELF" not in it.promised)
     for later in (needing("empty-request-truncates"), broken_promise):
         assert forgets in clearing(PAPER, FALLBACKS, [either, later]).departures
+
+
+def test_a_bug_in_a_weakened_rule_does_not_keep_another_departure_from_clearing_a_run() -> None:
+    profile = profile_named(f"{ACKS}+{STAYS}")
+    assert rules_behind("REMOVED-LEADER", profile) == {"REMOVED-LEADER"}
+    promised = {"COMMIT-CONFIRMED", "COMMIT-CLAIMED"}
+    assert rules_behind("REMOVED-LEADER", PROFILES["tikv"]) == {"REMOVED-LEADER", *promised}
+
+
+@pytest.mark.parametrize("features", [MEMBERSHIP, VARIANT_FEATURES])
+@pytest.mark.parametrize("name", ["vote-claims-a-commit", "commits-what-was-claimed-earlier"])
+def test_a_follower_may_learn_of_commits_otherwise_in_every_variant(name, features) -> None:
+    assert name in chosen(name, ACKS, features=features)
 
 
 def test_a_users_profile_gets_only_departures_of_liveness(tmp_path: Path) -> None:
