@@ -93,7 +93,7 @@ def _with_one_more(
     """``added`` with a departure that weakens ``name``, first without promises.
 
     A departure may have been explored only beside the promises of others. Then its whole profile
-    comes with it.
+    comes with it, the smallest first.
     """
     found = []
     for each in fallbacks:
@@ -102,7 +102,7 @@ def _with_one_more(
             wanted = {it for it in found[-1] if it.concerns_safety}
             found += [
                 added.union(profile.departures)
-                for profile in PROFILES.values()
+                for profile in sorted(PROFILES.values(), key=lambda it: len(it.safety_departures))
                 if each in wanted
                 and wanted <= {*profile.departures}
                 and not profile.includes(wanted)

@@ -16,6 +16,7 @@ from model_check.oracle.cost import CONSEQUENCES, COST_KINDS
 from model_check.oracle.traces import verdict as trace_verdict
 from model_check.present.text.summary import STATEMENTS
 from raft_ref.cluster.io.settings import read_settings
+from spec.monitor.profiles import PROFILES
 from spec.properties.progress import PROGRESS
 from spec.rules import FEATURE_RULES, RULES, RULES_BY_ID
 from tests.support.markdown import CURRENT, FENCED, README, name_of
@@ -104,6 +105,10 @@ def test_every_name_of_a_finding_is_listed() -> None:
     )
     assert {"Totality", "the log"} <= {*names}
     assert [each for each in names if each not in listed] == []
+
+
+def test_every_built_in_profile_is_listed() -> None:
+    assert [each for each in PROFILES if f"\n| `{each}` |" not in text_of("rules")] == []
 
 
 def test_every_consequence_is_listed_in_its_order() -> None:
