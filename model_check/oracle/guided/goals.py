@@ -307,7 +307,7 @@ class Goals(Generic[M]):
         if snapshot.term != state.current_term:
             return None
         if snapshot.members is not None and node not in snapshot.members.servers:
-            return OLD_SNAPSHOT if log.last_index < snapshot.last_included_index else None
+            return OLD_SNAPSHOT
         return LOST_SNAPSHOT if may_be_lost and not _is_answered(snapshot, later) else None
 
 

@@ -1,0 +1,36 @@
+"""The healing phase of a library whose snapshot does not name a new member."""
+
+from __future__ import annotations
+
+from model_check.oracle.guided import goals
+from model_check.oracle.guided.healing import heal
+from raft_ref import Compact
+from tests.oracle.test_guided import core
+from tests.oracle.test_healing import ALL, START, change, played
+
+REFUSING = """
+from raft_ref import AppendEntries, InstallSnapshot, step as core
+from dataclasses import replace
+
+def step(config, state, event):
+    request, done = getattr(event, "message", None), core(config, state, event)
+    if isinstance(request, InstallSnapshot) and request.destination not in request.members.servers:
+        return replace(done, state=state, outputs=())
+    if isinstance(request, AppendEntries) and request.destination == 3:
+        return replace(done, outputs=()) if done.state.log.last_index == 1 else done
+    return done
+"""
+"""S3 ignores a snapshot that does not name it, and does not acknowledge its first entry."""
+
+
+def test_a_member_may_refuse_such_a_snapshot_although_it_holds_the_entries(monkeypatch, tmp_path):
+    (tmp_path / "refusing.py").write_text(REFUSING)
+    monkeypatch.syspath_prepend(tmp_path)
+    features = ["snapshots", "single_server_changes"]
+    servers = core(features, required=True, core="refusing:step", servers=3, voters=2)
+    servers.is_transparent = False
+    joins = (1, change([1, 2], learners=[3]), ALL)
+    run = played(servers, *START, joins, (1, Compact(1), ()))
+    assert run.states[2].log.last_index == 1
+    healing = heal(run)
+    assert (healing.stall, healing.undecided) == (None, goals.OLD_SNAPSHOT)
