@@ -78,10 +78,17 @@ event({deliver, From, {install_snapshot_result, _, _, _} = Result}, #s{ra = #{cl
 event({deliver, From, Message}, #s{name = Before} = S0) ->
     case run([Message], From, S0) of
         {[], #s{name = await_condition, leads = false} = S} when Before =:= await_condition ->
-            run([await_condition_timeout || has(repeats, S)], From, S);
+            {Sent, Later} = run([await_condition_timeout || has(repeats, S)], From, S),
+            {[Each || Each <- Sent, not is_outdated(Each, Later)], Later};
         Result -> Result
     end;
 event(_, S) -> {[], S}.
+
+%% A pre-vote may raise the term of a follower that waits. Its refusal of the earlier term was sent
+%% then, so the repetition is only a duplicate, and is lost here.
+is_outdated({_, {_, {append_entries_reply, Term, _, _, _, _}}}, #s{ra = #{current_term := Now}}) ->
+    Term < Now;
+is_outdated(_, _) -> false.
 
 command(Type, Data, S) -> run([{command, {Type, #{ts => 0}, Data, noreply}}], none, S).
 
