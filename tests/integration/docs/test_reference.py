@@ -15,6 +15,7 @@ from model_check.cli.main import cli
 from model_check.oracle.cost import CONSEQUENCES, COST_KINDS
 from model_check.oracle.traces import verdict as trace_verdict
 from model_check.present.text.summary import STATEMENTS
+from model_check.wiretap.checks import REASONS
 from raft_ref.cluster.io.settings import read_settings
 from spec.monitor.profiles import PROFILES
 from spec.properties.progress import PROGRESS
@@ -98,7 +99,7 @@ def test_every_option_of_check_is_listed() -> None:
 
 def test_every_name_of_a_finding_is_listed() -> None:
     of_traces = [value for name, value in vars(trace_verdict).items() if name.isupper()]
-    names = [*STATEMENTS, *RULES_BY_ID, *(each.name for each in PROGRESS)]
+    names = [*STATEMENTS, *RULES_BY_ID, *REASONS, *(each.name for each in PROGRESS)]
     names += [each for each in of_traces if isinstance(each, str)]
     listed = re.findall(
         r"^\| \[?`?([^`|\]]+?)[`\] ]+[|(]", text_of("rules") + text_of("reports"), re.M
