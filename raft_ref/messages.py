@@ -141,6 +141,8 @@ class InstallSnapshot:
     last_included_term: Term
     members: Members | None = field(default=None, metadata=EXTENSION)
     """The members as of that entry (§7); None if another implementation does not report them."""
+    round: Round = field(default=0, metadata=EXTENSION)
+    """As in `AppendEntries`. The core repeats it in its answer, but never sends one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -206,4 +208,5 @@ def as_append_entries(request: LeaderRequest) -> AppendEntries:
         prev_log_term=request.last_included_term,
         entries=(),
         leader_commit=request.last_included_index,
+        round=request.round,
     )

@@ -87,6 +87,7 @@ def check_contents(message: Message) -> None:
         case InstallSnapshot(last_included_index=index):
             _require(index >= 1, "last_included_index", "at least 1", index)
             _check_position("last_included", index, message.last_included_term, message.term)
+            _require(message.round >= 0, "round", "at least 0", message.round)
         case ReadIndex() | ReadIndexReply():
             _check_read_message(message)
         case _:

@@ -44,6 +44,8 @@ IS_A_BUG_WITH = {
     "campaign-waits-for-apply": {"snapshots"},
     # It stays a candidate although a crash has lost its term and its vote.
     "role-survives-restart": {ASYNC_DISK},
+    # It keeps a commit index whose entries a crash has lost.
+    "commit-index-persisted": {ASYNC_DISK},
 }
 """The features with which a control is unsafe."""
 

@@ -247,6 +247,13 @@ def test_pre_votes_of_an_earlier_attempt_do_not_count() -> None:
     assert found.rule.id == "PREVOTE-QUORUM"
 
 
+def test_pre_votes_outlast_a_restart_only_with_the_role() -> None:
+    rest = replace(GRANTED, source=3), STANDING
+    assert violations((ASKING, GRANTED, Restart(), *rest), servers=5) == []
+    found = violations((ASKING, GRANTED, Restart(), server(), *rest), servers=5)
+    assert "PREVOTE-QUORUM" in [each.rule.id for each in found]
+
+
 def test_a_stale_timeout_now_allows_no_election() -> None:
     found = violations((server(2), ORDERED, server(3, 1, CANDIDATE)))
     assert [each.rule.id for each in found] == ["TRANSFER-STANDS"]

@@ -19,6 +19,7 @@ from raft_ref import (
     ElectionTimeout,
     Event,
     HeartbeatTimeout,
+    InstallSnapshot,
     LeaseExpired,
     Output,
     ReadLost,
@@ -54,6 +55,9 @@ LEASED: History = (EMPTY, TICK, [heartbeat(1)], answer(1))
 RECEIVED: History = (server(), heartbeat(1, source=2))
 PROMISED: History = (*RECEIVED, [answer(1, source=1)])
 VOTES: History = (request_vote(2), server(2, 2))
+SNAPSHOT = InstallSnapshot(
+    source=2, destination=1, term=1, last_included_index=1, last_included_term=1, round=1
+)
 BY_TRANSFER = replace(request_vote(2, source=1), by_transfer=True)
 
 BREACHES: list[tuple[str, History]] = [
@@ -70,6 +74,7 @@ BREACHES: list[tuple[str, History]] = [
     ("READ-ROUND", (*RECEIVED, [answer(2, source=1)])),
     ("READ-ROUND", (server(2), heartbeat(1, source=2), [answer(1, 2, source=1)])),
     ("READ-ROUND", (*RECEIVED, [replace(answer(1, 2, source=1), success=False)])),
+    ("READ-ROUND", (server(), SNAPSHOT, [answer(2, source=1)])),
     ("READ-APPLIED", (EMPTY, ClientRequest("a"), LED, success(1), COMMITTED, *CONFIRMED, [AT_1])),
     ("LEASE-GRANT", (EMPTY, TICK, [heartbeat(1)], READ, [AT_0])),
     ("LEASE-GRANT", (*LEASED, LeaseExpired(1), READ, [AT_0])),
@@ -96,6 +101,7 @@ LEGAL: dict[str, History] = {
         [Apply(1, A), AT_0],
     ),
     "one round for two reads": (EMPTY, ReadRequest(2), *CONFIRMED, [AT_0, ReadReady(2, 0)]),
+    "the round of a snapshot is answered": (server(), SNAPSHOT, [answer(1, source=1)]),
     "a rejection confirms": (
         EMPTY,
         READ,

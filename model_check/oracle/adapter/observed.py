@@ -29,7 +29,6 @@ from model_check.oracle.wire.messages import (
 )
 from model_check.oracle.wire.values import EntryPart, optional_members
 from raft_ref import (
-    AppendEntries,
     Apply,
     Entry,
     Follower,
@@ -51,6 +50,7 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.event_kinds import EnvironmentEvent
+from raft_ref.messages import LeaderRequest
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -234,7 +234,7 @@ def require_begun_rounds(state: ObservedState, sent: Iterable[ForeignMessage]) -
         return
     for request in map(understood, sent):
         if (
-            isinstance(request, AppendEntries)
+            isinstance(request, LeaderRequest)
             and request.term == state.current_term
             and request.round > state.reads.round
         ):

@@ -17,7 +17,6 @@ from model_check.oracle.guided.servers import M, Servers, Stepped
 from model_check.oracle.guided.situations import Detailed, Stance, situation_of, stance_of
 from model_check.oracle.stall import PROGRESS, Stall
 from raft_ref import (
-    AppendEntries,
     ApplyTurn,
     ChangeRequest,
     Compact,
@@ -41,6 +40,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
+from raft_ref.messages import LeaderRequest
 from raft_ref.types import ReadId
 from spec.extensions.disk.evidence import disk_of
 from spec.extensions.leases.clocks import BoundedClockDrift
@@ -323,7 +323,7 @@ class Run(Generic[M]):
         earlier = self.servers.reads(step.before).round
         sent = (each.message for each in step.outputs if isinstance(each, Send))
         return next(
-            (it.term for it in sent if isinstance(it, AppendEntries) and it.round > earlier), None
+            (it.term for it in sent if isinstance(it, LeaderRequest) and it.round > earlier), None
         )
 
     def _send(self, message: M) -> None:

@@ -6,12 +6,13 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.raft.bounds import following
-from model_check.raft.mutants.mutant import control, mutant
+from model_check.raft.mutants.mutant import control, mutant, with_messages
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Config,
     Index,
+    InstallSnapshot,
     Leader,
     NodeState,
     ReadReady,
@@ -30,6 +31,7 @@ _COUNT_ANSWERS = reads.count_answers
 _HANDLE_READ_REQUEST = reads.handle_read_request
 _HAS_COMMITTED_IN_TERM = reads.has_committed_in_term
 _IS_READY = reads.is_ready
+_NUMBER_HEARTBEATS = reads.number_heartbeats
 _RECORD_ANSWER = reads.record_answer
 
 _script = partial(following, reads="index")
@@ -211,3 +213,21 @@ def reads_wait_for_last_round(state: NodeState, reads: Reads, read: WaitingRead)
     A later round confirms a read as well as its own does.
     """
     return _IS_READY(state, reads, replace(read, round=reads.round))
+
+
+@control(
+    reads.number_heartbeats,
+    rule=ROUND,
+    seen_in=("RedisLabs/raft, on purpose: msg_id", "MicroRaft, on purpose: querySequenceNumber"),
+    bounds=_script("timeout 1, request 1, compact 1, read 1, heartbeat 1", snapshots=True),
+)
+def snapshot_has_a_round(config: Config, heartbeats: Transition) -> Transition:
+    """A snapshot that is sent in place of a heartbeat has a round, and its answer confirms reads.
+
+    That answer shows just as well that the follower is still in the leader's term.
+    """
+    numbered = _NUMBER_HEARTBEATS(config, heartbeats)
+    leader = numbered.state.role
+    if not isinstance(leader, Leader) or leader.reads.confirmed == leader.reads.round:
+        return numbered
+    return with_messages(numbered, InstallSnapshot, partial(replace, round=leader.reads.round))

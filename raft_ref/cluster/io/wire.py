@@ -152,6 +152,10 @@ def _members(found: _Members | None) -> Members | None:
     return Members(found.voters, found.outgoing, found.learners) if found else None
 
 
+_NEVER_SET = {(InstallSnapshot, "round")}
+"""The core leaves these fields at their defaults, and the protocol has no place for them."""
+
+
 @dataclass(frozen=True, slots=True)
 class _WireKind:
     """The encoding of one kind of message, derived from its declaration in the core."""
@@ -167,7 +171,7 @@ class _WireKind:
 
     @classmethod
     def of(cls, kind: type[Message], tag: int) -> _WireKind:
-        declared = fields_of(kind)
+        declared = [each for each in fields_of(kind) if (kind, each.name) not in _NEVER_SET]
         struct = msgspec.defstruct(
             f"_{kind.__name__}",
             [(each.name, _type_of(each.shape)) for each in declared],

@@ -18,7 +18,7 @@ from raft_ref.events import (
     TransferTimeout,
 )
 from raft_ref.messages import AppendEntries, Message, PreVoteReply, TimeoutNow
-from raft_ref.types import Follower, Leader, NodeId, NodeState, Term
+from raft_ref.types import Follower, Leader, NodeId, NodeState, PreCandidate, Term
 from spec.observation.events import ObservedEvent, UnknownMessage
 
 
@@ -46,11 +46,12 @@ def late_pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[No
 
 
 def _granted_since(value: frozenset[NodeId], step: ElectionStep, term: Term) -> frozenset[NodeId]:
-    """A timeout begins a new attempt."""
+    """A timeout begins a new attempt. So does a restart, unless the server keeps its role."""
     reply = step.received
     if isinstance(reply, PreVoteReply) and reply.vote_granted:
         return value | {reply.source} if reply.term >= term else value
-    return frozenset() if isinstance(step.event, (ElectionTimeout, Restart)) else value
+    is_over = isinstance(step.event, Restart) and not isinstance(step.after.role, PreCandidate)
+    return frozenset() if is_over or isinstance(step.event, ElectionTimeout) else value
 
 
 def in_contact(value: bool, step: ElectionStep) -> bool:

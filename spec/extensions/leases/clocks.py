@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from raft_ref.events import ContactLost, ElectionTimeout, Event, LeaseExpired, Output, Receive
-from raft_ref.messages import AppendEntries
+from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Leader, NodeId, NodeState, Round, Term
 from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.observation.observed_step import stays_leader
@@ -42,8 +42,8 @@ class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseT
         match step.event:
             case LeaseExpired(number) if isinstance(step.after.role, Leader):
                 fact = LeaseTimers(expired=frozenset({(term, number)}))
-            case Receive(AppendEntries() as request) if request.round and request.term == term:
-                fact = LeaseTimers(received=frozenset({(step.node, term, request.round)}))
+            case Receive(AppendEntries() | InstallSnapshot() as it) if it.round and it.term == term:
+                fact = LeaseTimers(received=frozenset({(step.node, term, it.round)}))
             case ContactLost() | ElectionTimeout():
                 fact = LeaseTimers(timed_out=frozenset({step.node}))
             case _:

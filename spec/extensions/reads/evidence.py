@@ -27,6 +27,7 @@ from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
     InstallSnapshot,
+    LeaderRequest,
     Message,
     ReadIndex,
     ReadIndexReply,
@@ -145,7 +146,7 @@ class LeaseEvidence:
     def _promised_after(self, step: ReadStep) -> Term | None:
         term = step.after.current_term
         match step.event:
-            case Receive(AppendEntries() as request) if request.round and request.term == term:
+            case Receive(AppendEntries() | InstallSnapshot() as it) if it.round and it.term == term:
                 return term
             case Receive(message) if self.is_released_by(message):
                 return None
@@ -266,7 +267,7 @@ class ReadEvidence:
         if members is not earlier and members.halves != earlier.halves:
             evidence = evidence._with_new_voters(step, lease)
         for message in step.sent:
-            if isinstance(message, AppendEntries) and message.round > evidence.sent:
+            if isinstance(message, LeaderRequest) and message.round > evidence.sent:
                 evidence = changed(evidence, sent=message.round)
             elif isinstance(message, ReadIndex) and message.id > evidence.last_request:
                 evidence = changed(evidence, last_request=message.id)
@@ -328,7 +329,7 @@ class ReadEvidence:
         return changed(self, pending=tuple(map(noted, self.pending)), asked=asked)
 
     def _with_message(self, message: Message, step: ReadStep) -> ReadEvidence:
-        if not isinstance(message, (AppendEntries, AppendEntriesReply)):
+        if not isinstance(message, (AppendEntries, AppendEntriesReply, InstallSnapshot)):
             return (
                 self._with_reply(message)
                 if isinstance(message, ReadIndexReply)
@@ -336,7 +337,7 @@ class ReadEvidence:
             )
         if not message.round or message.term != step.after.current_term:
             return self
-        if isinstance(message, AppendEntries):
+        if not isinstance(message, AppendEntriesReply):
             return changed(self, received=max(self.received, message.round))
         answered = self.answered.raised(message.source, message.round)
         return changed(self, answered=answered)._counted(step.id, step.members_before)

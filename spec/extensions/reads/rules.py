@@ -1,7 +1,7 @@
 """Rules on reads that bypass the log (§8; dissertation §6.4).
 
 A read *begins* with its `ReadRequest`. The index in its answer says which entries the answer
-reflects. A *round* is a number in an AppendEntries, which the reply repeats.
+reflects. A *round* is a number in a leader's request, which the reply repeats.
 
 A server may also ask a leader for the index (`ReadIndex`). The leader then owes all that it owes
 for a read of its own, except to apply the entries. The server that asked must only reach that

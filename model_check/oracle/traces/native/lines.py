@@ -265,6 +265,7 @@ class NamedSnapshotFields(ProtocolPart, frozen=True, kw_only=True):
     last_included_index: Natural
     last_included_term: Natural
     members: NamedMembers | None = None
+    round: Natural = 0
 
 
 NAMED_REQUEST_FIELDS = _FORMAT.message_fields(AppendEntries)

@@ -278,6 +278,7 @@ class Parts:
             last_included_index=fields.last_included_index,
             last_included_term=fields.last_included_term,
             members=self._members(place, fields.members) if fields.members else None,
+            round=fields.round,
         )
 
     def _members(self, place: Place, part: NamedMembers) -> Members:
