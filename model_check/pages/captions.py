@@ -132,7 +132,8 @@ def _brief(message: BasicMessage | PreVote | PreVoteReply | TimeoutNow | Install
             return f"AppendEntries of term {term}: {what} {where}, {commit}{_round(message)}"
         case InstallSnapshot(term=term, last_included_index=index, last_included_term=last):
             named = f", members {describe_members(message.members)}" if message.members else ""
-            return f"InstallSnapshot of term {term}: up to {index} of term {last}{named}"
+            covered = f"up to {index} of term {last}"
+            return f"InstallSnapshot of term {term}: {covered}{named}{_round(message)}"
         case AppendEntriesReply(term=term, success=True, match_index=index):
             return f"success in term {term}: match {index}{_round(message)}"
         case AppendEntriesReply(term=term, hint=hint):
@@ -146,7 +147,7 @@ def _last_entry(request: RequestVote | PreVote) -> str:
     return f"last entry {index} of term {term}" if index else "log empty"
 
 
-def _round(message: AppendEntries | AppendEntriesReply) -> str:
+def _round(message: AppendEntries | AppendEntriesReply | InstallSnapshot) -> str:
     return f", round {message.round}" if message.round else ""
 
 

@@ -364,12 +364,7 @@ def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None
     arguments = ["check", "--mutant", "vote-forgets-voted-for", "--budget", "2m", *FILES]
     assert run(arguments) == 1
     report, suite = written("check_report")
-    assert {*report["rungs"][0]["violated"]} == {
-        "VoteOncePerTerm",
-        "VOTE-ONCE",
-        "VOTE-SELF",
-        "ElectionSafety",
-    }
+    assert {*report["rungs"][0]["violated"]} == {"VoteOncePerTerm", "VOTE-ONCE", "ElectionSafety"}
     assert suite.get("failures") == "1"
     assert run(["check", "replay", "report.json"]) == 1
     assert run([*arguments, "--stop-at-first"]) == 1

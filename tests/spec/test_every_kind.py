@@ -88,6 +88,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "PreVote.last_log_index": "it may claim any log, and the longest subsumes the others",
         "*.members": MEMBERS,
         "AppendEntries.round": OWN_STEP,
+        "InstallSnapshot.round": "it says what a heartbeat beside the snapshot would say",
         "ReadIndex": OWN_STEP,
         "ReadIndexReply": OWN_STEP,
         "AppendEntriesReply.hint": REFUSED,
@@ -99,6 +100,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
         **FOLLOWER_READS,
     },
     "tla": {"*.committed": DEPARTURE, **FOLLOWER_READS},
+    "wire": {"InstallSnapshot.round": "the core never sends one"},
     "wellformed": {
         "*.vote_granted": EITHER,
         "RequestVote.by_transfer": EITHER,

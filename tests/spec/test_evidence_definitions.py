@@ -68,18 +68,22 @@ def _(s, old):
     )
 
 
+def ends_attempt(s):
+    return s.on == "ElectionTimeout" or (s.on == "Restart" and s.new.role != "pre_candidate")
+
+
 @defines("pre_votes", NOBODY)
 def _(s, old):
     if s.on == "PreVoteReply" and s.message.vote_granted and s.message.term > s.new.term:
         return old | {s.message.source}
-    return NOBODY if s.on in ("ElectionTimeout", "Restart") else old
+    return NOBODY if ends_attempt(s) else old
 
 
 @defines("late_pre_votes", NOBODY)
 def _(s, old):
     if s.on == "PreVoteReply" and s.message.vote_granted and s.message.term >= s.new.term:
         return old | {s.message.source}
-    return NOBODY if s.on in ("ElectionTimeout", "Restart") else old
+    return NOBODY if ends_attempt(s) else old
 
 
 @defines("in_contact", False)

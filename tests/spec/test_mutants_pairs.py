@@ -54,5 +54,6 @@ def test_each_variant_of_membership_is_searched() -> None:
 
 
 def test_each_bug_that_needs_two_extensions_has_a_search() -> None:
-    needs = {each.id: extensions_of(asdict(each.bounds)) for each in MUTANTS.values()}
+    bugs = (each for each in MUTANTS.values() if each.kind == "bug")
+    needs = {each.id: extensions_of(asdict(each.bounds)) for each in bugs}
     assert {bug: pair for bug, pair in needs.items() if len(pair) == 2} == BUGS

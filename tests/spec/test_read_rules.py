@@ -74,7 +74,6 @@ BREACHES: list[tuple[str, History]] = [
     ("READ-ROUND", (*RECEIVED, [answer(2, source=1)])),
     ("READ-ROUND", (server(2), heartbeat(1, source=2), [answer(1, 2, source=1)])),
     ("READ-ROUND", (*RECEIVED, [replace(answer(1, 2, source=1), success=False)])),
-    ("READ-ROUND", (server(), SNAPSHOT, [answer(2, source=1)])),
     ("READ-APPLIED", (EMPTY, ClientRequest("a"), LED, success(1), COMMITTED, *CONFIRMED, [AT_1])),
     ("LEASE-GRANT", (EMPTY, TICK, [heartbeat(1)], READ, [AT_0])),
     ("LEASE-GRANT", (*LEASED, LeaseExpired(1), READ, [AT_0])),
@@ -85,6 +84,7 @@ BREACHES: list[tuple[str, History]] = [
     ("LEASE-TRANSFER", (*LEASED, TransferRequest(2), [ORDER], READ, [AT_0])),
     ("LEASE-TRANSFER", (server(), TransferRequest(2), [ORDER])),
     ("LEASE-TRANSFER", (server(), ElectionTimeout(), STANDING, [BY_TRANSFER])),
+    ("READ-ROUND", (server(), SNAPSHOT, [answer(2, source=1)])),
 ]
 LEGAL: dict[str, History] = {
     "no entry is inherited, so no no-op is needed": (EMPTY, *CONFIRMED, [AT_0]),

@@ -120,6 +120,8 @@ class CoreServers(Servers[Message]):
             window=chance.choice((1, 2, 4)),
             max_size=chance.choice((1, 4, 5)),
         )
+        if shape.voters == 1 < shape.servers and ASYNC_DISK in self._swarm.required:
+            shape = replace(shape, voters=2)  # a sole voter would get a synchronous disk
         features = self._swarm.draw(chance)
         if shape.voters and MEMBERSHIP.isdisjoint(features):  # spare servers are there to join
             variants = sorted(self._swarm.features & MEMBERSHIP)

@@ -66,7 +66,7 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
     if isinstance(message, RequestVote | RequestVoteReply):
         claims = CommitClaim(0, 1), CommitClaim(1, 0), CommitClaim(1, message.term + 1)
         faults.append({"committed": st.sampled_from(claims)})
-    if isinstance(message, AppendEntries | AppendEntriesReply):
+    if isinstance(message, AppendEntries | AppendEntriesReply | InstallSnapshot):
         faults.append({"round": _NEGATIVE})
     strangers = outsiders.map(lambda each: Members.all_voting({each}))
     match message:

@@ -131,6 +131,10 @@ def _messages(
         numbers = {"id": st.integers(1, MAX_ROUND), "index": indexes}
         own = {each.name: numbers[each.name] for each in fields(kind) if each.name in numbers}
         return cast("Message", draw(st.builds(partial(kind, **common), **own)))
+    if kind in (AppendEntries, AppendEntriesReply, InstallSnapshot) and is_used(
+        config, ReadRequest
+    ):
+        common["round"] = draw(st.integers(0, MAX_ROUND))
     if kind is InstallSnapshot:
         fixed = st.sampled_from([None, Members.all_voting(config.servers)])
         return InstallSnapshot(
@@ -139,8 +143,6 @@ def _messages(
             last_included_term=draw(st.integers(1, term)),
             members=draw(memberships(config) if config.changes_members else fixed),
         )
-    if kind in (AppendEntries, AppendEntriesReply) and is_used(config, ReadRequest):
-        common["round"] = draw(st.integers(0, MAX_ROUND))
     if kind is AppendEntriesReply:
         if draw(st.booleans()):
             return AppendEntriesReply(**common, success=True, match_index=draw(indexes), hint=None)
