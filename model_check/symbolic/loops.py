@@ -77,19 +77,8 @@ class _Marks(NamedTuple):
 
 
 def without_effects(machine: SymbolicMachine, run: Thunk) -> SymValue:
-    """The result of code that Python may run later, or only in part. It must neither change a cell
-    nor raise an exception that is caught; the empty tuple if it never ends."""
-    entry, store, mark = machine.condition, machine.store, len(machine.exits)
-    end = machine.attempt(run)
-    machine.condition, machine.store, line = entry, store, machine.line
-    for each in machine.taken(mark, lambda _: True):
-        machine.line = each.line
-        machine.refuse_if(
-            each.when, "an exception that is caught in a comprehension or a generator"
-        )
-    machine.line = line
-    if end is not None and any(end.store[cell] is not value for cell, value in store.items()):
-        raise OutsideSubset("a comprehension or a generator that changes something")
+    """The result of `SymbolicMachine.harmless` code; the empty tuple if it never ends."""
+    end = machine.harmless(run, "a comprehension or a generator")
     if end is not None and not is_plain(end.value):
         raise OutsideSubset("a comprehension or a generator of lists, sets, dicts or functions")
     return EMPTY if end is None else end.value

@@ -11,6 +11,7 @@ none does.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -106,6 +107,8 @@ class SymbolicMachine:
         self._call_constant, self._expected, self.horizon = call_constant, expected, horizon
         self.held = ZERO
         """The number of elements of the inputs. They are in memory, so ``len`` can count them."""
+        self.sizes: list[tuple[Sym, SymValue]] = []
+        """The results of ``len``, each after the condition under which it was called."""
         self.condition = TRUE
         self.store: CellValues = {}
         self.line = SourceLine("", 0)
@@ -154,6 +157,11 @@ class SymbolicMachine:
         """A function symbol, which is the same when the body of an outer loop is run again."""
         new = SymFunction(f"loop {serial} {name}", is_bool, tuple(domains))
         return self._functions.setdefault((new.name, is_bool, new.domains), new)
+
+    def is_too_large(self, size: Sym) -> Sym:
+        """Whether a size or a position overflows. One below twice the elements of the inputs does
+        not, since each of these takes several bytes."""
+        return (size > sys.maxsize) & (size > self.held * 2)
 
     # --- ends of paths ---------------------------------------------------------------------------
 
@@ -247,6 +255,32 @@ class SymbolicMachine:
         caught = self.taken(mark, lambda each: each.kind == kind)
         arrivals = [BranchEnd(beyond(it.when, entry), it.value, it.store) for it in caught]
         return self.join(entry, mark, [*arrivals, end] if end else arrivals)
+
+    def harmless(self, run: Thunk, what: str) -> BranchEnd | None:
+        """The end of code that Python may skip, run later, or run in part. It must neither change
+        a cell nor raise an exception that is caught. ``what`` names it in a refusal."""
+        entry, store, mark = self.condition, self.store, len(self.exits)
+        end = self.attempt(run)
+        self.condition, self.store, line = entry, store, self.line
+        for each in self.taken(mark, lambda _: True):
+            self.line = each.line
+            self.refuse_if(each.when, f"an exception that is caught in {what}")
+        self.line = line
+        if end is not None and any(end.store[cell] is not value for cell, value in store.items()):
+            raise OutsideSubset(f"{what} that changes something")
+        return end
+
+    def check_optional_call(self, run: Thunk, what: str) -> None:
+        """Require that a call which Python may or may not make is `harmless`. It is no part of any
+        path."""
+        statements, branches, line = self.statements, len(self.branches), self.line
+        self.statements = None
+        try:
+            self.harmless(run, what)
+        finally:
+            self.statements = statements
+            del self.branches[branches:]
+        self.line = line
 
     def taken(self, mark: int, is_wanted: Callable[[PendingExit], bool]) -> list[PendingExit]:
         """Remove some of the exits after the first ``mark``."""

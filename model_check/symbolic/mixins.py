@@ -38,6 +38,34 @@ def items(self: Mapping[int, object]) -> tuple[tuple[int, object], ...]:
     return tuple((key, self[key]) for key in self)
 
 
+def size(self: Mapping[int, object]) -> int:
+    """`MappingView.__len__`."""
+    return len(self)
+
+
+def has_key(self: Mapping[int, object], key: int) -> bool:
+    """`KeysView.__contains__`."""
+    return key in self
+
+
+def has_item(self: Mapping[int, object], item: tuple[int, object]) -> bool:
+    """`ItemsView.__contains__`."""
+    key, value = item
+    try:
+        own = self[key]
+    except KeyError:
+        return False
+    return (own,) == (value,)
+
+
+VIEW_METHODS: dict[object, dict[str, object]] = {
+    keys: {"__len__": size, "__contains__": has_key},
+    values: {"__len__": size},
+    items: {"__len__": size, "__contains__": has_item},
+}
+"""By view: the special methods that ask its mapping, and do not iterate."""
+
+
 def attribute_or(owner: object, name: str, default: object) -> object:
     """``getattr`` with a default."""
     try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
 from enum import EnumType
-from functools import cache
+from functools import cache, partial
 from inspect import Signature, getattr_static, isabstract, signature
 from types import FunctionType, MemberDescriptorType, ModuleType
 from typing import Any
@@ -133,7 +133,13 @@ def member_of(machine: SymbolicMachine, owner: SymObject, name: str) -> SymValue
         return _of_class(machine, owner.kind, name)
     if member in _VIEWS:
         view = SymConstant(_VIEWS[member])
-        elements = SymIterator(lambda: elements_of(machine, machine.call(view, owner)), None)
+        own = {
+            it: bound_to(machine, each, owner)
+            for it, each in mixins.VIEW_METHODS[view.thing].items()
+        }
+        elements = SymIterator(
+            lambda: elements_of(machine, machine.call(view, owner)), None, methods=own
+        )
         return SymCallable(lambda arguments: _without_arguments(arguments, elements))
     return bound_to(machine, _INHERITED.get(member, member), owner)
 
@@ -203,9 +209,12 @@ def answer_of(machine: SymbolicMachine, owner: SymObject, name: str, *values: Sy
 
 
 def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
-    """``len(owner)``, by its own method."""
+    """``len(owner)``, by its own method. That is checked, unless it is a result of ``len`` itself."""
+    entry, mark = machine.condition, len(machine.sizes)
     size = as_number(special(machine, owner, "__len__"))
-    machine.throw_if(size < 0, ValueError)
+    if not any(it is size and when is entry for when, it in machine.sizes[mark:]):
+        machine.throw_if(size < 0, ValueError)
+        machine.throw_if(machine.is_too_large(size), OverflowError)
     return size
 
 
@@ -327,10 +336,19 @@ def started(machine: SymbolicMachine, value: SymValue) -> SymValue:
 def _own_iterator(machine: SymbolicMachine, value: SymValue) -> SymValue:
     if isinstance(value, SymOpaque | SymText):
         raise OutsideSubset(f"the elements of {described(value)}")
+    if isinstance(value, SymObject):
+        machine.check_optional_call(partial(_size_hint, machine, value), "a __len__")
     iterator = special(machine, value, "__iter__")
     if not all(getattr(each, "is_used", None) for _, each in options_of(iterator)):
         raise OutsideSubset(f"__iter__ of {described(value)}, which gives no iterator")
     return iterator
+
+
+def _size_hint(machine: SymbolicMachine, owner: SymObject) -> SymValue:
+    """``tuple`` and the like ask an iterable for its size, and a ``for`` does not."""
+    if _declared(owner.kind, "__length_hint__") is not MISSING:
+        raise OutsideSubset(f"__length_hint__ of {described(owner)}")
+    return None if _declared(owner.kind, "__len__") is MISSING else size_of(machine, owner)
 
 
 def in_any_order(machine: SymbolicMachine, key: Sym, member: Sym, value: SymValue) -> SymSequence:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import sys
 from collections.abc import Callable
 from functools import partial
 from types import UnionType
@@ -157,6 +156,8 @@ def contains(machine: SymbolicMachine, container: SymValue, element: SymValue) -
             container = _keys_of(container)
         case SymObject():
             return truth(machine, special(machine, container, "__contains__", element))
+        case SymIterator(methods={"__contains__": own}):
+            return machine.call(own, element)
         case _:
             pass
     return for_some(elements_of(machine, container), lambda each: equal(each, element))
@@ -322,7 +323,7 @@ def _insert(
         raise OutsideSubset("a change of a list or set that outlives the call")
     own, position = elements_of(machine, owner), as_number(machine.cases(index, as_number))
     for size in (position, -position - 1):
-        machine.throw_if((size > sys.maxsize) & (size > machine.held * 2), OverflowError)
+        machine.throw_if(machine.is_too_large(size), OverflowError)
     before = () if position is ZERO else sliced(own, None, position).parts
     parts = (*before, Single(TRUE, value), *sliced(own, position, None).parts)
     machine.put(owner.cell, SymSequence(parts, list))

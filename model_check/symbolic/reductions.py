@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from functools import partial
 
@@ -48,11 +47,10 @@ def mapped(
 
 
 def _checked_length(machine: SymbolicMachine, items: SymSequence) -> Sym:
-    """Only a range can be longer than a length can be. One with fewer than twice the elements of
-    the inputs is not, since each of these takes several bytes."""
+    """Only a range can be longer than a length can be."""
     size = sequences.length(items)
     if items.kind is range:
-        machine.throw_if((size > sys.maxsize) & (size > machine.held * 2), OverflowError)
+        machine.throw_if(machine.is_too_large(size), OverflowError)
     return size
 
 
@@ -63,6 +61,8 @@ def len_of(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
         match each := as_tuple(each):
             case SymSequence():
                 return _checked_length(machine, each)
+            case SymIterator(methods={"__len__": own}):
+                return machine.call(own)
             case SymIterator(is_used=None):
                 return sequences.length(elements_of(machine, each))
             case SymSet() | SymDict():
@@ -74,7 +74,9 @@ def len_of(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
             case _:
                 return size_of(machine, each)
 
-    return machine.contents([value], run)
+    size = machine.contents([value], run)
+    machine.sizes.append((machine.condition, size))
+    return size
 
 
 def any_of(machine: SymbolicMachine, items: SymValue, /) -> SymValue:

@@ -19,8 +19,8 @@ from model_check.symbolic.expressions import (
     short_circuit,
 )
 from model_check.symbolic.loops import run_for, run_while, without_effects
-from model_check.symbolic.machine import BranchEnd, PendingExit, beyond
-from model_check.symbolic.objects import elements_of, lazily
+from model_check.symbolic.machine import BranchEnd, PathEnded, PendingExit, beyond
+from model_check.symbolic.objects import elements_of, formula, lazily
 from model_check.symbolic.patterns import matches
 from model_check.symbolic.scopes import NameScope
 from model_check.symbolic.sequences import described, fixed
@@ -104,8 +104,10 @@ def _return(scope: NameScope, node: ast.Return) -> None:
 
 
 def _assert(scope: NameScope, node: ast.Assert) -> None:
-    # Python may skip the statement, so its failure must not be a way to reach a handler.
-    holds = condition(scope, node.test)
+    # With -O, Python skips the statement. So it must have no effect, and reach no handler.
+    if (end := scope.machine.harmless(partial(condition, scope, node.test), "an assert")) is None:
+        raise PathEnded
+    holds = formula(end.value)
     if scope.machine.handlers:
         scope.machine.refuse_if(~holds, "an assert that fails within a try")
     else:

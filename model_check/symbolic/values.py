@@ -186,6 +186,8 @@ class SymIterator:
     """None for a view of a mapping, which can be iterated again."""
     viewed: StoreCell | None = None
     """The ``dict`` of which it is a view, if the program may change that."""
+    methods: Mapping[str, SymValue] | None = None
+    """For a view of a `Mapping` of the program: the special methods that do not iterate."""
 
 
 @dataclass(frozen=True, eq=False, slots=True)

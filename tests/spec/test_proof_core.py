@@ -20,6 +20,7 @@ from model_check.proof.core.prove import CoreProof, prove_core
 from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import StepGivenUp, first_breach
 from model_check.proof.core.scope import FIXED_FEATURES, cases_of
+from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.text import theorem_lines
 from model_check.proof.prove import ProofQuestion, ProofResult, discharge
@@ -238,6 +239,19 @@ def test_entries_that_are_equal_without_their_commands_are_no_basis_for_a_proof(
     monkeypatch.setattr(Entry.__dataclass_fields__["payload"], "compare", False)
     proof = prove_core(CORE, frozenset(), jobs=1)
     assert (proof.verdict, "== of Entry" in proof.obstacle) == ("unknown", True)
+
+
+def test_a_configuration_that_changes_after_its_checks_is_refused(monkeypatch):
+    def changing(self):
+        if self.max_entries_per_append < 1:
+            raise ValueError
+        object.__setattr__(self, "max_entries_per_append", 0)
+
+    (case,) = initial_cases(frozenset())
+    assert prove_case(case, CORE).open_goals == ()
+    monkeypatch.setattr(Config, "__post_init__", changing)
+    (found,) = prove_case(case, CORE).open_goals
+    assert (found.kind, found.line.file) == ("subset", __file__)
 
 
 def test_a_result_of_another_type_is_not_proved(tmp_path):

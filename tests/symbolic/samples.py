@@ -5,6 +5,7 @@ numbers and a set of numbers."""
 
 from abc import ABC, abstractmethod
 from bisect import bisect_left, bisect_right
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
 from functools import cache, partial, reduce
@@ -96,6 +97,25 @@ class Odd:
         return (self.value,)
 
     __hash__ = None
+
+
+@dataclass(frozen=True)
+class Contradictory(Mapping):
+    """Its size, its keys and its items contradict each other."""
+
+    size: int
+
+    def __len__(self):
+        return self.size
+
+    def __iter__(self):
+        yield 1
+
+    def __getitem__(self, key):
+        return key * 2
+
+    def __contains__(self, key):
+        return key == self.size
 
 
 @dataclass(frozen=True)
@@ -497,6 +517,23 @@ def exceptions_are_caught(n, xs, ids):
     return stage
 
 
+@within
+def views_ask_their_mapping(n, xs, ids):
+    own = Contradictory(n)
+    found = (1 in own.keys(), 2 in own.keys(), (2, 4) in own.items(), 4 in own.values())  # noqa: SIM118
+    return found, len(own.keys()), len(own.values()), len(own.items())
+
+
+@within
+def a_tuple_asks_for_the_size(n, xs, ids):
+    return tuple(Contradictory(n))
+
+
+@within
+def a_size_overflows(n, xs, ids):
+    return len(Odd(n * 2**62))
+
+
 # --- refused -------------------------------------------------------------------------------------
 
 
@@ -765,6 +802,28 @@ def breaks_ties_by_the_order_of_a_set(n, xs, ids):
 @outside("a call of accumulate")
 def makes_an_instance_of_the_library(n, xs, ids):
     return tuple(accumulate(xs))  # here
+
+
+@outside("an assert that changes something")
+def asserts_with_an_effect(n, xs, ids):
+    own = []
+    assert own.append(n) is None  # here
+    return own
+
+
+@outside("an assert that changes something")
+def asserts_with_an_assignment(n, xs, ids):
+    assert (n := 1)  # here
+    return n
+
+
+@outside("caught in an assert")
+def asserts_in_order_to_raise(n, xs, ids):
+    try:
+        assert xs[n] < 9  # here
+    except IndexError:
+        return None
+    return n
 
 
 @outside("the statement with")

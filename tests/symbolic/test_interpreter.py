@@ -76,7 +76,7 @@ def test_the_result_is_that_of_python(function):
         mishaps = [each.what for each in machine.mishaps if valuation.value(each.when)]
         try:
             expected = function(*inputs)
-        except (LookupError, TypeError, ValueError, AssertionError) as error:
+        except (LookupError, TypeError, ValueError, AssertionError, OverflowError) as error:
             expected = type(error)
         if isinstance(expected, type):
             assert mishaps[:1] == [expected.__name__], inputs

@@ -119,9 +119,9 @@ def _settled(
         doubted.append((goal, OpenGoal(goal.kind, goal.name, goal.line, queries.solver, example)))
         if breach is not None:
             return [doubted[-1][1]], breach
-        if goal.kind == "subset":  # beyond it, the interpreter's results mean nothing
+        if goal.kind == "subset" or goal is goals.of_types:  # beyond it, results mean nothing
             if not _holds_at_last(queries, goal):
-                return [doubted[-1][1]], tested(subject, case)
+                return [doubted[-1][1]], tested(subject, case) if goal.kind == "subset" else None
             doubted.pop()
     # One open goal decides the verdict, so no more effort is spent on the others.
     found = next(([own] for goal, own in doubted if not _holds_at_last(queries, goal)), [])

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from model_check.proof.core.contracts import contract_summaries
 from model_check.proof.core.scope import ProofCase
@@ -23,11 +23,12 @@ from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.views import ConfigView, ServerView, is_a, items, part, term
 from model_check.symbolic.evaluation import Valuation
 from model_check.symbolic.interpreter import new_machine
-from model_check.symbolic.machine import SymbolicMachine
-from model_check.symbolic.objects import special
+from model_check.symbolic.machine import Mishap, SymbolicMachine
+from model_check.symbolic.objects import construct
 from model_check.symbolic.terms import FALSE, SERVERS, TRUE, ZERO, Sym, SymFunction, conjunction
 from model_check.symbolic.values import (
     TEXT_LENGTH,
+    SymArguments,
     SymObject,
     SymSequence,
     SymValue,
@@ -108,19 +109,33 @@ def case_of(features: frozenset[str], state: NodeState, event: Event) -> ProofCa
     return ProofCase(kind, type(state.role), features)
 
 
-def any_config(arbitrary: ArbitraryValues) -> tuple[ConfigView, Sym]:
-    """Any configuration, and whether its constructor accepts it."""
+class AnyConfig(NamedTuple):
+    """An arbitrary configuration."""
+
+    view: ConfigView
+    is_accepted: Sym
+    """Whether its constructor accepts it."""
+    refusals: list[Mishap]
+    """The constructs outside the subset in that constructor. One might change a field after it was
+    checked, so there is no proof unless none is reached."""
+
+
+def any_config(arbitrary: ArbitraryValues) -> AnyConfig:
+    """Any configuration with the features of ``arbitrary``."""
     config, machine = arbitrary.record(Config, "config"), new_machine(expected=(ValueError,))
 
-    def check(value: SymValue) -> SymValue:
-        is_checked = isinstance(value, SymObject) and hasattr(value.kind, "__post_init__")
-        return special(machine, value, "__post_init__") if is_checked else None
+    def made(value: SymValue) -> SymValue:
+        if isinstance(value, SymObject):
+            construct(machine, value.kind, SymArguments((), value.fields))
+        return None
 
     for value in (config, *config.fields.values()):
-        machine.cases(value, check)
-    # Where the constructor leaves the subset, its later checks are not known.
-    unknown = conjunction(~each.when for each in machine.mishaps if each.is_refusal)
-    return ConfigView(config), unknown.implies(machine.condition)
+        entry = machine.condition
+        if machine.attempt(partial(machine.cases, value, made)) is None:
+            machine.condition = entry
+    refusals = [each for each in machine.mishaps if each.is_refusal]
+    is_read = conjunction(~each.when for each in refusals)
+    return AnyConfig(ConfigView(config), is_read.implies(machine.condition), refusals)
 
 
 def interpreted(
@@ -134,7 +149,7 @@ def interpreted(
     """Interpret a case. For ``aligns``, see `TypeCheck`. With ``traces``, the machine records its
     statements. The ``contracts`` must have been proved."""
     arbitrary = ArbitraryValues(case.features)
-    config, is_config = any_config(arbitrary)
+    config, is_config, _ = any_config(arbitrary)
     before = ServerView(
         arbitrary.record(NodeState, "state", role=arbitrary.record(case.role, "role"))
     )

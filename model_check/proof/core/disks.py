@@ -158,7 +158,7 @@ def _goals(
 def restart_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
     """The goal that a restart has the same result, whatever volatile state a crash has left."""
     arbitrary, machine = ArbitraryValues(features), new_machine()
-    config, is_config = any_config(arbitrary)
+    config, is_config, _ = any_config(arbitrary)
     own = ServerView(arbitrary.record(NodeState, "state"))
     machine.held = sum(arbitrary.lengths, ZERO)
     crashed = arbitrary.record(NodeState, "crashed", persistent=part(own.value, "persistent"))

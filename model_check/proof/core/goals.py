@@ -119,9 +119,10 @@ def _hypotheses(*, with_changes: bool = False) -> dict[str, tuple[Expr, bool]]:
 
 
 def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
-    """That a new server has the local invariant. If members change, its log may name the first."""
+    """That the constructor of a configuration is within the subset, and that a new server has the
+    local invariant. If members change, its log may name the first."""
     arbitrary, new = ArbitraryValues(features), lifted(NodeState())
-    config, is_config = any_config(arbitrary)
+    config, is_config, refusals = any_config(arbitrary)
     if config.may_change:
         first = part(arbitrary.record(Log, "log"), "snapshot_members")
         log = with_fields(part(new, "persistent", "log"), snapshot_members=first)
@@ -133,7 +134,8 @@ def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
     is_new = server.term.equals(0) & ~server.has_voted & is_a(server.role, Follower)
     is_empty = server.last.equals(0) & server.commit.equals(0)
     parts = {"types": is_typed & is_new & is_empty, **local_invariant(config, server, evidence)}
-    return [CoreGoal("invariant", name, is_config, each) for name, each in parts.items()]
+    of_config = [CoreGoal("subset", it.what, TRUE, ~it.when, it.line) for it in refusals]
+    return of_config + [CoreGoal("invariant", name, is_config, it) for name, it in parts.items()]
 
 
 class CaseGoals:

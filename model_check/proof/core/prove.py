@@ -204,9 +204,12 @@ class _ProofRun:
                 self._on_progress(len(self.results), self.total)
                 if result and result.breach:
                     return False
-        if failed in self._of_disk or failed in self._with_changes:
+        if failed is None:
+            return True
+        is_refused = all(it.kind == "subset" for it in self.results[failed].open_goals)
+        if not is_refused or failed in self._of_disk or failed in self._with_changes:
             self._test(is_asynchronous=failed in self._of_disk)
-        return failed is None
+        return False
 
     def _test(self, *, is_asynchronous: bool) -> None:
         subject, features = self.proof.subject, self.proof.features

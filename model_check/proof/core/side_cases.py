@@ -60,7 +60,7 @@ def contract_case(name: str, features: frozenset[str]) -> SideCase:
 
 def _contract_goals(name: str, subject: ProofSubject, features: frozenset[str]) -> SideGoals:
     arbitrary, contract, machine = ArbitraryValues(features), CONTRACTS[name], new_machine()
-    config, is_config = any_config(arbitrary)
+    config, is_config, _ = any_config(arbitrary)
     log, index = arbitrary.record(Log, "log"), SymFunction("index")()
     (machine.held,) = arbitrary.lengths
     assumed = conjunction((is_config, config.changes, machine.held >= 0))

@@ -30,15 +30,13 @@ BUGS = [
     and ProofSubject(name).obstacle(ALL)
     and each.bounds.needed_features <= EVERY_FEATURE
 ]
-UNKNOWN = {"match-index-kept-from-earlier-term"}
-"""It has a state of its own, so it is only run; and random runs do not show it."""
 
 
 @pytest.mark.parametrize("name", BUGS)
 def test_every_bug_of_changes_and_disks_is_refuted(name):
     subject, features = ProofSubject(name), MUTANTS[name].bounds.features & EVERY_FEATURE
     proof = prove_core(subject, features, is_asynchronous=subject.is_of_disk, jobs=1)
-    assert proof.verdict == "violated" or (proof.verdict == "unknown" and name in UNKNOWN)
+    assert proof.verdict == "violated"
 
 
 @pytest.mark.parametrize("case", [*cases_with_changes(EVERY_FEATURE)], ids=lambda it: it.name)
