@@ -13,21 +13,18 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.kernel.deadline import Deadline
-from model_check.proof.core.paths import (
-    CasePaths,
-    PathQuestion,
-    large_style,
-    paths_of,
+from model_check.proof.core.path_questions import (
+    all_paths,
     questions_for,
-    small_style,
+    side_questions,
+    staged_questions,
 )
+from model_check.proof.core.paths import CasePaths, large_style, paths_of, small_style
 from model_check.proof.core.prove import CoreProof, in_order, prove_core
 from model_check.proof.core.report import ProveCoreReport, core_part, paths_report
 from model_check.proof.core.scope import (
     CHANGE_FEATURES,
-    FIXED_FEATURES,
     PROVED_FEATURES,
-    cases_of,
     without_changes,
 )
 from model_check.proof.core.subject import ProofSubject
@@ -62,6 +59,21 @@ core_option = click.option(
     help="Prove a core of your own instead: a function with the signature of raft_ref.step. The "
     "module may be in the current directory.",
 )
+fixed_members_option = click.option(
+    "--fixed-members",
+    "is_fixed",
+    is_flag=True,
+    help="Leave out the features by which members change, which take most of the time.",
+)
+
+
+def _chosen(features: tuple[str, ...], *, is_of_all: bool, is_fixed: bool) -> frozenset[str]:
+    if is_fixed and (named := [name for name in features if name in CHANGE_FEATURES]):
+        raise click.UsageError(f"--fixed-members turns {named[0]} off: leave it out, or that")
+    if "auto_leave" in features and "joint_consensus" not in features:
+        raise click.UsageError("auto_leave needs joint_consensus: add --feature joint_consensus")
+    chosen = frozenset(PROVED_FEATURES if is_of_all else features)
+    return without_changes(chosen) if is_fixed else chosen
 
 
 def subject_of(mutant: str | None, core: str | None) -> ProofSubject:
@@ -129,12 +141,7 @@ def core_proof(
     "several times. By default, all of these.",
 )
 @click.option("--figure-2", "is_plain", is_flag=True, help="Prove it with all features off.")
-@click.option(
-    "--fixed-members",
-    "is_fixed",
-    is_flag=True,
-    help="Leave out the features by which members change, which take most of the time.",
-)
+@fixed_members_option
 @click.option(
     "--disk",
     type=click.Choice(["sync", "async"]),
@@ -178,15 +185,11 @@ def core_command(
     """
     if is_plain and features:
         raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
-    if is_fixed and (named := [name for name in features if name in CHANGE_FEATURES]):
-        raise click.UsageError(f"--fixed-members turns {named[0]} off: leave it out, or that")
-    if "auto_leave" in features and "joint_consensus" not in features:
-        raise click.UsageError("auto_leave needs joint_consensus: add --feature joint_consensus")
+    chosen = _chosen(features, is_of_all=not (is_plain or features), is_fixed=is_fixed)
     solvers, subject = solvers_of(solver), subject_of(mutant, core)
     require_installed(missing(solvers))
     require_writable(json_path)
-    chosen = frozenset(() if is_plain else features or PROVED_FEATURES)
-    chosen, deadline = without_changes(chosen) if is_fixed else chosen, deadline_of(max_seconds)
+    deadline = deadline_of(max_seconds)
     is_async = disk == "async" if disk else subject.is_of_disk or not (is_plain or features)
     proof = core_proof(subject, chosen, solvers, jobs, deadline, seed, is_asynchronous=is_async)
     report = ProveCoreReport(
@@ -211,7 +214,7 @@ def core_command(
 @click.option(
     "--feature",
     "features",
-    type=click.Choice(FIXED_FEATURES),
+    type=click.Choice(PROVED_FEATURES),
     multiple=True,
     help="Include the paths with this feature on; may be given several times, and each multiplies "
     "their number. By default, those of Figure 2.",
@@ -223,6 +226,13 @@ def core_command(
     help="List the paths of Figure 2, and those with each proved feature by itself. With all "
     "features together, list paths until each way at each branch, and each statement, has one.",
 )
+@fixed_members_option
+@click.option(
+    "--disk",
+    type=click.Choice(["sync", "async"]),
+    help="async: include the paths of raft_ref.disk, which give no test vectors. That is the "
+    "default with --all-features.",
+)
 @jobs_option("How many cases are searched at once.")
 @max_seconds_option
 @json_option
@@ -231,6 +241,8 @@ def paths_command(
     path: Path | None,
     features: tuple[str, ...],
     is_of_all: bool,
+    is_fixed: bool,
+    disk: str | None,
     jobs: int,
     max_seconds: float | None,
     json_path: Path | None,
@@ -246,14 +258,15 @@ def paths_command(
     """
     if is_of_all and features:
         raise click.UsageError("--all-features includes each feature: leave it out, or --feature")
+    chosen = _chosen(features, is_of_all=is_of_all, is_fixed=is_fixed)
     require_installed(missing(("z3",)))
     require_writable(json_path, path)
-    chosen, deadline = (
-        frozenset(FIXED_FEATURES if is_of_all else features),
-        deadline_of(max_seconds),
-    )
-    every = questions_for(chosen) if is_of_all else map(PathQuestion, cases_of(chosen))
-    cases = [each for each in every if path is None or has_effect(each.case)]
+    cases = [
+        *(questions_for(chosen) if is_of_all else all_paths(chosen)),
+        *side_questions(chosen, is_asynchronous=disk == "async" if disk else is_of_all),
+        *(each for each in staged_questions(chosen) if path and has_effect(each.case)),
+    ]
+    deadline = deadline_of(max_seconds)
     styles = (small_style, large_style) if path else ()
     found: list[CasePaths] = []
     try:

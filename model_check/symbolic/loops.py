@@ -62,7 +62,7 @@ class _Marks(NamedTuple):
         machine.loops = self.loops
 
     def close(self, machine: SymbolicMachine, key: Sym, is_reached: Sym) -> None:
-        """What was recorded for an arbitrary key happens if it does for some key."""
+        """A mishap or a statement for an arbitrary key happens if it does for some key."""
         machine.mishaps[self.mishaps :] = [
             replace(each, when=exists(key, each.when & is_reached))
             for each in machine.mishaps[self.mishaps :]

@@ -209,7 +209,7 @@ def answer_of(machine: SymbolicMachine, owner: SymObject, name: str, *values: Sy
 
 
 def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
-    """``len(owner)``, by its own method. That is checked, unless it is a result of ``len`` itself."""
+    """``len(owner)``, by its own method. A result of ``len`` itself needs no check."""
     entry, mark = machine.condition, len(machine.sizes)
     size = as_number(special(machine, owner, "__len__"))
     if not any(it is size and when is entry for when, it in machine.sizes[mark:]):

@@ -27,7 +27,7 @@ class SymFunction:
     name: str
     is_bool: bool = False
     domains: tuple[str, ...] = ()
-    """Of its arguments."""
+    """The domains of its arguments."""
     is_ghost: bool = False
     """Whether it belongs to the specification, and not to the program."""
     recurrence: SymRecurrence | None = None

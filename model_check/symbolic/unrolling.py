@@ -12,6 +12,7 @@ from functools import partial, reduce
 from typing import TypeAlias
 
 from model_check.symbolic.binders import limits, rebuilt, subterms
+from model_check.symbolic.evaluation import Valuation
 from model_check.symbolic.terms import (
     BINDERS,
     FALSE,
@@ -52,24 +53,51 @@ class Unrolling:
         iterations of a ``while`` take one more, in which it ends."""
         self._servers, self._elements, self._keys = servers, elements, keys
         self._done: dict[tuple[Sym, ...], Sym] = {}
-        self.first_keys: dict[SymFunction, Sym | None] = {}
-        """By input: the first key of the tuple that it is in, if it is in one."""
+        self._tuples: dict[SymFunction, tuple[Stretch, ...]] = {}
+        """By input: the tuples that it is in, the outermost first. Their keys are its arguments."""
+        self._lengths: set[Sym] = set()
         self._unknowns: dict[tuple[SymFunction, tuple[int, ...]], Sym] = {}
         for each in inputs:
-            self._note(each, None)
+            self._note(each, ())
 
-    def _note(self, value: SymValue | SequencePart, first: Sym | None) -> None:
+    def _note(self, value: SymValue | SequencePart, tuples: tuple[Stretch, ...]) -> None:
         if isinstance(value, Sym):
             for each in subterms([value], lambda _: True):
                 if each.op == "apply":
-                    self.first_keys.setdefault(each.data, first if each.args else None)
-        inner = value.span[0] if isinstance(value, Stretch) and value.span else first
+                    self._tuples.setdefault(each.data, tuples[: len(each.args)])
+        if isinstance(value, Stretch) and value.span:
+            self._lengths.update(subterms([value.span[1] - value.span[0]], lambda _: True))
+            tuples = (*tuples, value)
         for child in children(value):
-            self._note(child, inner)
+            self._note(child, tuples)
+
+    def _first_key(self, function: SymFunction, level: int) -> tuple[Sym, list[Sym]] | None:
+        """The least value of an argument, and the variables in that which stand for the earlier
+        arguments. None if it is a server."""
+        tuples = self._tuples[function]
+        span = tuples[level].span if level < len(tuples) else None
+        return span and (span[0], [each.key for each in tuples[:level]])
+
+    def positions(
+        self, function: SymFunction, keys: tuple[int, ...], valuation: Valuation
+    ) -> tuple[int, ...]:
+        """The arguments of an input as `unknowns` has them."""
+        firsts = (self._first_key(function, level) for level in range(len(keys)))
+        return tuple(
+            key - valuation.value(first[0], dict(zip(first[1], keys, strict=False)))
+            if first
+            else key
+            for key, first in zip(keys, firsts, strict=True)
+        )
+
+    def inner_lengths(self) -> list[Sym]:
+        """The unknowns for the lengths of tuples within tuples."""
+        own = {each.data for each in self._lengths if each.op == "apply" and each.args}
+        return [each for (function, _), each in self.unknowns().items() if function in own]
 
     def unknowns(self) -> dict[tuple[SymFunction, tuple[int, ...]], Sym]:
         """By input and arguments, with a position in place of the key of a tuple."""
-        for function in self.first_keys:
+        for function in self._tuples:
             self._input(function, [SymFunction("any")()] * len(function.domains), ())
         return self._unknowns
 
@@ -101,7 +129,7 @@ class Unrolling:
         if term.data.recurrence is not None:
             return self._carried(term.data, *args)
         # Any other function is the order of a set, for which ascending keys will do.
-        return self._input(term.data, args, ()) if term.data in self.first_keys else ZERO
+        return self._input(term.data, args, ()) if term.data in self._tuples else ZERO
 
     def _input(self, function: SymFunction, args: Sequence[Sym], chosen: tuple[int, ...]) -> Sym:
         if len(chosen) == len(args):
@@ -109,15 +137,16 @@ class Unrolling:
                 own = SymFunction(f"{function.name} {chosen}", function.is_bool)
                 self._unknowns[function, chosen] = own()
             return self._unknowns[function, chosen]
-        argument, first = args[len(chosen)], self.first_keys[function]
+        argument, first = args[len(chosen)], self._first_key(function, len(chosen))
 
         def at(number: int) -> Sym:
             return self._input(function, args, (*chosen, number))
 
-        if first is None or function.domains[len(chosen)] == SERVERS:
+        if first is None:
             options = [(argument.equals(each), partial(at, each)) for each in self._servers]
             return _first_of(options, lambda: FALSE if function.is_bool else ZERO)
-        position, last = argument - self.of(first), self._elements - 1
+        position = argument - self.of(first[0], dict(zip(first[1], args, strict=False)))
+        last = self._elements - 1
         return _first_of(
             [(position <= it, partial(at, it)) for it in range(last)], lambda: at(last)
         )

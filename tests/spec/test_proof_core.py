@@ -12,7 +12,8 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.proof.core import case_proofs, goals, paths, prove, refutation
+from model_check.proof.core import case_proofs, goals, path_questions, paths, prove, refutation
+from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.case_proofs import CaseResult, OpenGoal, prove_case
 from model_check.proof.core.cases import interpreted
 from model_check.proof.core.goals import CaseGoals
@@ -55,9 +56,8 @@ def reported(capsys):
 def one_case(monkeypatch):
     for name in ("cases_with_changes", "disk_cases"):
         monkeypatch.setattr(prove, name, lambda _: [])
-    for module in (prove, "model_check.cli.prove_core"):
-        target = (f"{module}.cases_of",) if isinstance(module, str) else (module, "cases_of")
-        monkeypatch.setattr(*target, lambda features: [case_named(VOTE, features)])
+    for module in (prove, path_questions):
+        monkeypatch.setattr(module, "cases_of", lambda features: [case_named(VOTE, features)])
 
 
 # --- what is proved ------------------------------------------------------------------------------
@@ -324,6 +324,8 @@ def test_the_whole_proof_stops_at_a_violation_by_a_core_of_ones_own(tmp_path, ca
         ["core", "--feature", "auto_leave"],
         ["core", "--fixed-members", "--feature", "joint_consensus"],
         ["paths", "--all-features", "--feature", "noop"],
+        ["paths", "--feature", "auto_leave"],
+        ["paths", "--fixed-members", "--feature", "joint_consensus"],
         ["core", "--mutant", "no-such-bug"],
         ["core", "--core", "no_such_module:step"],
         ["--rules-only", "--mutant", "stale-vote-counted"],
@@ -342,7 +344,7 @@ def test_contradictory_assumptions_leave_no_witness(monkeypatch):
     def contradictory(*given, parts=goals.local_invariant):
         return {**parts(*given), "wrong": given[1].term < 0}
 
-    case = paths.PathQuestion(case_named("Restart at a Follower"))
+    case = path_questions.PathQuestion(case_named("Restart at a Follower"))
     assert len(paths.paths_of(case).witnesses) == 1
     monkeypatch.setattr(goals, "local_invariant", contradictory)
     assert paths.paths_of(case).witnesses == ()
@@ -350,6 +352,6 @@ def test_contradictory_assumptions_leave_no_witness(monkeypatch):
 
 @pytest.mark.usefixtures("one_case")
 def test_a_disagreement_with_python_is_reported(monkeypatch, capsys):
-    monkeypatch.setattr(paths, "agrees", lambda *_: False)
+    monkeypatch.setattr(InterpretedCall, "agrees", lambda *_: False)
     assert run(["prove", "paths", "--jobs", "1", "--json", "-"]) == 1
     assert reported(capsys)["cases"][0]["disagreements"]

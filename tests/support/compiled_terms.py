@@ -14,7 +14,7 @@ from itertools import count
 from model_check.symbolic.binders import limits, subterms
 from model_check.symbolic.evaluation import MOST_ITERATIONS
 from model_check.symbolic.sequences import as_dict
-from model_check.symbolic.terms import BINDERS, SERVERS, Sym, domain_of
+from model_check.symbolic.terms import BINDERS, SERVERS, Sym, conjuncts, domain_of
 from model_check.symbolic.values import (
     TEXT_LENGTH,
     Single,
@@ -275,6 +275,8 @@ class CompiledTerms:
             case SymChoice([(is_none, None), (_, other)]):
                 inner = _indented(self._load(other, thing, keys))
                 return [*put(is_none, f"{thing} is None"), f"if {thing} is not None:", *inner]
+            case SymChoice():
+                return [it for each in value.options for it in self._load_if(*each, thing, keys)]
             case SymSequence([part]) if part.span is None:
                 inner = self._load(as_dict(value).value, f"e{own}", (*keys, own))
                 inner += [*put(part.when, True, own), f"found.add({own})"]
@@ -289,6 +291,13 @@ class CompiledTerms:
                 return [*put(high - low, f"len({thing})"), loop, *inner]
             case _:
                 return []
+
+    def _load_if(self, when, value, thing, keys):
+        """The same for one of several classes. Each but the last has an unknown of its own."""
+        own = [each for each in conjuncts(when) if each.op == "apply"]
+        lines = [f"{self._applied(each.data, keys)} = True" for each in own]
+        lines += self._load(value, thing, keys)
+        return [f"if type({thing}) is {self._constant(value.kind)}:", *_indented(lines or ["pass"])]
 
     def _matches(self, value, thing, keys):
         """An expression for whether ``thing`` is a value, within collections with these keys."""

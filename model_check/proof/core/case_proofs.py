@@ -145,7 +145,7 @@ def _prove_side_case(
     *,
     only_if_mutated: bool = False,
 ) -> CaseResult | None:
-    start, (goals, called) = monotonic(), case.goals(subject, case.features)
+    start, (goals, called, _) = monotonic(), case.goals(subject, case.features)
     if only_if_mutated and called.isdisjoint(subject.replacements):
         return None
     queries = [GoalQueries(each, seed, ZERO, persists=True) for each in solvers]

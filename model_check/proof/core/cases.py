@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+from model_check.proof.core.calls import valuation_of
 from model_check.proof.core.contracts import contract_summaries
 from model_check.proof.core.scope import ProofCase
-from model_check.proof.core.shapes import ArbitraryValues, TypeCheck, assign_inputs
+from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.stages import (
     HEAD,
     STAGES,
@@ -25,16 +25,13 @@ from model_check.symbolic.evaluation import Valuation
 from model_check.symbolic.interpreter import new_machine
 from model_check.symbolic.machine import Mishap, SymbolicMachine
 from model_check.symbolic.objects import construct
-from model_check.symbolic.terms import FALSE, SERVERS, TRUE, ZERO, Sym, SymFunction, conjunction
+from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction
 from model_check.symbolic.values import (
-    TEXT_LENGTH,
     SymArguments,
     SymObject,
     SymSequence,
     SymValue,
     lifted,
-    number_of,
-    text_of,
 )
 from raft_ref import Config, Event, MalformedEvent, Message, NodeState, Receive, Transition, schema
 from raft_ref.messages import AppendEntries
@@ -75,27 +72,9 @@ class InterpretedCase:
         message = self.event.fields.get("message")
         return message if isinstance(message, SymObject) else None
 
-    def valuation(
-        self, config: Config, state: NodeState, event: Event, indexes: Iterable[int] = ()
-    ) -> Valuation:
-        """The unknowns as they are in one concrete step. Anything else is 0."""
-        tables: dict[SymFunction, dict[tuple[int, ...], int]] = defaultdict(dict)
-        servers = set(config.servers)
-
-        def put(unknown: Sym, arguments: tuple[int, ...], value: Any) -> None:
-            tables[unknown.data][arguments] = number_of(value) if isinstance(value, str) else value
-            if unknown.data.domains[-1:] == (SERVERS,):
-                servers.add(arguments[-1])
-
-        def read(function: SymFunction, arguments: tuple[int, ...]) -> int:
-            if function is TEXT_LENGTH:
-                return len(text_of(arguments[0]) or "")
-            return tables[function].get(arguments, 0)
-
-        for value, thing in zip(self.inputs, (config, state, event), strict=True):
-            assign_inputs(value, thing, put)
-        assign_inputs(self.earlier, state, put)
-        return Valuation(read, sorted(servers), list(indexes))
+    def valuation(self, config: Config, state: NodeState, event: Event) -> Valuation:
+        """The unknowns as they are in one concrete step, which has begun in ``state``."""
+        return valuation_of((*self.inputs, self.earlier), (config, state, event, state))
 
     @property
     def inputs(self) -> tuple[SymValue, SymValue, SymValue]:

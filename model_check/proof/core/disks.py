@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 
+from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import any_config
 from model_check.proof.core.evidence import any_evidence
 from model_check.proof.core.goals import CoreGoal, SideGoals, mishap_goals
@@ -30,7 +31,7 @@ from model_check.proof.core.views import ServerView, items, part, term
 from model_check.symbolic.binders import for_all
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.interpreter import new_machine
-from model_check.symbolic.machine import SymbolicMachine
+from model_check.symbolic.machine import Thunk
 from model_check.symbolic.merging import merge
 from model_check.symbolic.sequences import (
     at,
@@ -42,8 +43,8 @@ from model_check.symbolic.sequences import (
     numbered,
 )
 from model_check.symbolic.terms import TRUE, ZERO, Sym, conjunction
-from model_check.symbolic.values import Stretch, SymSequence, SymValue, lifted
-from raft_ref import Message, NodeState, PersistentState, Restart, disk, schema
+from model_check.symbolic.values import Stretch, SymSequence, SymValue, lifted, tuple_of
+from raft_ref import Config, Message, NodeState, PersistentState, Restart, disk, schema
 
 _DISK, _MESSAGES = schema.Record(disk.AsyncDisk), schema.shape_of(tuple[Message, ...])
 _NO_WRITE = lifted(disk.Write(PersistentState()))
@@ -113,7 +114,7 @@ def submit_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
         yield "a message leaves at once only if no write is outstanding", may_leave
 
     with subject.in_force():
-        return _goals(arbitrary, TRUE, (lifted(disk.submit), old.value, state, made), promises)
+        return _goals(arbitrary, TRUE, disk.submit, (old.value, state, made), promises)
 
 
 def complete_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
@@ -130,13 +131,14 @@ def complete_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals
         yield "only the messages of the oldest write leave", _are_among(left, old.messages(ZERO))
 
     with subject.in_force():
-        return _goals(arbitrary, old.size > 0, (lifted(disk.complete), old.value), promises)
+        return _goals(arbitrary, old.size > 0, disk.complete, (old.value,), promises)
 
 
 def _goals(
     arbitrary: ArbitraryValues,
     given: Sym,
-    call: tuple[SymValue, ...],
+    function: Callable[..., object],
+    inputs: tuple[SymValue, ...],
     promises: Callable[[_DiskView, SymSequence], Iterator[tuple[str, Sym]]],
 ) -> SideGoals:
     """The goals of a call that returns a disk, and the messages that leave."""
@@ -144,15 +146,15 @@ def _goals(
     machine.held = sum(arbitrary.lengths, ZERO)
     assumed = conjunction((given, *(each >= 0 for each in arbitrary.lengths)))
 
-    def run() -> Iterator[tuple[str, Sym]]:
-        result = machine.call(*call)
+    def checked(result: SymValue) -> Iterator[tuple[str, Sym]]:
         pair = fixed(result.parts) if isinstance(result, SymSequence) else None
         new, left = pair if pair and len(pair) == 2 else (None, None)
         (is_disk, new), (are_messages, left) = check.of(new, _DISK), check.of(left, _MESSAGES)
         yield "the result is a disk and some messages", is_disk & are_messages
         yield from promises(_DiskView(new), items(left))
 
-    return _collected(machine, assumed, run)
+    call = InterpretedCall(inputs, arbitrary.lengths, arbitrary.ids, machine, None, function)
+    return _collected(call, assumed, partial(machine.call, lifted(function), *inputs), checked)
 
 
 def restart_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
@@ -166,20 +168,39 @@ def restart_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
     is_input = conjunction((is_config, *(each >= 0 for each in arbitrary.lengths)))
     assumed = conjunction((is_input, config.changes if config.may_change else TRUE, *invariant))
 
-    def run() -> Iterator[tuple[str, Sym]]:
+    def run() -> SymValue:
         restart = partial(machine.call, lifted(step), config.value)
-        results = (restart(each, lifted(Restart())) for each in (own.value, crashed))
-        yield "a restart depends on the persistent state alone", equal(*results)
+        return tuple_of(restart(each, lifted(Restart())) for each in (own.value, crashed))
 
+    def real(given: Config, *states: NodeState) -> object:
+        return tuple(step(given, each, Restart()) for each in states)
+
+    def checked(both: SymValue) -> Iterator[tuple[str, Sym]]:
+        one, other = (each.value for each in items(both).parts)
+        yield "a restart depends on the persistent state alone", equal(one, other)
+
+    inputs = (config.value, own.value, crashed)
+    call = InterpretedCall(inputs, arbitrary.lengths, arbitrary.ids, machine, None, real)
     with subject.in_force() as step:
-        return _collected(machine, assumed, run)
+        return _collected(call, assumed, run, checked)
 
 
 def _collected(
-    machine: SymbolicMachine, assumed: Sym, run: Callable[[], Iterator[tuple[str, Sym]]]
+    call: InterpretedCall,
+    assumed: Sym,
+    run: Thunk,
+    checked: Callable[[SymValue], Iterator[tuple[str, Sym]]],
 ) -> SideGoals:
-    """The goals that ``run`` yields, and that it has no mishap, even while it states them."""
-    promises: list[tuple[str, Sym]] = []
-    machine.attempt(lambda: promises.extend(run()))
+    """The goals for the result of ``run``; and that it has no mishap, even while they are
+    stated."""
+    machine, promises = call.machine, list[tuple[str, Sym]]()
+    machine.statements = []
+
+    def whole() -> SymValue:
+        promises.extend(checked(result := run()))
+        return result
+
+    end = machine.attempt(whole)
     goals = [CoreGoal("contract", name, assumed, each) for name, each in promises]
-    return SideGoals([*mishap_goals(machine, assumed), *goals], machine.called)
+    call = replace(call, result=end and end.value)
+    return SideGoals([*mishap_goals(machine, assumed), *goals], machine.called, call)

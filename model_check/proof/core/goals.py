@@ -18,6 +18,7 @@ from functools import cache, cached_property, partial
 from types import FunctionType
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import InterpretedCase, any_config
 from model_check.proof.core.changes import step_translation
 from model_check.proof.core.configurations import are_servers
@@ -95,6 +96,8 @@ class SideGoals(NamedTuple):
 
     goals: list[CoreGoal]
     called: set[FunctionType]
+    call: InterpretedCall | None = None
+    """The call that they are about, if there is one; for `paths`."""
 
 
 def mishap_goals(machine: SymbolicMachine, assumed: Sym) -> list[CoreGoal]:

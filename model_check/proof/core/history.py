@@ -29,7 +29,7 @@ from raft_ref.types import (
 from spec.extensions.membership.rules import are_adjacent
 
 MOST_REPETITIONS = 2_000
-"""Of rejections, rounds, and the elections of a single server."""
+"""The most rejections, rounds, and elections of a single server."""
 
 
 def _within_reach(count: int) -> range:

@@ -6,6 +6,9 @@ that the proof's assumptions allow. If these contradicted each other, it would f
 
 Each feature multiplies the paths. So with all of them, only each *outcome* gets a witness: each
 way at a branch, and each statement, also within a loop, for each call that leads there.
+
+With membership changes, the cases are those of the proof: heads, stages and contracts. A stage is
+no step, so its witnesses give no test vectors. These come from the outcomes of whole steps.
 """
 
 from __future__ import annotations
@@ -14,15 +17,25 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
+from model_check.proof.core.calls import InterpretedCall, valuation_of
 from model_check.proof.core.cases import InterpretedCase, interpreted
+from model_check.proof.core.contracts import CONTRACTS
 from model_check.proof.core.goals import CaseGoals, CoreGoal
 from model_check.proof.core.models import StepInputs
+from model_check.proof.core.path_questions import PathQuestion, call_of
 from model_check.proof.core.queries import Effort, GoalQueries
-from model_check.proof.core.scope import ProofCase, cases_of
+from model_check.proof.core.scope import ProofCase, cases_of, cases_with_changes, has_changes
+from model_check.proof.core.side_cases import SideCase
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.wishes import for_readers, have_commands, is_plausible, of_a_run
+from model_check.proof.core.wishes import (
+    for_readers,
+    has_legal_members,
+    have_commands,
+    is_plausible,
+    of_a_run,
+)
 from model_check.proof.core.witnesses import (
     SERVERS_OF_A_WITNESS,
     WitnessSearch,
@@ -30,26 +43,16 @@ from model_check.proof.core.witnesses import (
     opposite,
 )
 from model_check.symbolic.binders import subterms
-from model_check.symbolic.concrete import ConcreteValues
-from model_check.symbolic.terms import Sym, conjunction, conjuncts, disjunction, term_of
-from raft_ref import node
-from raft_ref.features import FEATURES
+from model_check.symbolic.machine import SymbolicMachine
+from model_check.symbolic.terms import TRUE, ZERO, Sym, conjunction, conjuncts, disjunction, term_of
 
 LARGE = 2**32
 """The terms of a large witness exceed this, and so do its indexes if a log may be compacted. They
 stay below 2**53, so JSON represents them exactly in every language."""
 _EFFORTS = (Effort(0, 2_000), Effort(1, 2_000))
 
-PathCover: TypeAlias = Literal["paths", "outcomes"]
-
-
-class PathQuestion(NamedTuple):
-    """A case, and what is listed of it."""
-
-    case: ProofCase
-    cover: PathCover = "paths"
-    feature: str | None = None
-    """A feature that is on. The others of the case are on or off."""
+Witness: TypeAlias = tuple[Any, ...]
+"""The arguments of a call; those of a step are `StepInputs`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,11 +60,13 @@ class CasePaths:
     """The answer to a question."""
 
     question: PathQuestion
-    witnesses: tuple[tuple[StepInputs, ...], ...]
+    witnesses: tuple[tuple[Witness, ...], ...]
     """For each path that was listed and has one."""
+    steps: tuple[tuple[StepInputs, ...], ...]
+    """The witnesses in a style, for each path that has some: whole steps with legal members."""
     without_witness: int
     """The paths that were listed and have none; at least 1 if the solver gave up."""
-    disagreements: tuple[StepInputs, ...]
+    disagreements: tuple[Witness, ...]
     """Witnesses for which Python's result is not the interpreter's."""
     covered: int
     """The number of paths or outcomes that have a witness."""
@@ -93,46 +98,41 @@ def large_style(own: WitnessWishes) -> list[str]:
     return [*own.usual, *own.large, *own.readable]
 
 
-def questions_for(features: frozenset[str]) -> Iterator[PathQuestion]:
-    """All paths of Figure 2; those with each feature and one that it needs; and the outcomes with
-    all features."""
-    yield from map(PathQuestion, cases_of(frozenset()))
-    for name in (each for each in FEATURES if each in features):
-        for needed in [it for it in FEATURES[name].needs if it in features] or [name]:
-            yield from (
-                PathQuestion(it, "paths", name) for it in cases_of(frozenset({name, needed}))
-            )
-    yield from (PathQuestion(each, "outcomes") for each in cases_of(features))
-
-
 def paths_of(
     question: PathQuestion, styles: Sequence[WitnessStyle] = (), large: int = LARGE
 ) -> CasePaths | None:
     """A witness for each path in each style; without ``styles``, any witness. None if the feature
     that is on makes no difference to the case."""
-    step = interpreted(question.case, ProofSubject(), traces=True)
-    if question.feature and not _is_affected(step):
+    if isinstance(case := question.case, SideCase):
+        goals, _, call = case.goals(ProofSubject(), case.features)
+        assert call is not None
+        return _PathListing(question, call, goals[-1].assumed, ZERO, large).answer()
+    step = _traced(case)
+    if question.feature and not _is_affected(step, question.feature):
         return None
-    listing = _PathListing(step, question, styles, large)
-    is_listed = False
-    with suppress(WitnessSearchGivenUp):
-        listing.run()
-        is_listed = True
-    witnesses = tuple(filter(None, listing.witnesses))
-    wrong = tuple(each for several in witnesses for each in several if not agrees(step, each))
-    lacking = len(listing.witnesses) - len(witnesses) + (not is_listed)
-    is_whole = not lacking and listing.is_whole()
-    return CasePaths(question, witnesses, lacking, wrong, listing.covered, is_whole)
+    assumed = CaseGoals(step, is_exact=True).of_types.assumed
+    assumed &= step.config.has(question.feature) if question.feature else TRUE
+    assumed &= has_legal_members(step) if question.part == "staged step" else TRUE
+    listing = _PathListing(question, call_of(step), assumed, step.config.id, large)
+    if styles and question.part != "stage":
+        listing.use(styles, step, large)
+    return listing.answer()
 
 
-def _is_affected(step: InterpretedCase) -> bool:
-    """Whether a statement or a branch depends on an input that Figure 2 does not have."""
-    plain = step.case._replace(features=frozenset())
-    return plain not in cases_of(plain.features) or not _deciding(step) <= _plainly_deciding(plain)
+def _traced(case: ProofCase) -> InterpretedCase:
+    contracts = CONTRACTS if has_changes(case.features) else ()
+    return interpreted(case, ProofSubject(), traces=True, contracts=contracts)
+
+
+def _is_affected(step: InterpretedCase, feature: str) -> bool:
+    """Whether a statement or a branch depends on an input that only a feature brings."""
+    plain = step.case._replace(features=step.case.features - {feature})
+    is_case = plain in (*cases_of(plain.features), *cases_with_changes(plain.features))
+    return not is_case or not _deciding(step) <= _plainly_deciding(plain)
 
 
 def _deciding(step: InterpretedCase) -> set[str]:
-    every = subterms(_outcomes(step), lambda _: True)
+    every = subterms(_outcomes(step.machine), lambda _: True)
     return {
         it.data.name for it in every if it.op == "apply" and not it.data.name.startswith("loop")
     }
@@ -140,76 +140,89 @@ def _deciding(step: InterpretedCase) -> set[str]:
 
 @cache
 def _plainly_deciding(case: ProofCase) -> set[str]:
-    return _deciding(interpreted(case, ProofSubject(), traces=True))
+    return _deciding(_traced(case))
 
 
-def _outcomes(step: InterpretedCase) -> list[Sym]:
-    ways = (it.when & way for it in step.machine.branches for way in (it.condition, ~it.condition))
-    return list(dict.fromkeys((*ways, *(when for when, _ in step.machine.statements or ()))))
+def _outcomes(machine: SymbolicMachine) -> list[Sym]:
+    ways = (it.when & way for it in machine.branches for way in (it.condition, ~it.condition))
+    return list(dict.fromkeys((*ways, *(when for when, _ in machine.statements or ()))))
 
 
 class _PathListing:
     def __init__(
-        self,
-        step: InterpretedCase,
-        question: PathQuestion,
-        styles: Sequence[WitnessStyle],
-        large: int,
+        self, question: PathQuestion, call: InterpretedCall, assumed: Sym, pivot: Sym, large: int
     ) -> None:
-        self._step, self._assumed = step, CaseGoals(step).of_types.assumed
-        if question.feature:
-            self._assumed &= step.config.has(question.feature)
-        self._search = search = WitnessSearch(step, self._assumed, (large << 21) - 1_000)
+        self._question, self._call, self._assumed, self._pivot = question, call, assumed, pivot
+        added = 2 if question.part == "staged step" else 1
+        self._search = search = WitnessSearch(call, assumed, (large << 21) - 1_000, added)
         self._is_of_paths = question.cover == "paths"
-        turns = [each.when & each.condition for each in step.machine.branches]
-        self._turns = [*dict.fromkeys(turns if self._is_of_paths else _outcomes(step))]
+        turns = [each.when & each.condition for each in call.machine.branches]
+        self._turns = [*dict.fromkeys(turns if self._is_of_paths else _outcomes(call.machine))]
         self._flags = [*map(search.flag, self._turns)]
-        wishes = self._wishes(large) if styles else None
-        self._styles = [each(wishes) for each in styles if wishes]
+        self._styles: list[list[str]] = []
+        self._legal: list[str] = []
+        """The flags that all witnesses in a style have."""
         # The evidence is no input. For the rest, the solver's word is not taken.
-        self._checked = conjunction(it for it in conjuncts(self._assumed) if not _has_ghost(it))
+        self._checked = conjunction(it for it in conjuncts(assumed) if not _has_ghost(it))
         self._paths: list[list[bool]] = []
-        self.witnesses: list[tuple[StepInputs, ...]] = []
+        self._witnesses: list[tuple[Witness, ...]] = []
+        self._steps: list[tuple[StepInputs, ...]] = []
 
-    def _wishes(self, large: int) -> WitnessWishes:
-        step, search = self._step, self._search
+    def use(self, styles: Sequence[WitnessStyle], step: InterpretedCase, large: int) -> None:
+        """Look for witnesses in these styles."""
+        search = self._search
         usual = [is_plausible(step), *of_a_run(step), have_commands(step)]
         readable = for_readers(step, [*map(term_of, SERVERS_OF_A_WITNESS)])
         are_large = [step.before.term > large, step.before.base > large, *_are_tight(self._turns)]
-        return WitnessWishes(
+        wishes = WitnessWishes(
             [*map(search.flag, usual), *search.distinct_commands()],
             [*map(search.flag, readable)],
             search.small_numbers(),
             [*map(search.flag, are_large)],
         )
+        self._styles = [each(wishes) for each in styles]
+        self._legal = [search.flag(has_legal_members(step))] if step.case.stage else []
 
-    def _take(self) -> list[str]:
+    def answer(self) -> CasePaths:
+        is_listed = False
+        with suppress(WitnessSearchGivenUp):
+            self._run()
+            is_listed = True
+        found, steps = tuple(filter(None, self._witnesses)), tuple(filter(None, self._steps))
+        wrong = tuple(it for several in found for it in several if not self._call.agrees(it))
+        lacking = len(self._witnesses) - len(found) + (not is_listed)
+        is_whole = not lacking and self._question.part != "staged step" and self._is_whole()
+        return CasePaths(self._question, found, steps, lacking, wrong, self._covered(), is_whole)
+
+    def _run(self) -> None:
+        """The paths of legal inputs come first. Any others get a witness, too, but in no style."""
+        rest = dict.fromkeys(self._flags)
+        for needed, styles in [(self._legal, self._styles), *([([], [])] if self._legal else [])]:
+            while self._search.solve(needed):
+                path = self._take(needed, styles)
+                rest = dict.fromkeys(each for each in rest if each not in path)
+                self._search.require_any(map(opposite, path) if self._is_of_paths else rest)
+
+    def _take(self, needed: list[str], styles: list[list[str]]) -> list[str]:
         """Note the path of the last model with its witnesses. Returns its flags."""
         search, ways = self._search, self._search.truths(self._flags)
         path = [it if way else opposite(it) for it, way in zip(self._flags, ways, strict=True)]
-        found = [search.inputs() for each in self._styles if search.solve(path, each)]
+        found = [search.inputs() for each in styles if search.solve([*path, *needed], each)]
         taking = (it for it in found or [search.inputs()] if it and self._takes(it, ways))
-        self.witnesses.append(tuple(dict.fromkeys(taking)))
+        self._witnesses.append(tuple(dict.fromkeys(taking)))
+        self._steps.append(tuple(map(StepInputs._make, self._witnesses[-1] if styles else ())))
         self._paths.append(ways)
         return path
 
-    def _takes(self, inputs: StepInputs, ways: list[bool]) -> bool:
-        value = self._step.valuation(*inputs).value
+    def _takes(self, inputs: Witness, ways: list[bool]) -> bool:
+        value = valuation_of(self._call.inputs, inputs).value
         return bool(value(self._checked)) and [bool(value(each)) for each in self._turns] == ways
 
-    def run(self) -> None:
-        rest = dict.fromkeys(self._flags)
-        while self._search.solve([]):
-            path = self._take()
-            rest = dict.fromkeys(each for each in rest if each not in path)
-            self._search.require_any(map(opposite, path) if self._is_of_paths else rest)
-
-    @property
-    def covered(self) -> int:
-        taken = [ways for ways, own in zip(self._paths, self.witnesses, strict=True) if own]
+    def _covered(self) -> int:
+        taken = [ways for ways, own in zip(self._paths, self._witnesses, strict=True) if own]
         return len(taken) if self._is_of_paths else sum(map(any, zip(*taken, strict=True)))
 
-    def is_whole(self) -> bool:
+    def _is_whole(self) -> bool:
         if self._is_of_paths:
             is_listed = disjunction(
                 conjunction(it if way else ~it for it, way in zip(self._turns, ways, strict=True))
@@ -219,7 +232,7 @@ class _PathListing:
             columns = zip(self._turns, *self._paths, strict=True)
             is_listed = conjunction(~turn for turn, *ways in columns if not any(ways))
         goals = [CoreGoal("invariant", "paths", self._assumed, is_listed)]
-        queries = GoalQueries("z3", 0, self._step.config.id)
+        queries = GoalQueries("z3", 0, self._pivot)
         return any(queries.hold(goals, each) for each in _EFFORTS)
 
 
@@ -232,11 +245,3 @@ def _are_tight(turns: Sequence[Sym]) -> Iterator[Sym]:
     for each in subterms(turns, lambda it: not it.free):
         if each.op in ("le", "eq"):
             yield (each.args[0] >= (0 if each.op == "le" else -1)) & (each.args[0] <= 1)
-
-
-def agrees(step: InterpretedCase, inputs: StepInputs) -> bool:
-    """Whether the interpreter's result for some inputs is that of the real step."""
-    valuation = step.valuation(*inputs)
-    return bool(valuation.value(step.returns)) and (
-        ConcreteValues(valuation).of(step.result) == node.step(*inputs)
-    )

@@ -16,10 +16,12 @@ from model_check.proof.core.history import (
     may_arrive,
 )
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
-from model_check.proof.core.paths import large_style, paths_of, questions_for, small_style
+from model_check.proof.core.path_questions import questions_for
+from model_check.proof.core.paths import large_style, paths_of, small_style
 from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, StepGivenUp
 from model_check.proof.core.scope import ProofCase
+from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.wishes import (
     for_readers,
@@ -58,14 +60,15 @@ def refute(subject: ProofSubject, goals: CaseGoals, goal: CoreGoal) -> Refutatio
 def tested(subject: ProofSubject, case: ProofCase) -> RuleBreach | None:
     """A broken rule on one of the paths that the core itself has in a case, with the fewest
     features with which the subject is refused. That needs no result of its interpretation."""
-    if missing(("z3",)) or subject == ProofSubject():
+    if missing(("z3",)) or subject == ProofSubject() or case.stage in STAGES:
         return None
     for question in questions_for(case.features):
         own = question.case
+        assert isinstance(own, ProofCase)
         if question.cover == "paths" and own.name == case.name and _has_refusal(subject, own):
-            goals = CaseGoals(interpreted(own, ProofSubject()))
+            goals = CaseGoals(interpreted(own, ProofSubject()), is_exact=True)
             found = paths_of(question, (small_style, large_style), large=_BEYOND_MACHINE_WORDS)
-            for inputs in chain.from_iterable(found.witnesses if found else ()):
+            for inputs in chain.from_iterable(found.steps if found else ()):
                 with suppress(StepGivenUp):
                     if (breach := _confirmed(subject, goals, inputs, depth=0)) is not None:
                         return breach

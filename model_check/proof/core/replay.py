@@ -20,7 +20,6 @@ from model_check.raft.system import StepFunction
 from model_check.symbolic.machine import SourceLine
 from raft_ref import (
     Config,
-    Event,
     MalformedEvent,
     Members,
     Message,
@@ -131,10 +130,11 @@ class MonitoredServerRun:
         own = self.monitor.disk
         if self.breach or (isinstance(event, WriteCompleted) and not (own and own.writes)):
             return self
-        events, lines = (*self.events, event), dict[SourceLine, None]()
+        events, lines = (*self.events, event), dict[tuple[str, int], None]()
 
         def breached(rule: str | None, why: str, result: Transition | None) -> MonitoredServerRun:
-            found = RuleBreach(self.config, events, self.state, result, rule, why, (*lines,))
+            path = tuple(map(SourceLine._make, lines))
+            found = RuleBreach(self.config, events, self.state, result, rule, why, path)
             found = replace(found, members=self.first_members, disk="async" if own else "sync")
             return replace(self, events=events, breach=found)
 
@@ -191,25 +191,15 @@ class MonitoredServerRun:
         return self.written if before == after else mutant.crash_leaves(event, before, after)
 
 
-def traced_step(
-    subject: ProofSubject,
-    config: Config,
-    state: NodeState,
-    event: Event,
-    lines: dict[SourceLine, None],
-) -> Transition:
-    """The real step. The lines that it runs are added to ``lines``.
+def _traced(
+    subject: ProofSubject, run: Callable[[StepFunction], _R], seen: dict[tuple[str, int], None]
+) -> _R:
+    """Run the real step. The files and numbers of the lines that it runs are added to ``seen``.
 
     Raises:
         StepGivenUp: if they are too many.
     """
-    return _traced(subject, lambda step: step(config, state, event), lines)
-
-
-def _traced(
-    subject: ProofSubject, run: Callable[[StepFunction], _R], lines: dict[SourceLine, None]
-) -> _R:
-    left, seen = MOST_LINES, dict[tuple[str, int], None]()
+    left = MOST_LINES
 
     def trace(frame: FrameType, kind: str, _: object) -> Any:
         nonlocal left
@@ -226,7 +216,6 @@ def _traced(
             return run(step)
         finally:
             sys.settrace(earlier)
-            lines.update(dict.fromkeys(map(SourceLine._make, seen)))
 
 
 def first_breach(

@@ -10,7 +10,8 @@ from msgspec import Meta
 from model_check.present.json.report import Count, Duration, Report, ReportPart
 from model_check.proof.core.case_proofs import CaseResult
 from model_check.proof.core.goals import GoalKind
-from model_check.proof.core.paths import CasePaths, PathCover
+from model_check.proof.core.path_questions import PathCover, PathPart
+from model_check.proof.core.paths import CasePaths
 from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.replay import RuleBreach, RunDisk, as_python
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
@@ -105,9 +106,12 @@ class ProveCoreReport(Report, frozen=True, kw_only=True):
 
 
 class CasePathsPart(ReportPart, frozen=True, kw_only=True):
-    """The paths of a server with one role, on events of one kind."""
+    """The paths of one case, such as a server with one role on events of one kind."""
 
     name: str
+    part: PathPart = "step"
+    """`step`: with a fixed membership. `head`, `stage`: a part of a step with changes.
+    `staged step`: all its parts together, on legal inputs. `other`: a contract, or the disk."""
     feature: str | None = None
     """The feature that is on, if each is listed by itself."""
     cover: PathCover = "paths"
@@ -190,6 +194,7 @@ def paths_report(
     parts = [
         CasePathsPart(
             name=each.question.case.name,
+            part=each.question.part,
             feature=each.question.feature,
             cover=each.question.cover,
             paths=len(each.witnesses),

@@ -130,7 +130,9 @@ class ProofCase(NamedTuple):
     def name(self) -> str:
         """Such as ``RequestVote at a Follower``."""
         what = self.stage if self.stage in STAGES else self.event.__name__
-        return f"{what} at a {self.role.__name__}{', with changes' * (self.stage == HEAD)}"
+        is_whole = not self.stage and has_changes(self.features)
+        part = ", with changes" * (self.stage == HEAD) + ", with its stages" * is_whole
+        return f"{what} at a {self.role.__name__}{part}"
 
 
 def cases_of(features: frozenset[str]) -> Iterator[ProofCase]:

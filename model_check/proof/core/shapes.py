@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
-from typing import Any
 
 from model_check.proof.core.scope import has_default, occurs
 from model_check.proof.core.views import items, term
-from model_check.symbolic.binders import subterms
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.sequences import as_dict, for_each, has_elements, placed
 from model_check.symbolic.terms import (
@@ -20,7 +17,6 @@ from model_check.symbolic.terms import (
     Sym,
     SymFunction,
     conjunction,
-    conjuncts,
     disjunction,
     domain_of,
     maximum,
@@ -46,7 +42,7 @@ from raft_ref.messages import AppendEntries
 from raft_ref.schema import Shape, fields_of
 from raft_ref.types import Entry, Log
 
-_BEFORE_ENTRIES = {Log: "snapshot_index", AppendEntries: "prev_log_index"}
+BEFORE_ENTRIES = {Log: "snapshot_index", AppendEntries: "prev_log_index"}
 """The key of an entry is its index, which is how the formulas of the proof refer to it."""
 
 
@@ -70,7 +66,7 @@ class ArbitraryValues:
             if has_default(kind, each, self.features):
                 values[each.name] = lifted(each.default)
             elif isinstance(each.shape, schema.Array):
-                before = values.get(_BEFORE_ENTRIES.get(kind, ""))
+                before = values.get(BEFORE_ENTRIES.get(kind, ""))
                 values[each.name] = self._array(each.shape, own, before, *keys)
             else:
                 values[each.name] = self.of(each.shape, own, *keys)
@@ -170,8 +166,8 @@ class TypeCheck:
             if has_default(value.kind, each, self._features):
                 checks.append(equal(values[each.name], lifted(each.default)))
                 values[each.name] = lifted(each.default)
-        if self._aligns and value.kind in _BEFORE_ENTRIES:
-            before = term(values[_BEFORE_ENTRIES[value.kind]])
+        if self._aligns and value.kind in BEFORE_ENTRIES:
+            before = term(values[BEFORE_ENTRIES[value.kind]])
             is_aligned, values["entries"] = _aligned(items(values["entries"]), before)
             checks.append(is_aligned)
         return conjunction(checks), SymObject(value.kind, values)
@@ -211,55 +207,3 @@ def _is_by_server(pairs: SymValue) -> bool:
         return False
     is_number = isinstance(table.value, Sym) and not table.value.is_bool
     return all(is_number and getattr(each, "rank", None) is None for each in pairs.parts)
-
-
-def assign_inputs(
-    value: SymValue, thing: Any, put: Callable[[Sym, tuple[int, ...], object], None], *keys: int
-) -> None:
-    """Call ``put`` with each unknown in an arbitrary value, its arguments, and what it is in the
-    concrete value ``thing``."""
-    match value:
-        case Sym(op="apply") | SymText(Sym(op="apply")):
-            put(value if isinstance(value, Sym) else value.number, keys, thing)
-        case SymSet(member=Sym(op="apply")):
-            for each in thing:
-                put(value.member, (*keys, each), True)
-        case SymObject():
-            for name, field in value.fields.items():
-                before = getattr(thing, _BEFORE_ENTRIES.get(value.kind, ""), -1)
-                _assign_field(field, getattr(thing, name), put, keys, before + 1)
-        case _ if len(options := options_of(value)) > 1:
-            kind = type(thing) if hasattr(thing, "__dataclass_fields__") else None
-            when, option = next(
-                (when, it)
-                for when, it in options
-                if (it is None) == (thing is None) and getattr(it, "kind", None) is kind
-            )
-            for each in conjuncts(when):
-                put(~each if each.op == "not" else each, keys, each.op != "not")
-            assign_inputs(option, thing, put, *keys)
-        case _:
-            pass
-
-
-def _assign_field(
-    field: SymValue,
-    thing: Any,
-    put: Callable[[Sym, tuple[int, ...], object], None],
-    keys: tuple[int, ...],
-    low: int,
-) -> None:
-    if not isinstance(field, SymSequence):
-        assign_inputs(field, thing, put, *keys)
-        return
-    for part in field.parts:
-        assert isinstance(part, Stretch)
-        if part.span is not None:
-            size = subterms([part.span[1] - part.span[0]], lambda _: True)
-            put(next(each for each in size if each.op == "apply"), keys, len(thing))
-            for key, each in enumerate(thing, start=low):
-                assign_inputs(part.value, each, put, *keys, key)
-            continue
-        for key, number in thing:
-            put(part.when, (*keys, key), True)
-            assign_inputs(as_dict(field).value, number, put, *keys, key)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from model_check.proof.core import disks
+from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import any_config
 from model_check.proof.core.contracts import CONTRACTS
 from model_check.proof.core.goals import CoreGoal, SideGoals, initial_goals, mishap_goals
@@ -65,14 +66,19 @@ def _contract_goals(name: str, subject: ProofSubject, features: frozenset[str]) 
     (machine.held,) = arbitrary.lengths
     assumed = conjunction((is_config, config.changes, machine.held >= 0))
     given, expected = (config.value, log, index), contract.result(config, log, index)
+    machine.statements, skipped = [], not contract.takes_config
 
     def run() -> Sym:
-        function = lifted(getattr(contract.owner, name, None))
-        result = machine.call(function, *given[not contract.takes_config :])
+        result = machine.call(lifted(own), *given[skipped:])
         is_typed, typed = TypeCheck(features).of(result, contract.shape)
         return is_typed & equal(typed, expected)
 
+    def real(*arguments: object) -> object:
+        return own(*arguments[skipped:])
+
     with subject.in_force():
+        own: Any = getattr(contract.owner, name, None)
         end = machine.attempt(run)
     goal = CoreGoal("contract", name, assumed, FALSE if end is None else term(end.value))
-    return SideGoals([*mishap_goals(machine, assumed), goal], machine.called)
+    call = InterpretedCall(given, arbitrary.lengths, arbitrary.ids, machine, expected, real)
+    return SideGoals([*mishap_goals(machine, assumed), goal], machine.called, call)

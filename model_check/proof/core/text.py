@@ -6,7 +6,7 @@ import linecache
 import os
 import textwrap
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import raft_ref
@@ -14,7 +14,7 @@ from model_check.present.text.summary import count, statement_of
 from model_check.proof.core.case_proofs import OpenGoal
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
-from model_check.proof.core.report import ProvePathsReport
+from model_check.proof.core.report import CasePathsPart, ProvePathsReport
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, has_changes
 from model_check.proof.core.stages import STAGES
 from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
@@ -24,7 +24,7 @@ from raft_ref.features import FEATURES, features_of
 from spec.properties import FIGURE_3
 
 MOST_ELEMENTS, MOST_EVENTS, MOST_OPEN_GOALS = 4, 12, 5
-"""Of those that are shown. The report has all."""
+"""The most that are shown of each. The report has all."""
 
 _BOUNDS = "for any number of servers, terms and log length"
 _CORE = Path(raft_ref.__file__).parent
@@ -231,14 +231,17 @@ def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:
     )
 
 
+def _outcomes_text(cases: Sequence[CasePathsPart]) -> str:
+    outcomes, paths = sum(it.outcomes for it in cases), sum(it.paths for it in cases)
+    return f"{paths:,} more have all {outcomes:,} outcomes of branches and statements"
+
+
 def paths_lines(report: ProvePathsReport) -> Iterator[str]:
     """The paths that have a witness, and the cases in which some have none."""
-    listed = [each for each in report.cases if each.cover == "paths"]
-    together = [each for each in report.cases if each.cover == "outcomes"]
-    paths, bounded = (
-        sum(each.paths for each in listed),
-        [it for it in report.cases if not it.is_whole],
-    )
+    proved = [each for each in report.cases if each.part != "staged step"]
+    listed = [each for each in proved if each.cover == "paths"]
+    together = [each for each in proved if each.cover == "outcomes"]
+    paths, bounded = sum(each.paths for each in listed), [it for it in proved if not it.is_whole]
     within = f"{len(SERVERS_OF_A_WITNESS)} servers and {ELEMENTS_OF_A_WITNESS} entries or reads"
     which = f"{paths:,} paths with up to {within}" if bounded else f"{paths:,} paths"
     headlines = {
@@ -250,18 +253,17 @@ def paths_lines(report: ProvePathsReport) -> Iterator[str]:
     if together or any(each.feature for each in listed):
         alone = Counter[str]()
         for each in listed:
-            alone[each.feature or "Figure 2"] += each.paths
+            alone[
+                "the disk and contracts" if each.part == "other" else each.feature or "Figure 2"
+            ] += each.paths
         yield from _row("paths", ", ".join(f"{name} {it:,}" for name, it in alone.items()))
-        outcomes, witnesses = (
-            sum(it.outcomes for it in together),
-            sum(it.paths for it in together),
-        )
-        text = f"{witnesses:,} more have all {outcomes:,} outcomes of branches and statements"
-        yield from _row("all features", text)
+        yield from _row("all features", _outcomes_text(together))
     else:
         yield from _row("features", ", ".join(report.features) or "none: Figure 2")
+    if staged := [each for each in report.cases if each.part == "staged step"]:
+        yield from _row("with stages", f"{_outcomes_text(staged)} that legal inputs have")
     if bounded and report.verdict == "holds":
-        text = f"are proved to add none, but in {len(bounded)} of {len(report.cases)} cases"
+        text = f"are proved to add none, but in {len(bounded)} of {len(proved)} cases"
         yield from _row("larger ones", text)
     if report.stopped_by:
         yield from _row("stopped by", report.stopped_by)

@@ -13,6 +13,7 @@ from model_check.oracle.vectors.paths import PathCase, PathCaseFile
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.paths import CasePaths
 from model_check.proof.core.scope import ProofCase
+from model_check.proof.core.side_cases import SideCase
 from raft_ref import node
 from raft_ref.codec import encode
 from raft_ref.event_kinds import KINDS_BY_TYPE
@@ -21,9 +22,11 @@ from raft_ref.features import FEATURES, features_of, features_with
 from raft_ref.schema import members_of
 
 
-def has_effect(case: ProofCase) -> bool:
+def has_effect(case: ProofCase | SideCase) -> bool:
     """Whether the event of a case is one of Figure 2, or of one of its features. Another
     implementation need not have the others."""
+    if isinstance(case, SideCase):
+        return False
     if case.event not in members_of(ExtensionEvent):
         return True
     return not case.features.isdisjoint(features_with(KINDS_BY_TYPE[case.event].name))
@@ -40,7 +43,7 @@ def _case(path: int, inputs: StepInputs) -> PathCase:
 
 def vector_text(cases: Iterable[CasePaths]) -> bytes:
     """The file of vectors, with one case a line."""
-    paths = [each for case in cases for each in case.witnesses]
+    paths = [each for case in cases if has_effect(case.question.case) for each in case.steps]
     used = {name for several in paths for each in several for name in features_of(each.config)}
     head = PathCaseFile(
         kind="path",

@@ -3,7 +3,7 @@ that are easy to read. No proof depends on this module."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from model_check.proof.core.cases import InterpretedCase
@@ -11,6 +11,7 @@ from model_check.proof.core.changes import by_rule
 from model_check.proof.core.configurations import (
     has_quorum,
     is_configuration,
+    last_configuration,
     members_in,
     named_or,
 )
@@ -34,7 +35,7 @@ from model_check.symbolic.values import Stretch, SymObject, SymSequence, SymValu
 from raft_ref import messages, types
 from raft_ref.messages import LeaderRequest
 from raft_ref.schema import fields_of
-from spec.extensions.membership.rules import are_adjacent
+from spec.extensions.membership.rules import are_adjacent, is_direct_change
 
 LONGEST_LOG = 100_000
 
@@ -119,36 +120,104 @@ def has_one_leader(step: InterpretedCase) -> Sym:
     return is_current.implies(term(message, "source").equals(leader))
 
 
-def _of_changes(step: InterpretedCase) -> Iterator[Sym]:
-    """The first configurations are valid and follow each other, and give the server a vote."""
-    config, before = step.config, step.before
+def _is_valid(named: SymValue) -> Sym:
+    voters, learners = members(named, "voters"), members(named, "learners")
+    are_apart = for_all(SERVERS, lambda it: ~(voters.has(it) & learners.has(it)))
+    return exists(voters.key, voters.member) & are_apart
 
-    def is_valid(named: SymValue) -> Sym:
-        voters, learners = members(named, "voters"), members(named, "learners")
-        are_apart = for_all(SERVERS, lambda it: ~(voters.has(it) & learners.has(it)))
-        return exists(voters.key, voters.member) & are_apart
+
+def _is_joint(named: SymValue) -> Sym:
+    outgoing = members(named, "outgoing")
+    return exists(outgoing.key, outgoing.member)
+
+
+def _for_configurations(
+    step: InterpretedCase,
+    holds: Callable[[SymValue], Sym],
+    may_follow: Callable[[SymValue, SymValue], Sym],
+) -> Iterator[Sym]:
+    """The formulas for the configurations of snapshots and of the first entries, in the log and in
+    the message."""
+    config, before, message = step.config, step.before, step.message
 
     def follow(old: SymValue, entries: SymSequence) -> Iterator[Sym]:
         for number in range(3):
             entry = at(entries, ZERO + number)
             new = named_or(part(entry, "members"), old)
-            is_orderly = is_valid(new) & by_rule(are_adjacent, old, new)
-            yield ((length(entries) > number) & is_configuration(entry)).implies(is_orderly)
+            is_there = (length(entries) > number) & is_configuration(entry)
+            yield is_there.implies(holds(new) & may_follow(old, new))
             old = new
 
-    first, last = (members_in(config, before.log, each) for each in (before.base, before.last))
-    yield is_valid(first)
+    first = members_in(config, before.log, before.base)
+    yield holds(first)
     yield from follow(first, before.entries)
-    if (message := step.message) is not None and message.kind is messages.AppendEntries:
+    if message is not None and message.kind is messages.AppendEntries:
         previous = members_in(config, before.log, term(message, "prev_log_index"))
         yield from follow(previous, items(message, "entries"))
     if message is not None and message.kind is messages.InstallSnapshot:
-        yield is_valid(named_or(part(message, "members"), first))
+        yield holds(named_or(part(message, "members"), first))
+
+
+def has_legal_members(step: InterpretedCase) -> Sym:
+    """Whether a server with at most three entries, which changes members as all others do, may
+    hold and receive these configurations; and, as leader, has done all that they call for."""
+    config, before = step.config, step.before
+
+    def is_offered(named: SymValue) -> Sym:
+        return _is_valid(named) & _is_joint(named).implies(config.has("joint_consensus"))
+
+    def may_follow(old: SymValue, new: SymValue) -> Sym:
+        is_single = by_rule(is_direct_change, old, new)
+        return by_rule(are_adjacent, old, new) & (~is_single | config.has("single_server_changes"))
+
+    def has_no_command(entry: SymValue) -> Sym:
+        return is_configuration(entry).implies(equal(part(entry, "payload"), None))
+
+    first = members_in(config, before.log, before.base)
+    return conjunction(
+        (
+            config.changes & _is_joint(first).implies(before.base > 0),
+            *_for_configurations(step, is_offered, may_follow),
+            *(for_each(each, has_no_command) for each in _entries_of(step)),
+            *(_is_at_rest(step) if step.case.role is types.Leader else ()),
+        )
+    )
+
+
+def _is_at_rest(step: InterpretedCase) -> Iterator[Sym]:
+    """A leader has nothing to commit, no joint configuration to leave, and need not step down."""
+    config, before = step.config, step.before
+    index, last = last_configuration(before.log, before.last)[0], before.last
+    present, previous = (members_in(config, before.log, each) for each in (last, index - 1))
+    for each in (before.base + number for number in (1, 2, 3)):
+        is_own = (before.commit < each) & (each <= last) & before.term_at(each).equals(before.term)
+        yield ~(is_own & _is_held(step, each))
+    is_done = config.has("auto_leave") & _is_joint(present) & (index <= before.commit)
+    yield is_done.implies(optional(part(before.role, "transferee"))[0])
+    yield _votes(present, config.id) | ((index > before.commit) & _votes(previous, config.id))
+
+
+def _votes(named: SymValue, server: Sym) -> Sym:
+    return members(named, "voters").has(server) | members(named, "outgoing").has(server)
+
+
+def _is_held(step: InterpretedCase, index: Sym) -> Sym:
+    config, matches = step.config, table(step.before.role, "match_index")
+    return has_quorum(
+        config, step.before, lambda it: it.equals(config.id) | (term(matches.at(it)) >= index)
+    )
+
+
+def _of_changes(step: InterpretedCase) -> Iterator[Sym]:
+    """The first configurations are valid and follow each other, and give the server a vote."""
+    config, before, message = step.config, step.before, step.message
+    last = members_in(config, before.log, before.last)
+    yield from _for_configurations(step, _is_valid, partial(by_rule, are_adjacent))
     yield from (each <= 3 for each in step.lengths)
-    yield members(last, "voters").has(config.id) | members(last, "outgoing").has(config.id)
+    yield _votes(last, config.id)
     if message is not None:
-        yield members(last, "voters").has(source := term(message, "source")) | (
-            members(last, "outgoing").has(source) | members(last, "learners").has(source)
+        yield _votes(last, source := term(message, "source")) | members(last, "learners").has(
+            source
         )
     yield for_each(before.entries, lambda it: ~is_configuration(it))
     yield for_each(
@@ -159,11 +228,7 @@ def _of_changes(step: InterpretedCase) -> Iterator[Sym]:
 def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
     config, reads = step.config, part(before.role, "reads")
     matches, nexts = table(before.role, "match_index"), table(before.role, "next_index")
-
-    is_quorum = partial(has_quorum, config, before)
-
-    def is_held(index: Sym) -> Sym:
-        return is_quorum(lambda it: it.equals(config.id) | (term(matches.at(it)) >= index))
+    is_quorum, is_held = partial(has_quorum, config, before), partial(_is_held, step)
 
     def was_reached(server: Sym) -> Sym:
         last = term(nexts.at(server)) - 1
@@ -208,10 +273,13 @@ def _is_default(owner: SymObject, name: str) -> Sym:
 
 def have_commands(step: InterpretedCase) -> Sym:
     """Whether each entry of the inputs has a command, as in Figure 2, or else a configuration."""
-    sequences = [step.before.entries]
-    if step.message is not None and step.message.kind is messages.AppendEntries:
-        sequences.append(items(step.message, "entries"))
     return conjunction(
         for_each(each, lambda it: equal(part(it, "payload"), None).equals(is_configuration(it)))
-        for each in sequences
+        for each in _entries_of(step)
     )
+
+
+def _entries_of(step: InterpretedCase) -> Iterator[SymSequence]:
+    yield step.before.entries
+    if step.message is not None and step.message.kind is messages.AppendEntries:
+        yield items(step.message, "entries")

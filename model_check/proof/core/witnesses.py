@@ -4,11 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from string import ascii_lowercase
-from typing import Any
 
-from model_check.proof.core.cases import InterpretedCase
-from model_check.proof.core.models import StepInputs
+from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.solvers import Attempt, SolverSession
 from model_check.symbolic.concrete import ConcreteValues
 from model_check.symbolic.evaluation import Valuation
@@ -20,8 +17,6 @@ from model_check.symbolic.values import TEXT_LENGTH, SequencePart, SymText, SymV
 SERVERS_OF_A_WITNESS = range(1, 5)
 ELEMENTS_OF_A_WITNESS = 3
 """The most in all its tuples together: its log, the entries of its message, and waiting reads."""
-_ADDED = 1
-"""The elements that a step may add to those."""
 _ATTEMPT = Attempt(seed=0, milliseconds=60_000)
 _VALUE = re.compile(r"(\(- \d+\)|\d+|true|false)\)(?=\n|\)$)")
 
@@ -33,22 +28,26 @@ class WitnessSearchGivenUp(Exception):
 class WitnessSearch:
     """Finds inputs that satisfy ``assumed``, with numbers from 0 to ``largest``."""
 
-    def __init__(self, step: InterpretedCase, assumed: Sym, largest: int) -> None:
-        self._step, self._writer = step, ScriptWriter()
+    def __init__(self, call: InterpretedCall, assumed: Sym, largest: int, added: int = 1) -> None:
+        """The call makes no tuple longer by more than the ``added`` elements."""
+        self._call, self._writer = call, ScriptWriter()
         self._session = SolverSession("z3", _ATTEMPT, for_models=True)
-        keys = ELEMENTS_OF_A_WITNESS + _ADDED
-        self._unrolling = Unrolling(step.inputs, SERVERS_OF_A_WITNESS, ELEMENTS_OF_A_WITNESS, keys)
-        self._unknowns, texts = self._unrolling.unknowns(), set(_texts_in(step.inputs))
+        keys = ELEMENTS_OF_A_WITNESS + added
+        self._unrolling = Unrolling(call.inputs, SERVERS_OF_A_WITNESS, ELEMENTS_OF_A_WITNESS, keys)
+        self._unknowns, texts = self._unrolling.unknowns(), set(_texts_in(call.inputs))
         self._texts = [it for (own, _), it in self._unknowns.items() if own in texts]
         self._numbers = [it for it in self._unknowns.values() if not it.is_bool]
         self._flags: dict[Sym, str] = {}
         self._cores: list[frozenset[str]] = []
         are_small = [
-            sum(step.lengths, ZERO) <= ELEMENTS_OF_A_WITNESS,
-            *(each >= 1 for each in step.ids),
+            sum(call.lengths, ZERO) <= ELEMENTS_OF_A_WITNESS,
+            *(each >= 1 for each in call.ids),
         ]
         self._writer.assert_all(map(self._unrolling.of, (assumed, *are_small)))
         self._writer.assert_all((each >= 0) & (each <= largest) for each in self._numbers)
+        self._writer.assert_all(
+            it <= ELEMENTS_OF_A_WITNESS for it in self._unrolling.inner_lengths()
+        )
         self._writer.assert_all((it >= 0) & (it <= 9) for it in map(TEXT_LENGTH, self._texts))
         for each in self._unknowns.values():
             self._writer.name(each)
@@ -128,26 +127,25 @@ class WitnessSearch:
         """Whether each flag holds in the last model."""
         return [bool(each) for each in self._values(flags)]
 
-    def inputs(self) -> StepInputs | None:
+    def inputs(self) -> tuple[object, ...] | None:
         """The inputs of the last model; None if the core's constructors refuse them."""
         asked = [*self._unknowns.values(), *map(TEXT_LENGTH, self._texts)]
         value = dict(zip(asked, self._values([*map(self._writer.name, asked)]), strict=True))
         sizes = {value[each]: value[TEXT_LENGTH(each)] for each in self._texts}
-        texts = {it: letter * sizes[it] for it, letter in zip(sizes, ascii_lowercase, strict=False)}
+        texts = {it: chr(code) * sizes[it] for code, it in enumerate(sizes, start=ord("a"))}
+
+        # `read` is in a cycle, and workers collect none. So it must not keep the solver's memory.
+        unrolling, unknowns = self._unrolling, self._unknowns
 
         def read(function: SymFunction, arguments: tuple[int, ...]) -> int:
-            if (first := self._unrolling.first_keys[function]) is not None:
-                arguments = (arguments[0] - valuation.value(first), *arguments[1:])
-            return value[self._unknowns[function, arguments]]
+            positions = unrolling.positions(function, arguments, valuation)
+            return value[unknowns[function, positions]]
 
         valuation = Valuation(read, SERVERS_OF_A_WITNESS)
         try:
-            found: list[Any] = [
-                ConcreteValues(valuation, texts.get).of(it) for it in self._step.inputs
-            ]
+            return tuple(map(ConcreteValues(valuation, texts.get).of, self._call.inputs))
         except ValueError:
             return None
-        return StepInputs(*found)
 
 
 def opposite(flag: str) -> str:

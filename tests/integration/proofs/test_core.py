@@ -4,20 +4,26 @@ tells bugs from rewrites."""
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 import pytest
 from jsonschema import Draft202012Validator
 
-from model_check.cli import prove_core
 from model_check.cli.main import run
+from model_check.proof.core import path_questions
 from model_check.proof.core.case_proofs import prove_case
+from model_check.proof.core.contracts import CONTRACTS
+from model_check.proof.core.models import StepInputs
 from model_check.proof.core.scope import cases_of
+from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import ProofSubject
+from raft_ref import Config, ElectionTimeout, NodeState, Transition
+from raft_ref.extensions import membership
 from spec import formats
 from tests.spec import test_proof_changes as changes
 from tests.spec.test_proof_core import ALL, CORE, case_named, reported, result_of
-from tests.support.core_steps import StepComparison
 from tests.support.rewrites import HARMFUL, HARMLESS, VOTE
+from tests.support.step_comparison import StepComparison
 
 
 def test_the_core_is_proved_for_figure_2(capsys):
@@ -52,8 +58,28 @@ def test_the_interpreter_agrees_with_python_on_random_steps():
     assert len(cases) > 30
 
 
+def test_it_also_agrees_on_heads_stages_contracts_and_the_disk():
+    comparison = StepComparison().run(seed=0, count=60, by_definition=10, with_changes=1)
+    names = " ".join(comparison.run_disks(seed=0, count=40).counts)
+    assert all(each in names for each in (*STAGES, *CONTRACTS, "submitted", "completed"))
+
+
+def test_the_comparison_notices_a_stage_with_another_result(monkeypatch):
+    config = Config(id=1, servers=frozenset({1}), single_server_changes=True)
+    inputs, comparison = (
+        StepInputs(config, NodeState(), ElectionTimeout()),
+        StepComparison(),
+    )
+    comparison.compare(inputs)
+    monkeypatch.setattr(
+        membership, "Transition", lambda it: Transition(replace(it, commit_index=1))
+    )
+    with pytest.raises(AssertionError, match="step_down_if_removed"):
+        comparison.compare(inputs)
+
+
 def test_each_path_gives_vectors_with_small_and_large_numbers(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(prove_core, "cases_of", lambda _: [case_named(VOTE, ["snapshots"])])
+    monkeypatch.setattr(path_questions, "cases_of", lambda _: [case_named(VOTE, ["snapshots"])])
     assert run(["prove", "paths", "--jobs", "1", "--out", str(tmp_path / "paths.json")]) == 0
     cases = assert_are_vectors(tmp_path / "paths.json")
     assert f"each of the {len({each['path'] for each in cases}):,} paths" in capsys.readouterr().out

@@ -65,7 +65,8 @@ def handle_append_entries(config, state, request):
     if index > after.commit_index:
         taken = taken.followed_by(commit.advance_commit(after, index))
     confirmed = request.prev_log_index + len(request.entries)
-    return taken if after.log == state.log else replace(taken, state=keeping(taken.state, confirmed))
+    own = taken.state if after.log == state.log else keeping(taken.state, confirmed)
+    return replace(taken, state=own)
 """,
     ),
     "no-check-of-the-log-of-an-earlier-candidate": (

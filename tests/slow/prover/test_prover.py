@@ -6,12 +6,15 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.proof.core.prove import prove_core
-from model_check.proof.core.scope import cases_of
+from model_check.proof.core.side_cases import disk_cases
+from model_check.proof.core.stages import HEAD
 from model_check.proof.core.subject import ProofSubject
 from model_check.raft.mutants import MUTANTS
 from tests.integration.proofs.test_core import assert_are_vectors
+from tests.spec.test_proof_changes import EVERY_FEATURE
 from tests.spec.test_proof_core import ALL
-from tests.support.core_steps import StepComparison
+from tests.spec.test_proof_paths import assert_has_legal_members, inputs_of
+from tests.support.step_comparison import CASES_WITH_CHANGES, FIXED_CASES, StepComparison
 
 WITHIN = {name: each for name, each in MUTANTS.items() if ProofSubject(name).obstacle(ALL) is None}
 
@@ -20,22 +23,43 @@ def test_the_interpreter_agrees_with_python_on_a_million_steps():
     comparison = StepComparison()
     for seed in range(1, 11):
         comparison.run(seed, 100_000)
-    assert comparison.counts.keys() > {each.name for each in cases_of(ALL)}
-    assert comparison.missed()[1] == set()
+    assert comparison.counts.keys() > {each.name for each in FIXED_CASES}
+    assert comparison.missed(FIXED_CASES)[1] == set()
 
 
-def test_it_also_agrees_if_the_members_change():
+def test_it_also_agrees_on_heads_stages_and_contracts():
     comparison = StepComparison()
-    for seed in range(1, 14):
-        comparison.run(seed, 150, with_changes=1)
-    assert len(comparison.paths) > 400
+    for seed in range(1, 11):
+        comparison.run(seed, 15_000, with_changes=1)
+    dead, live = comparison.missed(CASES_WITH_CHANGES)
+    print(comparison.counts, len(comparison.paths), len(comparison.reached), dead)
+    assert comparison.counts.keys() > {each.name for each in CASES_WITH_CHANGES}
+    assert live == set()
+
+
+def test_it_also_agrees_on_the_disk():
+    comparison, cases = (
+        StepComparison().run_disks(seed=1, count=10_000),
+        [*disk_cases(EVERY_FEATURE)],
+    )
+    print(comparison.counts)
+    assert comparison.counts.keys() == {each.name for each in cases}
+    assert comparison.missed(cases[:2]) == (set(), set())
 
 
 def test_the_paths_of_all_features_give_vectors(tmp_path, capsys):
     path = tmp_path / "paths.json"
     assert run(["prove", "paths", "--all-features", "--out", str(path)]) == 0
-    assert "outcomes of branches and statements" in " ".join(capsys.readouterr().out.split())
-    assert_are_vectors(path)
+    out, comparison = capsys.readouterr().out, StepComparison()
+    print(out)
+    assert all(each in out for each in ("all features", "with stages", "auto_leave", "contracts"))
+    for inputs in (
+        it for it in map(inputs_of, assert_are_vectors(path)) if it.config.changes_members
+    ):
+        assert_has_legal_members(inputs)
+        comparison.compare(inputs)
+    missed = comparison.missed(it for it in CASES_WITH_CHANGES if getattr(it, "stage", "") != HEAD)
+    assert missed[1] == set()
 
 
 @pytest.mark.parametrize("name", [name for name, each in WITHIN.items() if each.kind == "bug"])

@@ -1,0 +1,133 @@
+"""The cases whose paths are listed, each with the real code that it is about."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack
+from functools import partial
+from typing import Literal, NamedTuple, TypeAlias
+
+from model_check.proof.core.calls import InterpretedCall
+from model_check.proof.core.cases import InterpretedCase
+from model_check.proof.core.contracts import CONTRACTS
+from model_check.proof.core.scope import (
+    CHANGE_FEATURES,
+    ProofCase,
+    cases_of,
+    cases_with_changes,
+    has_changes,
+    without_changes,
+)
+from model_check.proof.core.side_cases import SideCase, contract_case, disk_cases
+from model_check.proof.core.stages import HEAD, STAGES, StepStage
+from raft_ref import (
+    Candidate,
+    Config,
+    Event,
+    Follower,
+    Leader,
+    NodeState,
+    Transition,
+    events,
+    messages,
+    node,
+)
+from raft_ref.features import FEATURES
+
+PathCover: TypeAlias = Literal["paths", "outcomes"]
+PathPart: TypeAlias = Literal["step", "head", "stage", "staged step", "other"]
+
+_WITH_STAGES = frozenset({*CHANGE_FEATURES, "noop", "transfer", "snapshots", "read_index"})
+"""The features that decide which stages of a step have an effect, and what they send."""
+_STAGED = (
+    (messages.AppendEntriesReply, Leader),
+    (events.ChangeRequest, Leader),
+    (events.ClientRequest, Leader),
+    (events.TransferTimeout, Leader),
+    (messages.RequestVoteReply, Candidate),
+    (events.ElectionTimeout, Follower),
+)
+"""The events and roles that give a stage something to do: a leader is elected, appends, commits, or
+ends a transfer."""
+
+
+class PathQuestion(NamedTuple):
+    """A case, and what is listed of it."""
+
+    case: ProofCase | SideCase
+    cover: PathCover = "paths"
+    feature: str | None = None
+    """A feature that is on. The others of the case are on or off."""
+
+    @property
+    def part(self) -> PathPart:
+        """The code of the case. A ``staged step`` is a head with its stages. The proof has no such
+        case, but a test vector is a whole step."""
+        if isinstance(self.case, SideCase):
+            return "other"
+        if self.case.stage:
+            return "head" if self.case.stage == HEAD else "stage"
+        return "staged step" if has_changes(self.case.features) else "step"
+
+
+def _cases(features: frozenset[str]) -> Iterator[ProofCase]:
+    yield from cases_of(without_changes(features))
+    yield from cases_with_changes(features)
+
+
+def all_paths(features: frozenset[str]) -> Iterator[PathQuestion]:
+    """All paths with these features."""
+    return map(PathQuestion, _cases(features))
+
+
+def questions_for(features: frozenset[str]) -> Iterator[PathQuestion]:
+    """All paths of Figure 2; those with each feature and one that it needs; and the outcomes with
+    all features."""
+    yield from all_paths(frozenset())
+    for name in (each for each in FEATURES if each in features):
+        for needed in [it for it in FEATURES[name].needs if it in features] or [name]:
+            own = frozenset({name, needed})
+            cases = cases_with_changes(own) if has_changes(own) else cases_of(own)
+            yield from (PathQuestion(each, "paths", name) for each in cases)
+    yield from (PathQuestion(each, "outcomes") for each in _cases(features))
+
+
+def side_questions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator[PathQuestion]:
+    """All paths of the contracts, and of the cases of the disk."""
+    names = CONTRACTS if has_changes(features) else ()
+    yield from (PathQuestion(contract_case(name, features)) for name in names)
+    yield from map(PathQuestion, disk_cases(features) if is_asynchronous else ())
+
+
+def staged_questions(features: frozenset[str]) -> Iterator[PathQuestion]:
+    """The outcomes of whole steps with changes, which give the vectors for their stages."""
+    for event, role in _STAGED if has_changes(features) else ():
+        yield PathQuestion(ProofCase(event, role, features & _WITH_STAGES), "outcomes")
+
+
+def call_of(step: InterpretedCase) -> InterpretedCall:
+    """A case beside the real code. A stage may have a fourth input: the earlier state."""
+    name, inputs = step.case.stage, (*step.inputs, *filter(None, [step.earlier]))
+    real = partial(_stage, name) if name in STAGES else _head if name else node.step
+    return InterpretedCall(
+        inputs, step.lengths, step.ids, step.machine, step.result, real, step.returns
+    )
+
+
+def _stage(name: str, config: Config, state: NodeState, _: Event, earlier: object = None) -> object:
+    given = {"config": config, "earlier": earlier, "state": state, "transition": Transition(state)}
+    return getattr(STAGES[name].module, name)(*(given[each] for each in STAGES[name].parameters))
+
+
+def _head(config: Config, state: NodeState, event: Event) -> Transition:
+    """The real step, with stages that do nothing."""
+    with ExitStack() as stack:
+        for name, stage in STAGES.items():
+            stack.callback(setattr, stage.module, name, getattr(stage.module, name))
+            setattr(stage.module, name, partial(_idle, stage))
+        return node.step(config, state, event)
+
+
+def _idle(stage: StepStage, *arguments: NodeState) -> object:
+    given = dict(zip(stage.parameters, arguments, strict=True))
+    return given["transition"] if "transition" in given else Transition(given["state"])
