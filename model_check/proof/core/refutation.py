@@ -16,7 +16,7 @@ from model_check.proof.core.history import (
     may_arrive,
 )
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
-from model_check.proof.core.path_questions import questions_for
+from model_check.proof.core.path_questions import call_of, questions_for
 from model_check.proof.core.paths import large_style, paths_of, small_style
 from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, StepGivenUp
@@ -30,8 +30,13 @@ from model_check.proof.core.wishes import (
     is_plausible,
     of_a_run,
 )
+from model_check.proof.core.witnesses import (
+    SERVERS_OF_A_WITNESS,
+    WitnessSearch,
+    WitnessSearchGivenUp,
+)
 from model_check.proof.solvers import missing
-from model_check.symbolic.terms import TRUE, Sym
+from model_check.symbolic.terms import TRUE, Sym, term_of
 
 UNIVERSES = (5, 12, 24, 48, 104)
 """The most servers in a first search for a model, and in further ones."""
@@ -83,6 +88,8 @@ def _has_refusal(subject: ProofSubject, case: ProofCase) -> bool:
 def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
     step, harms = goals.step, list(_harms(goals.step))
     fails = goal.assumed & goals.is_possible & is_plausible(step) & ~goal.formula
+    with suppress(WitnessSearchGivenUp):
+        yield from _small_candidates(step, fails, harms)
     for size in _sizes(step, fails):
         universe = universe_of(size)
         wishes = [has_one_leader(step), *of_a_run(step), *for_readers(step, universe)]
@@ -93,6 +100,19 @@ def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
                 if search.solve([harm], [*wishes, *search.small()]):
                     yield from filter(None, [search.inputs()])
             return
+
+
+def _small_candidates(step: InterpretedCase, fails: Sym, harms: list[Sym]) -> Iterator[StepInputs]:
+    """Most bugs show with few servers and entries, and then a search needs no laws."""
+    search = WitnessSearch(call_of(step), fails, _BEYOND_MACHINE_WORDS**2, milliseconds=3_000)
+    if not search.solve([]):
+        return
+    readable = for_readers(step, [*map(term_of, SERVERS_OF_A_WITNESS)])
+    usual = (has_one_leader(step), *of_a_run(step), *readable, have_commands(step))
+    wishes = [*map(search.flag, usual), *search.distinct_commands(), *search.small_numbers()]
+    for harm in map(search.flag, harms):
+        if search.solve([harm], wishes) and (found := search.inputs()):
+            yield StepInputs._make(found[:3])
 
 
 def _sizes(step: InterpretedCase, fails: Sym) -> Iterator[int]:

@@ -17,7 +17,6 @@ from model_check.symbolic.values import TEXT_LENGTH, SequencePart, SymText, SymV
 SERVERS_OF_A_WITNESS = range(1, 5)
 ELEMENTS_OF_A_WITNESS = 3
 """The most in all its tuples together: its log, the entries of its message, and waiting reads."""
-_ATTEMPT = Attempt(seed=0, milliseconds=60_000)
 _VALUE = re.compile(r"(\(- \d+\)|\d+|true|false)\)(?=\n|\)$)")
 
 
@@ -28,10 +27,18 @@ class WitnessSearchGivenUp(Exception):
 class WitnessSearch:
     """Finds inputs that satisfy ``assumed``, with numbers from 0 to ``largest``."""
 
-    def __init__(self, call: InterpretedCall, assumed: Sym, largest: int, added: int = 1) -> None:
-        """The call makes no tuple longer by more than the ``added`` elements."""
+    def __init__(
+        self,
+        call: InterpretedCall,
+        assumed: Sym,
+        largest: int,
+        added: int = 1,
+        milliseconds: int = 60_000,
+    ) -> None:
+        """The call makes no tuple longer by more than the ``added`` elements. For
+        ``milliseconds``, see `Attempt`."""
         self._call, self._writer = call, ScriptWriter()
-        self._session = SolverSession("z3", _ATTEMPT, for_models=True)
+        self._session = SolverSession("z3", Attempt(0, milliseconds), for_models=True)
         keys = ELEMENTS_OF_A_WITNESS + added
         self._unrolling = Unrolling(call.inputs, SERVERS_OF_A_WITNESS, ELEMENTS_OF_A_WITNESS, keys)
         self._unknowns, texts = self._unrolling.unknowns(), set(_texts_in(call.inputs))

@@ -27,7 +27,8 @@ def features_for(line):
     if harm is None or (rule and rule.serves_liveness) or OTHER_FEATURES.search(about):
         return None
     if OF_CHANGES.search(about) or (rule and rule.group == "membership"):
-        return CHANGES | ({"snapshots"} if "SNAPSHOT" in harm.violated else set())
+        named = f"{about} {harm.violated}".lower()
+        return CHANGES.union(it for it in ("snapshots", "transfer") if it[:8] in named)
     return ALL
 
 
@@ -35,12 +36,18 @@ FEATURES = {each.key: own for each in read(HELD_OUT) if (own := features_for(eac
 MUTANTS = {each.key: each for each in core_mutants("held-out") if each.key in FEATURES}
 SAFE = {
     "obeys": "an election on a stale TimeoutNow is safe, and TERM-ADOPT no longer forbids it",
+    "handle_timeout_now": "the same",
     "restart": "to keep the commit index does harm only if configurations take effect on apply",
+    "0ab45447b38f": "a leader steps down as soon as it appends its removal; that is a stage",
+    "0f69e126df59": "a change only waits longer, for a snapshot; leaving is then a stage of Compact",
+    "2c0f33aaeab7": "a sole voter may remove itself, and then nothing is ever committed",
+    "38f6858dde43": "it differs only if configurations take effect on apply",
 }
-"""By function: why its mutants are proved, although they are recorded as harmful."""
+"""By function or key: why its mutants are proved, although they are recorded as harmful."""
 
 
 @pytest.mark.parametrize("key", MUTANTS)
 def test_a_harmful_mutant_is_refuted(key, tmp_path):
     proof = prove_core(ProofSubject(MUTANTS[key].written(tmp_path)), FEATURES[key], jobs=1)
-    assert proof.verdict == ("proved" if MUTANTS[key].change.function in SAFE else "violated")
+    is_safe = key in SAFE or MUTANTS[key].change.function in SAFE
+    assert proof.verdict == ("proved" if is_safe else "violated")

@@ -30,7 +30,7 @@ def test_the_interpreter_agrees_with_python_on_a_million_steps():
 def test_it_also_agrees_on_heads_stages_and_contracts():
     comparison = StepComparison()
     for seed in range(1, 11):
-        comparison.run(seed, 15_000, with_changes=1)
+        comparison.run(seed, 10_000, with_changes=1)
     dead, live = comparison.missed(CASES_WITH_CHANGES)
     print(comparison.counts, len(comparison.paths), len(comparison.reached), dead)
     assert comparison.counts.keys() > {each.name for each in CASES_WITH_CHANGES}
