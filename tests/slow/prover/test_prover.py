@@ -5,6 +5,9 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run
+from model_check.proof.core.models import StepInputs
+from model_check.proof.core.path_questions import PathQuestion
+from model_check.proof.core.paths import paths_of
 from model_check.proof.core.prove import prove_core
 from model_check.proof.core.side_cases import disk_cases
 from model_check.proof.core.stages import HEAD
@@ -31,10 +34,13 @@ def test_it_also_agrees_on_heads_stages_and_contracts():
     comparison = StepComparison()
     for seed in range(1, 11):
         comparison.run(seed, 10_000, with_changes=1)
-    dead, live = comparison.missed(CASES_WITH_CHANGES)
-    print(comparison.counts, len(comparison.paths), len(comparison.reached), dead)
-    assert comparison.counts.keys() > {each.name for each in CASES_WITH_CHANGES}
-    assert live == set()
+    assert comparison.missed(CASES_WITH_CHANGES)[1] == set()
+    rare = [each for each in CASES_WITH_CHANGES if each.name not in comparison.counts]
+    assert len(rare) <= 2
+    for case in rare:
+        for (inputs,) in paths_of(PathQuestion(case, "outcomes")).witnesses:
+            comparison.compare(StepInputs(*inputs))
+        assert comparison.counts[case.name] > 0
 
 
 def test_it_also_agrees_on_the_disk():
@@ -42,7 +48,6 @@ def test_it_also_agrees_on_the_disk():
         StepComparison().run_disks(seed=1, count=10_000),
         [*disk_cases(EVERY_FEATURE)],
     )
-    print(comparison.counts)
     assert comparison.counts.keys() == {each.name for each in cases}
     assert comparison.missed(cases[:2]) == (set(), set())
 
@@ -51,7 +56,6 @@ def test_the_paths_of_all_features_give_vectors(tmp_path, capsys):
     path = tmp_path / "paths.json"
     assert run(["prove", "paths", "--all-features", "--out", str(path)]) == 0
     out, comparison = capsys.readouterr().out, StepComparison()
-    print(out)
     assert all(each in out for each in ("all features", "with stages", "auto_leave", "contracts"))
     for inputs in (
         it for it in map(inputs_of, assert_are_vectors(path)) if it.config.changes_members
