@@ -39,7 +39,7 @@ SAFE = {
     "handle_timeout_now": "the same",
     "restart": "to keep the commit index does harm only if configurations take effect on apply",
     "0ab45447b38f": "a leader steps down as soon as it appends its removal; that is a stage",
-    "0f69e126df59": "a change only waits longer, for a snapshot; leaving is then a stage of Compact",
+    "0f69e126df59": "a change also waits for a snapshot; to leave is then a stage of Compact",
     "2c0f33aaeab7": "a sole voter may remove itself, and then nothing is ever committed",
     "38f6858dde43": "it differs only if configurations take effect on apply",
 }
