@@ -813,7 +813,7 @@ def asserts_with_an_effect(n, xs, ids):
 
 @outside("an assert that changes something")
 def asserts_with_an_assignment(n, xs, ids):
-    assert (n := 1)  # here
+    assert (n := 1)  # here  # noqa: RUF018
     return n
 
 
