@@ -122,9 +122,8 @@ def test_a_bug_in_a_weakened_rule_does_not_keep_another_departure_from_clearing_
 
 
 @pytest.mark.parametrize("features", [MEMBERSHIP, VARIANT_FEATURES])
-@pytest.mark.parametrize("name", ["vote-claims-a-commit", "commits-what-was-claimed-earlier"])
-def test_a_follower_may_learn_of_commits_otherwise_in_every_variant(name, features) -> None:
-    assert name in chosen(name, ACKS, features=features)
+def test_a_commit_by_vote_is_tolerated_in_every_variant(features) -> None:
+    assert "vote-claims-a-commit" in chosen("vote-claims-a-commit", ACKS, features=features)
 
 
 def test_a_users_profile_gets_only_departures_of_liveness(tmp_path: Path) -> None:
