@@ -244,8 +244,8 @@ class Goals(Generic[M]):
         which it has begun a round in its term, as long as it has voters to ask."""
         run, term = self._run, self._term(node)
         pending = sorted(run.servers.reads(self._state(node)).pending)
-        if run.servers.is_transparent:
-            return pending
+        if run.servers.is_transparent:  # but for those that it keeps for another server
+            return [each for each in pending if (node, each) in run.unanswered]
         if node not in self.leaders() or self.members(node).is_quorum(frozenset({node})):
             return []
         return [each for each in pending if run.rounds_begun.get((node, each)) == term]
