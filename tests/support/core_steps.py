@@ -12,6 +12,7 @@ from model_check.proof.core.models import StepInputs
 from model_check.proof.core.scope import PROVED_FEATURES
 from raft_ref import (
     Config,
+    InstallSnapshot,
     Leader,
     Members,
     NodeState,
@@ -84,8 +85,13 @@ def _local_event(chance: random.Random, config: Config, state: NodeState, server
 
 def _garbled(chance: random.Random, message):
     """A message that no server has sent, and that may be malformed."""
+    unproved = "round" if isinstance(message, InstallSnapshot) else None  # the core sends none
     name = chance.choice(
-        [it.name for it in fields(message) if isinstance(getattr(message, it.name), int)]
+        [
+            it.name
+            for it in fields(message)
+            if isinstance(getattr(message, it.name), int) and it.name != unproved
+        ]
     )
     old = getattr(message, name)
     new = (
