@@ -22,10 +22,21 @@ from tests.support.step_comparison import CASES_WITH_CHANGES, FIXED_CASES, StepC
 WITHIN = {name: each for name, each in MUTANTS.items() if ProofSubject(name).obstacle(ALL) is None}
 
 
+def compare_rare_cases(comparison, cases):
+    """Compare on their witnesses the few cases that no random step has had."""
+    rare = [each for each in cases if each.name not in comparison.counts]
+    assert len(rare) <= 2
+    for case in rare:
+        for (inputs,) in paths_of(PathQuestion(case, "outcomes")).witnesses:
+            comparison.compare(StepInputs(*inputs))
+        assert comparison.counts[case.name] > 0
+
+
 def test_the_interpreter_agrees_with_python_on_a_million_steps():
     comparison = StepComparison()
     for seed in range(1, 11):
         comparison.run(seed, 100_000)
+    compare_rare_cases(comparison, FIXED_CASES)
     assert comparison.counts.keys() > {each.name for each in FIXED_CASES}
     assert comparison.missed(FIXED_CASES)[1] == set()
 
@@ -35,12 +46,7 @@ def test_it_also_agrees_on_heads_stages_and_contracts():
     for seed in range(1, 11):
         comparison.run(seed, 10_000, with_changes=1)
     assert len(comparison.missed(CASES_WITH_CHANGES)[1]) <= 3
-    rare = [each for each in CASES_WITH_CHANGES if each.name not in comparison.counts]
-    assert len(rare) <= 2
-    for case in rare:
-        for (inputs,) in paths_of(PathQuestion(case, "outcomes")).witnesses:
-            comparison.compare(StepInputs(*inputs))
-        assert comparison.counts[case.name] > 0
+    compare_rare_cases(comparison, CASES_WITH_CHANGES)
 
 
 def test_it_also_agrees_on_the_disk():
