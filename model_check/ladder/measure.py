@@ -19,8 +19,8 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.foreign.finding import Finding, monitored_steps
-from model_check.oracle.guided.situations import Situation, situation_of, stance_of
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.situations import Situation, situation_of, stance_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS

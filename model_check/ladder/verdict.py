@@ -16,7 +16,7 @@ from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.cost import Cost
 from model_check.oracle.coverage import NO_COMMIT, NO_LEADER
 from model_check.oracle.guided.healed import Healed
-from model_check.oracle.guided.situations import Situation
+from model_check.oracle.situations import Situation
 from model_check.raft.bounds import ASYNC_DISK
 from raft_ref import Compact
 from raft_ref.disk import WriteCompleted

@@ -25,8 +25,8 @@ from model_check.oracle.guided.search import MOST_IDLE, GuidedSearch
 from model_check.oracle.guided.servers import Servers
 from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.guided.shortening import shortened
-from model_check.oracle.guided.situations import Situation, situation_of, stance_of
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.situations import Situation, situation_of, stance_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS

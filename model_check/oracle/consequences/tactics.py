@@ -12,7 +12,7 @@ from model_check.oracle.consequences.guides import Guide
 from model_check.oracle.guided.requests import KINDS, random_event
 from model_check.oracle.guided.run import RunMove, Sending
 from model_check.oracle.guided.servers import M
-from model_check.oracle.guided.situations import situation_of
+from model_check.oracle.situations import situation_of
 from raft_ref import (
     AppendEntriesReply,
     ChangeRequest,

@@ -6,7 +6,7 @@ features, and go where they have not been:
 - Each run draws its own features (`core`) and rates of events and faults (`rates`), and leaves some
   out altogether. This is *swarm testing*.
 - The `environment` aims faults at the moments after a server has promised or decided something.
-- Each step has a *situation* (`situations`), which is known before the step is taken. Of several
+- A step has a *situation* (`model_check.oracle.situations`), known before it is taken. Of several
   possible steps, the environment takes the one whose situation is rarest. A run that reaches a new
   situation, or a new pair of them, is kept and extended (`search`).
 

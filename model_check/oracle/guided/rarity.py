@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from itertools import count
 
-from model_check.oracle.guided.situations import Detailed
+from model_check.oracle.situations import Detailed
 
 _NUMBERS = defaultdict[Hashable, int](count().__next__)
 

@@ -14,7 +14,7 @@ from model_check.oracle.guided import details
 from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.rarity import numbered
 from model_check.oracle.guided.servers import M, Servers, Stepped
-from model_check.oracle.guided.situations import Detailed, Stance, situation_of, stance_of
+from model_check.oracle.situations import Detailed, Stance, situation_of, stance_of
 from model_check.oracle.stall import PROGRESS, Stall
 from raft_ref import (
     ApplyTurn,

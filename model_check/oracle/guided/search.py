@@ -17,7 +17,7 @@ from model_check.oracle.guided.rarity import Rarity
 from model_check.oracle.guided.rates import draw_rates
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import M, Servers
-from model_check.oracle.guided.situations import Detailed, Situation
+from model_check.oracle.situations import Detailed, Situation
 from model_check.oracle.stall import PROGRESS
 from raft_ref import (
     ChangeRefused,
