@@ -23,7 +23,7 @@ from model_check.oracle.consequences.causes import (
     SharedCause,
     all_causes,
     blamed,
-    follows_harm,
+    earlier_harm,
     precursors,
     routine_rules,
     serve_liveness,
@@ -152,7 +152,7 @@ class _Costs(Generic[F]):
         run, steps, checker = self._subject.observed(fault.finding)
         breaches = [*rule_violations(run.initial, steps, checker)]
         is_harm = fault.names[0] in SAFETY and fault.names[0] not in RULES_BY_ID
-        is_late = not is_harm and follows_harm(run.initial, steps, checker)
+        is_late = not is_harm and earlier_harm(run.initial, steps, checker) is not None
         return _Case(fault, guide_of(run, steps), breaches, is_of_rung, is_late)
 
     # --- causes --------------------------------------------------------------------------------

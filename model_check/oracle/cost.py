@@ -42,6 +42,9 @@ SAFETY: Mapping[str, str] = {
     "ClientRedirection": "sends a client to a server that is not the leader",
 }
 
+HARM = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
+"""After two leaders or a wrong commit, correct servers break rules and fail, too."""
+
 CONSEQUENCES: Mapping[str, str] = {
     **SAFETY,
     TOTALITY: "crashes or hangs a server",

@@ -10,6 +10,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.configurations import last_members
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import HealPart, NetworkPart, Schedule
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.stall import Stall
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -51,6 +52,8 @@ class ForeignSetup:
     """Whether to look for a run in which a broken rule also violates a property."""
     confirmed_walks: int = 20
     """How many random runs are repeated, each on a new process, if an exploration found nothing."""
+    baseline: Baseline = ()
+    """The known findings, which played and guided runs pass over."""
 
     def __post_init__(self) -> None:
         if self.space.rules:

@@ -34,3 +34,5 @@ class Stall(Violation):
     """The number of actions before a cycle, whose first lap ends the run; None without one."""
     is_exact: bool = False
     """Whether all servers return to the same states in the cycle, so that it never ends."""
+    goal: str = ""
+    """The goal that was not reached, in words."""

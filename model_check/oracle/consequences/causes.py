@@ -14,7 +14,7 @@ from typing import NamedTuple
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.consequences.driver import GoalDriver, RunEnded
 from model_check.oracle.consequences.monitor import HarmJudge
-from model_check.oracle.cost import DAMAGE, SAFETY, rank
+from model_check.oracle.cost import DAMAGE, HARM, SAFETY, rank
 from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import Checks, M, Servers
@@ -23,8 +23,6 @@ from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation
 from spec.properties import PROPERTIES
 from spec.rules import RULES_BY_ID
-
-_HARM = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
 
 
 def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> frozenset[str]:
@@ -49,20 +47,21 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
     return judge.broken
 
 
-def follows_harm(
+def earlier_harm(
     initial: tuple[NodeState, ...], steps: Sequence[MonitoredStep | None], checker: RuleChecker
-) -> bool:
-    """Whether a run has two leaders or a wrong commit before its last step. Correct servers break
-    rules after that, so even a routine rule may be to blame."""
+) -> tuple[int, str] | None:
+    """The number of the action and the property, if a run does `HARM` before its last step. Even a
+    routine rule may be to blame for what follows."""
     without_rules = replace(checker, ignored=frozenset(RULES_BY_ID))
-    properties = tuple(each for each in PROPERTIES if each.name in _HARM)
+    properties = tuple(each for each in PROPERTIES if each.name in HARM)
     judge = Judge(Checks(checker=without_rules, properties=properties, milestones=()), initial)
     states = [*initial]
-    for step in filter(None, steps[:-1]):
-        states[step.node - 1] = step.after
-        if judge.violated(step, states):
-            return True
-    return False
+    for number, step in enumerate(steps[:-1], start=1):
+        if step is not None:
+            states[step.node - 1] = step.after
+            if name := judge.violated(step, states):
+                return number, name
+    return None
 
 
 def blamed(

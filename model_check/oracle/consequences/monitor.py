@@ -52,7 +52,8 @@ class HarmJudge(Judge):
         own: frozenset[str],
         forbidden: Set[str] = frozenset(),
     ) -> None:
-        checker = replace(checks.checker, ignored=frozenset(RULES_BY_ID) - own - forbidden)
+        checked = {*own, *forbidden, *(each.violates for each in checks.baseline)}
+        checker = replace(checks.checker, ignored=frozenset(RULES_BY_ID) - checked)
         super().__init__(replace(checks, checker=checker), initial)
         self._own = own
         self.broken = frozenset[str]()
@@ -78,7 +79,7 @@ class HarmJudge(Judge):
             for reply in (each.message for each in step.outputs if isinstance(each, Send)):
                 if isinstance(reply, RequestVoteReply) and reply.vote_granted:
                     self.votes |= {Vote(reply.term, step.node, reply.destination)}
-        broken = {rule.id for rule, _ in self.rules.observe(step)}
+        broken = {*self._broken_rules(step)}
         self.broken |= broken
         if not self._own.isdisjoint((*broken, *names)):
             self.breaches, self.culprit = self.breaches + 1, step.node

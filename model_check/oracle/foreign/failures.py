@@ -23,11 +23,12 @@ RESTART, HANG = 50, 4_000
 MOST_WASTE = 10_000
 """A rung is given up once its failures count as so many steps."""
 TOO_MANY = "servers that hung, or ended their process, too often"
+_DIRECTORY = re.compile(r"(?<!\S)\S*/(?=[\w-]+\.\w+)")
 
 
 def failure_label(description: str) -> str:
-    """The first words of a failure, without those that have digits."""
-    words = re.findall(r"\b[^\W\d]+\b", kind_of_failure(description))
+    """The first words of a failure, without directories and words that have digits."""
+    words = re.findall(r"\b[^\W\d]+\b", _DIRECTORY.sub("", kind_of_failure(description)))
     return f"{TOTALITY}: {' '.join(words[:WORDS])}"
 
 

@@ -60,7 +60,8 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     name = run.violated or ""
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
-    with closing(Player(setup.adapter, space, setup.profile)) as player:
+    baseline = setup.baseline if name in RULES_BY_ID else ()
+    with closing(Player(setup.adapter, space, setup.profile, baseline=baseline)) as player:
         # A guided run does not keep the outcomes of its steps, which a confirmation compares.
         played = player.take(each.action for each in run.moves)
         finding = played.finding
@@ -111,6 +112,7 @@ class AdapterServers(Servers[ForeignMessage]):
             checker=setup.checker(reader.hidden),
             properties=judgeable(setup.space.chosen_properties, reader.hidden)[0],
             milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
+            baseline=setup.baseline,
         )
         self.events = provided_events(reader.init)
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires

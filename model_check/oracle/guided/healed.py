@@ -6,7 +6,7 @@ Healing has random choices and a budget of its own, so it does not change the ru
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
 from random import Random
 from typing import Generic
@@ -59,11 +59,18 @@ class Healed:
 
 
 class RunHealer(Generic[M]):
-    """Heals some of the runs that it is offered. The same ``seed`` gives the same choices."""
+    """Heals some of the runs that it is offered. The same ``seed`` gives the same choices.
+    A run with an ``ignored`` label is no finding."""
 
-    def __init__(self, seed: str, healed: Healed, before_each: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        seed: str,
+        healed: Healed,
+        before_each: Callable[[], None],
+        ignored: Collection[str] = (),
+    ) -> None:
         self._chance = Random(f"healing {seed}")  # noqa: S311 - no secret
-        self._healed, self._before_each = healed, before_each
+        self._healed, self._before_each, self._ignored = healed, before_each, ignored
         self.finding: Run[M] | None = None
         """The first run whose progress has stopped, or in whose healing phase a server failed."""
 
@@ -84,7 +91,7 @@ class RunHealer(Generic[M]):
                 if self._chance.random() >= AGAIN:
                     return
                 self._disturb(run)
-        if run.label not in run.servers.setup.ignored:
+        if run.label not in self._ignored:
             self.finding = run
 
     def _down(self, run: Run[M]) -> frozenset[NodeId]:

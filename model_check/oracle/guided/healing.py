@@ -323,6 +323,7 @@ class _Healer(Generic[M]):
                 timeouts=len(marks) - 1,
                 cycle=cycle,
                 is_exact=exact is not None,
+                goal=lack if lap else self._lack,
             ),
         )
         return run

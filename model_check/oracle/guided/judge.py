@@ -7,6 +7,7 @@ from copy import copy
 from functools import lru_cache
 from typing import Any, NamedTuple, cast
 
+from model_check.oracle.baseline.monitor import BaselineMonitor
 from model_check.oracle.guided.servers import Checks
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
@@ -26,11 +27,13 @@ class Judge:
             each: each.initial() for each in checks.properties if isinstance(each, HistoryProperty)
         }
         self.rules = RunMonitor(initial, checks.checker)
+        self.known = BaselineMonitor(checks.baseline, len(initial))
 
     def copy(self) -> Judge:
         """A judge that knows the same, for another continuation of the run."""
         other = copy(self)
         other._memories, other.rules = {**self._memories}, self.rules.copy()
+        other.known = self.known.copy()
         return other
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
@@ -39,8 +42,12 @@ class Judge:
         changes = changes_in(cast("RaftStep", step))
         if changes and (name := self._violated_property(step, changes, states)):
             return name
+        return next(iter(self._broken_rules(step)), None)
+
+    def _broken_rules(self, step: MonitoredStep) -> list[str]:
+        """The rules that the next step breaks in a way that the baseline does not accept."""
         broken = self.rules.observe(step)
-        return broken[0][0].id if broken else None
+        return [rule.id for rule, how in broken if not self.known.accepts_breach(rule, how)]
 
     def _violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
         """All that the step violates, for a run that goes on. They are not checked any more."""

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Iterator
 from copy import copy
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import Generic, NamedTuple, cast
 
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.configurations import is_requestable
+from model_check.oracle.baseline.signature import Signature
 from model_check.oracle.guided import details
 from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.rarity import numbered
@@ -129,15 +131,22 @@ class Run(Generic[M]):
         self._removed = _IDS.initial()
 
     @classmethod
-    def of(cls, servers: Servers[M], actions: Iterable[Action[EnvironmentEvent, M]]) -> Run[M]:
-        """The run of ``actions``, which must be possible. They are not checked."""
-        run = cls(servers, only=PROGRESS).resume()
-        for action in actions:
+    def of(
+        cls,
+        servers: Servers[M],
+        actions: Iterable[Action[EnvironmentEvent, M]],
+        only: str = PROGRESS,
+    ) -> Run[M]:
+        """The run of ``actions``, up to the first that is impossible or violates ``only``."""
+        run = cls(servers, only).resume()
+        for action in takewhile(lambda _: run.violated is None, actions):
             if isinstance(action, Occur):
                 run.take(RunMove(action.node, action.event))
                 continue
             known = (*run.pending, *run.delivered)
-            sending = next(each for each in known if each.message == action.message)
+            sending = next((each for each in known if each.message == action.message), None)
+            if sending is None:
+                break
             run.take(RunMove(sending.link[1], None, sending, isinstance(action, Lose)))
         return run
 
@@ -150,6 +159,18 @@ class Run(Generic[M]):
     def label(self) -> str:
         """The name of what it violates, with the kind of a failure."""
         return self.failure or self.violated or ""
+
+    @property
+    def ending(self) -> Signature | None:
+        """The signature of the failure or the stall in which it ends."""
+        if self.failure is not None:
+            return self.judge.known.of_failure(self.failure)
+        return None if self.stall is None else self.judge.known.of_stall(self.stall)
+
+    def is_known(self) -> bool:
+        """Whether the baseline accepts its `ending`."""
+        known = self.judge.known
+        return bool(known.baseline) and (end := self.ending) is not None and known.accepts(end)
 
     def copy(self) -> Run[M]:
         """The run as it is now. Call `resume` before it takes a step."""
@@ -284,6 +305,7 @@ class Run(Generic[M]):
 
     def _record(self, stepped: Stepped[M]) -> MonitoredStep | None:
         step = stepped.step
+        self.judge.known.add(step)
         if stepped.failure is not None:
             self.violated, self.failure = TOTALITY, stepped.failure
             return None

@@ -17,6 +17,7 @@ from model_check.oracle.guided.rarity import Rarity
 from model_check.oracle.guided.rates import draw_rates
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import M, Servers
+from model_check.oracle.guided.variants import Variants
 from model_check.oracle.situations import Detailed, Situation
 from model_check.oracle.stall import PROGRESS
 from raft_ref import (
@@ -68,7 +69,10 @@ class Reach:
     """The rules that could not be checked on some step, each with what was not observed."""
     healed: Healed = field(default_factory=Healed)
     precursors: Precursors = field(default_factory=Precursors)
-    """Only a `model_check.oracle.guided.survey.Survey` has any."""
+    """Only a `model_check.oracle.guided.survey.Survey` has these, and the following."""
+    variants: Variants = field(default_factory=Variants)
+    known: set[int] = field(default_factory=set)
+    """The entries of the baseline that have accepted a violation."""
 
 
 class GuidedSearch(Generic[M]):
@@ -98,8 +102,13 @@ class GuidedSearch(Generic[M]):
         self._healer: RunHealer[M] | None = None
         if heals and (missing := lacking(servers)):
             self.reach.undecided[PROGRESS] = missing
-        elif heals and PROGRESS not in servers.setup.ignored:
-            self._healer = RunHealer(seed, self.reach.healed, before_each)
+        elif heals and PROGRESS not in self._unwanted:
+            self._healer = RunHealer(seed, self.reach.healed, before_each, self._unwanted)
+
+    @property
+    def _unwanted(self) -> frozenset[str]:
+        """The labels that healing phases need not find."""
+        return self._servers.setup.ignored
 
     @without_garbage_collection()
     def violating_run(self, steps: int) -> Run[M] | None:

@@ -10,6 +10,7 @@ from typing import Generic, NamedTuple, TypeVar
 
 from model_check.kernel.actions import Action
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
 from raft_ref import Message, NodeId, NodeState
@@ -41,6 +42,7 @@ class Checks:
     checker: RuleChecker
     properties: tuple[Property, ...]
     milestones: tuple[RaftMilestone, ...]
+    baseline: Baseline = ()
 
     def only(self, name: str) -> Checks:
         """The checks of one property or rule alone."""

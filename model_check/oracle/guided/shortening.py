@@ -221,6 +221,8 @@ class _Retaking(Generic[M]):
                     continue
                 if run.label != old.label or len(run.moves) > len(old.moves) - bool(without):
                     return None
+                if run.is_known():
+                    return None
                 self._prefixes = prefixes
                 return run
         if old.stall is None or len(run.moves) > old.stall.begins - bool(without):
@@ -228,7 +230,7 @@ class _Retaking(Generic[M]):
         down = old.stall.down - {revived}
         healing = heal(run, down, trusts_fingerprints=True, before_each=self._before_each)
         self._steps += healing.steps
-        if healing.stall is None:
+        if healing.stall is None or healing.run.is_known():
             return None
         self._prefixes = [*prefixes, run]
         return healing.run

@@ -249,7 +249,9 @@ def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: No
 
 
 def _player(setup: ForeignSetup) -> Player:
-    return Player(setup.adapter, setup.space, setup.profile, asks_for_leader=True)
+    return Player(
+        setup.adapter, setup.space, setup.profile, asks_for_leader=True, baseline=setup.baseline
+    )
 
 
 # --- what was found ------------------------------------------------------------------------------

@@ -17,9 +17,12 @@ from model_check.oracle.adapter.observed import (
     leaving,
 )
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
+from model_check.oracle.baseline.monitor import BaselineMonitor
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.servers import ForeignSystem
+from model_check.oracle.foreign.signatures import signatures_at_end
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.monitored import step_of
@@ -56,6 +59,7 @@ class LiveRun:
         servers: LiveServers,
         checker: RuleChecker | None,
         before_each: Callable[[], None],
+        baseline: Baseline = (),
     ) -> None:
         """``system`` consists of ``servers``. Without ``checker``, the rules are not checked."""
         self._system = system
@@ -65,6 +69,7 @@ class LiveRun:
         servers.reset()
         self._state = system.initial()
         self._monitor = None if checker is None else RunMonitor(self._state.nodes, checker)
+        self._known = BaselineMonitor(baseline, servers.count)
         self.moments: list[ForeignMoment] = []
         self._violation = system.initial_violation()
         self.breach: RuleViolation | None = None
@@ -113,6 +118,8 @@ class LiveRun:
         moment = Moment(action, node, before.nodes[node - 1], servers.outcome)
         self.moments.append(moment)
         self._record(action, servers.outcome, reached)
+        if self._known.baseline:
+            self._known.add(in_core_terms(step_of(moment, event)))
         if servers.outcome.failure is None and self._monitor is not None:
             self._check_rules(self._monitor, step_of(moment, event))
         if self._has_leases:
@@ -120,7 +127,17 @@ class LiveRun:
             self._timers = _CLOCKS.remember(self._timers, fact) if fact else self._timers
         if servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step_of(moment, event)))):
             self._removed = _IDS.remember(self._removed, ids)
-        return self._violation is None and self.breach is None
+        goes_on = self._violation is None and self.breach is None
+        if self._known.baseline:
+            self._apply_baseline()
+        return goes_on
+
+    def _apply_baseline(self) -> None:
+        """A known failure, or the harm of a known breach, ends the run without a finding."""
+        known, violation = self._known, self._violation
+        if violation is not None and known.accepts(*signatures_at_end(known, violation)):
+            self._violation = None
+        self.coverage.known |= known.seen
 
     def reuses_id(self, node: NodeId, event: object) -> bool:
         """Whether ``event`` adds a removed server, though the implementation forbids that."""
@@ -166,7 +183,8 @@ class LiveRun:
         self, monitor: RunMonitor, step: Step[ObservedState, ForeignEvent, ForeignOutput]
     ) -> None:
         for rule, broken in monitor.observe(in_core_terms(step)):
-            self.breach = self.breach or RuleViolation(len(self.moments), step.node, rule, broken)
+            if not self._known.accepts_breach(rule, broken) and self.breach is None:
+                self.breach = RuleViolation(len(self.moments), step.node, rule, broken)
 
     def writes(
         self, node: NodeId, until: Callable[[], bool] = lambda: False

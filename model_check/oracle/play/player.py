@@ -9,6 +9,7 @@ from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.failures import waste_of
@@ -62,7 +63,13 @@ class Player:
     """
 
     def __init__(
-        self, adapter: Adapter, space: Setup, profile: Profile, *, asks_for_leader: bool = False
+        self,
+        adapter: Adapter,
+        space: Setup,
+        profile: Profile,
+        *,
+        asks_for_leader: bool = False,
+        baseline: Baseline = (),
     ) -> None:
         """With ``asks_for_leader``, a client sends a command to each non-leader at the end of a
         run.
@@ -73,7 +80,7 @@ class Player:
         self._adapter = adapter
         self._asks_for_leader = asks_for_leader
         self._space = space
-        self._profile = profile
+        self._profile, self._baseline = profile, baseline
         self._cluster: Cluster | None = None
         self.waste = 0
         """The time that failures have taken so far, in steps."""
@@ -118,7 +125,7 @@ class Player:
         """Reset the servers, and begin a run."""
         if self._cluster is None:
             self._start()
-        return LiveRun(self._system, self._servers, self._checker, before_each)
+        return LiveRun(self._system, self._servers, self._checker, before_each, self._baseline)
 
     def play(
         self,
@@ -151,6 +158,7 @@ class Player:
             # A variant takes the servers away from the run, so skipped deliveries are no fault.
             more = played.coverage
             coverage.add(Coverage(steps=more.steps, reached=more.reached, undecided=more.undecided))
+            coverage.known |= more.known
         return replace(played, coverage=coverage)
 
     def _play(

@@ -94,7 +94,9 @@ class _PlayedSurvey:
     def _player(self) -> Player:
         setup = self._setup
         space = replace(setup.space, ignored=self._known)
-        return Player(setup.adapter, space, setup.profile, asks_for_leader=True)
+        return Player(
+            setup.adapter, space, setup.profile, asks_for_leader=True, baseline=setup.baseline
+        )
 
     def _round(self, player: Player, runs: Iterable[_PlannedRun]) -> list[_PlannedRun]:
         """Play ``runs``, and add their findings. Returns those that can now go further."""
