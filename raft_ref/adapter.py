@@ -88,6 +88,11 @@ class AdapterServer(ABC):
         """Complete the oldest outstanding write. Needed if `state` has ``disk``."""
         raise Unsupported("the state has a disk, but the adapter has no method persist")
 
+    def sole_voter_waits(self) -> bool:
+        """With a ``disk``: whether a sole voter counts its vote and its entries only once they are
+        durable. Otherwise every configuration has two voters or more."""
+        return False
+
     def features(self) -> list[str]:
         """The features whose rules the server claims to obey, such as ``pre_vote``."""
         return []
@@ -242,6 +247,7 @@ class _AdapterHost:
             "reports": [
                 *(name for name in optional if _reports(server, name)),
                 *(field for field in _OPTIONAL_FIELDS if field in state),
+                *(["sole_voter_waits"] if server.sole_voter_waits() else []),
             ],
             **({"features": server.features()} if server.features() else {}),
             **({"requires": required} if (required := server.requires()) else {}),

@@ -17,6 +17,7 @@ from model_check.kernel.means import Means
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
+from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.consequences.guides import ClusterShape, shape_of
@@ -202,7 +203,8 @@ class ForeignSubject(Subject[Finding]):
         voters = rung.bounds.voters if self.features & MEMBERSHIP else None
         setup = self._setup_for(replace(rung.bounds, voters=voters), ignored)
         usual, remark = self._setup_for(self.given.space.bounds, ignored), None
-        if self._has_disk and len(setup.adapter.initial_voters) == 1:
+        needs_two = self._has_disk and SOLE_VOTER_WAITS not in self.init.provided
+        if needs_two and len(setup.adapter.initial_voters) == 1:
             setup = usual  # one voter alone may commit in memory
         try:
             servers = AdapterServers(setup, shortcuts=shortcuts)

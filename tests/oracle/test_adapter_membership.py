@@ -153,7 +153,8 @@ def test_the_self_test_adds_a_learner_and_promotes_it(monkeypatch: pytest.Monkey
 
 
 @pytest.mark.parametrize(
-    ("servers", "style", "sizes"), [(2, "", {1, 2}), (2, "has-disk", set()), (1, "", set())]
+    ("servers", "style", "sizes"),
+    [(2, "", {1, 2}), (2, "has-disk", set()), (2, "sole-voter-waits", {1, 2}), (1, "", set())],
 )
 def test_the_self_test_leaves_a_voter_and_two_with_an_asynchronous_disk(
     servers: int, style: str, sizes: set[int]

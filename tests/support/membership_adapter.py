@@ -3,6 +3,7 @@
 - ``joiners-know-nobody``: the initial voters are in entry 1, and the other servers start empty.
 - ``reports-little``: no ``members``, ``commit_index`` or ``applied``.
 - ``has-disk``: it reports an asynchronous disk, on which no write is ever outstanding.
+- ``sole-voter-waits``: the same, and it declares that.
 
 ``--option mistake=`` makes the adapter report something wrongly.
 """
@@ -35,10 +36,13 @@ class ChangingServer(ReferenceServer):
             del shown["members"], shown["commit_index"]
         if self._mistake == "no-base":
             del shown["snapshot_members"]
-        if self._style == "has-disk":
+        if self._style in ("has-disk", "sole-voter-waits"):
             stored = ("current_term", "voted_for", "log", "snapshot_members")
             shown["disk"] = {"durable": {name: shown[name] for name in stored}, "writes": []}
         return shown
+
+    def sole_voter_waits(self) -> bool:
+        return self._style == "sole-voter-waits"
 
     def provides(self, method: str) -> bool:
         return (self._style, method) != ("reports-little", "applied") and super().provides(method)

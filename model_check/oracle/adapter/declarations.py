@@ -32,6 +32,8 @@ FEATURE_REPORTS = (
 ``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply;
 ``apply_turn`` for that event, and for ``backlog`` in a state.
 """
+SOLE_VOTER_WAITS = "sole_voter_waits"
+"""In `InitOk.reports`, with ``disk``: a sole voter counts only what its disk has stored."""
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
 """By field of a state: the name that declares it, if that is another one."""
 

@@ -16,7 +16,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
-from model_check.oracle.adapter.declarations import BASIC_NAMES, DECLARED_AS
+from model_check.oracle.adapter.declarations import BASIC_NAMES, DECLARED_AS, SOLE_VOTER_WAITS
 from model_check.oracle.adapter.replies import AppliedPart, EventReply, ProposeOk, ResetOk
 from model_check.oracle.adapter.states import ReadProgress, StatePart, StoredPart
 from model_check.oracle.wire.cache import BoundedCache
@@ -35,6 +35,7 @@ from raft_ref import (
     Leader,
     Log,
     NodeId,
+    NodeState,
     NotLeader,
     Output,
     PersistentState,
@@ -52,7 +53,7 @@ from raft_ref.disk import AsyncDisk, Write
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.messages import LeaderRequest
 from spec.describe import servers_text
-from spec.extensions.disk.evidence import ReportedState
+from spec.extensions.disk.evidence import ReportedState, disk_of
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES, ShutDown
 
@@ -73,6 +74,8 @@ class ObservedState(ReportedState):
     reads: ReadProgress = NO_READS
     backlog: int = 0
     """The number of items that wait for the thread that applies."""
+    sole_voter_waits: bool = False
+    """Whether the adapter declares `SOLE_VOTER_WAITS`."""
 
     @property
     def outstanding_writes(self) -> int:
@@ -81,6 +84,12 @@ class ObservedState(ReportedState):
 
     def __hash__(self) -> int:
         return hash(self.fingerprint)
+
+
+def allows_sole_voter(state: NodeState) -> bool:
+    """Whether a server may be given a configuration with one voter. With an asynchronous disk, that
+    voter may commit in memory, and rely on its caller to hold back the outputs."""
+    return disk_of(state) is None or (isinstance(state, ObservedState) and state.sole_voter_waits)
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,6 +149,7 @@ def _translated(part: StatePart, fingerprint: str, provided: frozenset[str]) -> 
         reads=_value_or(part.reads, NO_READS),
         members=optional_members(part.members),
         backlog=_value_or(part.backlog, 0),
+        sole_voter_waits=SOLE_VOTER_WAITS in provided,
     )
     if isinstance(part.disk, UnsetType):
         return state

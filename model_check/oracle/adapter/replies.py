@@ -15,6 +15,7 @@ from model_check.oracle.adapter.declarations import (
     BASIC_EVENTS,
     BASIC_NAMES,
     FEATURE_REPORTS,
+    SOLE_VOTER_WAITS,
     OptionalName,
     StateField,
     check_features,
@@ -38,7 +39,7 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": BASIC_EVENTS,
-    "reports": (*get_args(OptionalName), *FEATURE_REPORTS),
+    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, SOLE_VOTER_WAITS),
     "features": WITH_RULES,
     "requires": (UNIQUE_IDS,),
 }

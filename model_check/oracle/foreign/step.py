@@ -13,6 +13,7 @@ from model_check.oracle.adapter.observed import (
     ForeignOutput,
     ForeignSend,
     ObservedState,
+    allows_sole_voter,
     as_core_output,
     leaving,
     lost_reads,
@@ -83,12 +84,10 @@ def kind_of_failure(failure: str) -> str:
 def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
     """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
     entry of the log compacted, only a leader's lease expire, only a backlog be applied; and a read
-    needs a free number.
-
-    With an asynchronous disk, a change must leave two voters: one alone may commit in memory.
+    needs a free number. For changes, see `allows_sole_voter`.
     """
     if isinstance(event, ChangeRequest):
-        return state.disk is None or len(event.members.voters) > 1
+        return len(event.members.voters) > 1 or allows_sole_voter(state)
     if isinstance(event, ApplyTurn):
         return state.backlog > 0
     if isinstance(event, Compact):

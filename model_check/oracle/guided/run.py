@@ -11,6 +11,7 @@ from typing import Generic, NamedTuple, cast
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.configurations import is_requestable
+from model_check.oracle.adapter.observed import allows_sole_voter
 from model_check.oracle.baseline.signature import Signature
 from model_check.oracle.guided import details
 from model_check.oracle.guided.judge import Judge
@@ -44,7 +45,6 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.messages import LeaderRequest
 from raft_ref.types import ReadId
-from spec.extensions.disk.evidence import disk_of
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.run import MonitoredStep
@@ -246,7 +246,7 @@ class Run(Generic[M]):
             case ChangeRequest(members) if not is_requestable(members):
                 return event if self.servers.takes_any_event else None
             case ChangeRequest(members) if len(members.voters) < 2:
-                return event if disk_of(state) is None else None
+                return event if allows_sole_voter(state) else None
             case _:
                 return event
 
