@@ -9,8 +9,10 @@ from pathlib import Path
 from typing import TypeVar
 
 import click
+from msgspec import structs
 
 from model_check.cli.adjustments import adjustments
+from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.ladder import (
@@ -45,12 +47,15 @@ from model_check.cli.sinks import Sinks
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
-from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.baseline import entries_of_ladder, entries_of_runs
+from model_check.ladder.foreign import ForeignSubject, foreign_subject
 from model_check.ladder.junit import as_junit, error_as_junit
 from model_check.ladder.report import foreign_ladder_report
 from model_check.ladder.text import text_of_foreign_ladder
+from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import write_schedule
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance, conform
@@ -59,8 +64,14 @@ from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, schedule_of
-from model_check.present.json.conform import campaign_report, conform_report, failure_report
+from model_check.present.json.conform import (
+    campaign_report,
+    conform_report,
+    failure_report,
+    known_parts,
+)
 from model_check.present.json.report import Report
+from model_check.present.text.baseline import with_baseline
 from model_check.present.text.campaign import describe_progress, text_of_campaign
 from model_check.present.text.conformance import text_of_conformance
 from model_check.present.text.verdict_text import (
@@ -140,6 +151,12 @@ class PlayOptions(_SearchOptions):
     )
     plan: Plan = settings_field(Plan())
     max_seconds: float | None = parameter_field(max_seconds_option)
+    baseline: BaselineOptions = group_field(BaselineOptions)
+
+    def known_findings(self, *outputs: Path | None) -> Baseline:
+        """The baseline, which neither the sinks nor further ``outputs`` may overwrite."""
+        sinks = self.sinks.json_path, self.sinks.html_path, self.schedule_path
+        return self.baseline.read(*sinks, *outputs)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -185,15 +202,31 @@ def conform_play_command(options: PlayOptions, /) -> int:
 
 
 def _play(options: PlayOptions) -> int:
+    known, deadline = options.known_findings(), deadline_of(options.max_seconds)
+
     def play(setup: ForeignSetup) -> Campaign:
         plan = replace(options.plan, kinds=options.schedules or DEFAULT_KINDS)
-        deadline = deadline_of(options.max_seconds)
         with live_status("starting the adapter") as update, enforced(deadline):
             return run_campaign(
                 setup, plan, lambda progress: update(describe_progress(progress)), deadline
             )
 
-    return _judge(options, play, campaign_report, text_of_campaign)
+    def check(setup: ForeignSetup) -> Campaign:
+        setup = replace(setup, baseline=known, escalates=not options.baseline.update_baseline)
+        # Each pass ends at its first finding, so an update needs many.
+        return options.baseline.checked(
+            setup, _tolerantly(play, options), entries_of_runs, deadline, most_updates=50
+        )
+
+    def text_of(result: Campaign) -> VerdictText:
+        return with_baseline(text_of_campaign(result), result.progress.known, known)
+
+    def report_of(result: Campaign) -> Report:
+        text = text_of(result)
+        entries = known_parts(result.setup.baseline, text.known)
+        return structs.replace(campaign_report(result), verdict=text.verdict, baseline=entries)
+
+    return _judge(options, check, report_of, text_of)
 
 
 @click.command("conform", cls=LongCommand)
@@ -219,14 +252,11 @@ def conform_command(options: _ConformOptions, /) -> int:
     of_play += [] if options.plan.engine == "ray" else ["engine"]
     if not is_ladder(of_play, LADDER_OPTIONS):
         return _play(options)
+    known = options.known_findings(options.ladder.junit_path)
     setup, sinks, write_junit = _prepared(options), options.sinks, options.ladder.write_junit
     require_writable(options.ladder.junit_path)
-    deadline = deadline_of(options.max_seconds)
     try:
-        with foreign_subject(setup, deadline, options.plan.seed) as subject:
-            result = run_ladder(
-                options.ladder, subject, deadline, where=options.plan, profile=options.profile
-            )
+        result, subject = _ladder(options, replace(setup, baseline=known))
     except KeyboardInterrupt:  # also at the deadline
         write_junit(error_as_junit("stopped while the adapter was being tested"))
         raise
@@ -238,13 +268,28 @@ def conform_command(options: _ConformOptions, /) -> int:
     write_junit(as_junit(result, describe_finding, error))
     if failure is not None and not result.faults:
         return adapter_failed(failure, setup, sinks, github=options.github)
-    text = text_of_foreign_ladder(result, subject)
+    text = with_baseline(text_of_foreign_ladder(result, subject), result.known, known)
     sinks.show(partial(foreign_ladder_report, result, text), text)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
     _save(setup, text.findings, options.schedule_path)
     is_broken = failure is not None and result.is_tolerated
     return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
+
+
+def _ladder(options: _ConformOptions, setup: ForeignSetup) -> tuple[Climb[Finding], ForeignSubject]:
+    deadline, plan = deadline_of(options.max_seconds), options.plan
+
+    def check(setup: ForeignSetup) -> tuple[Climb[Finding], ForeignSubject]:
+        with foreign_subject(setup, deadline, plan.seed) as subject:
+            result = run_ladder(
+                options.ladder, subject, deadline, where=plan, profile=options.profile
+            )
+        return result, subject
+
+    return options.baseline.checked(
+        setup, check, lambda done: entries_of_ladder(done[0], deadline), deadline, most_updates=8
+    )
 
 
 @click.command("conform explore", cls=LongCommand)
@@ -267,7 +312,7 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
             return conform(setup, budget, means, options.table_path, on_progress)
 
     try:
-        return _judge(options, explore, conform_report, text_of_conformance)
+        return _judge(options, _tolerantly(explore, options), conform_report, text_of_conformance)
     except TableError as error:
         raise click.ClickException(str(error)) from None
 
@@ -282,6 +327,13 @@ def _prepared(options: _SearchOptions) -> ForeignSetup:
     return options.setup_within(options.bounds)
 
 
+def _tolerantly(
+    judge: Callable[[ForeignSetup], _Result], options: _SearchOptions
+) -> Callable[[ForeignSetup], _Result]:
+    """``judge``, repeated with the built-in departures that its findings need."""
+    return lambda setup: with_fallbacks(judge, setup, fallbacks_for(options.profile), lambda it: it)
+
+
 def _judge(
     options: _SearchOptions,
     judge: Callable[[ForeignSetup], _Result],
@@ -291,7 +343,7 @@ def _judge(
     """Judge the implementation, write the results, and return the exit code."""
     setup, sinks = _prepared(options), options.sinks
     try:
-        result = with_fallbacks(judge, setup, fallbacks_for(options.profile), lambda each: each)
+        result = judge(setup)
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks, github=options.github)
     text = text_of(result)

@@ -36,6 +36,7 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, Subject
 from model_check.ladder.text import CORE_VERDICTS, describe_last_rung, rungs_table
+from model_check.ladder.variants import with_further_causes
 from model_check.ladder.verdict import Climb
 from model_check.oracle.cost import FailOn
 from model_check.oracle.play.plan import Plan
@@ -126,8 +127,9 @@ def run_ladder(
         except KeyboardInterrupt as interrupt:  # the ladder then ends at once, with a report
             deadline.interrupted(interrupt)
             pool = None
+        result = run(workers=pool)
         return with_costs(
-            run(workers=pool),
+            result if options.stop_at_first else with_further_causes(result, deadline),
             deadline,
             fail_on=options.fail_on,
             on_search=lambda names: click.echo(f"looking for consequences of {names}", err=True),

@@ -29,6 +29,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.baseline.file import read_baseline
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
 from model_check.oracle.play.campaign import confirmed_finding
@@ -37,6 +38,7 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_features
 from model_check.oracle.vectors.reading import NoSuite, read_traces
+from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.campaign import coverage_rows
 from model_check.present.text.departures import notes_on_departures
 from model_check.present.text.runs import as_mermaid
@@ -49,6 +51,7 @@ from model_check.present.text.verdict_text import (
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
+from raft_ref.files.errors import InputError
 from spec.monitor.fallbacks import FallbackChoice, fallbacks_for
 from spec.monitor.profiles import PAPER, ProfileError, profile_named
 
@@ -96,6 +99,7 @@ class SummaryRequest(PluginRequest, frozen=True, kw_only=True, tag="sum"):
     hidden: list[str]
     features: list[str] = []
     profiles: list[str] = []
+    baseline: str | None = None
 
 
 class Summary(Struct, frozen=True, kw_only=True):
@@ -183,7 +187,11 @@ class _PlayedRuns:
 
     def __init__(self, options: PluginOptions) -> None:
         chosen, self.notice = _parsed(options)
-        self._setup = chosen.setup_within(chosen.bounds)
+        try:
+            known = chosen.known_findings()
+        except (click.ClickException, InputError) as error:
+            raise _NotUsable(f"--raft-baseline: {error}") from None
+        self._setup = replace(chosen.setup_within(chosen.bounds), baseline=known)
         self._choice = FallbackChoice(self._setup.profile, fallbacks_for(chosen.profile))
         self._player: Player | None = None
         with suppress(AdapterFailed):  # each run reports it
@@ -197,7 +205,13 @@ class _PlayedRuns:
     def _started(self) -> Player:
         setup = self._setup
         if self._player is None:
-            self._player = Player(setup.adapter, setup.space, setup.profile, asks_for_leader=True)
+            self._player = Player(
+                setup.adapter,
+                setup.space,
+                setup.profile,
+                asks_for_leader=True,
+                baseline=setup.baseline,
+            )
         return self._player
 
     def close(self) -> None:
@@ -257,9 +271,11 @@ def summary_of(asked: SummaryRequest) -> Summary:
     reached = reached_rows(
         coverage.reached, foreign_milestones(asked.features, has_disk="disk" not in hidden)
     )
+    known = read_baseline(Path(asked.baseline)) if asked.baseline else ()
     return Summary(
         text="\n".join(
             [
+                *as_rows(baseline_rows(known, coverage.known)),
                 *as_rows((*coverage_rows(coverage), *reached)),
                 *(f"note: {each}" for each in lacking),
                 *dict.fromkeys(note for each in profiles for note in notes_on_departures(each)),

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import Any, Generic
 
 from model_check.kernel.deadline import Deadline, enforced
@@ -18,6 +19,7 @@ from model_check.ladder.searches import PlannedSearch, Scouts
 from model_check.ladder.subject import F, RungFault, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.baseline.signature import covering
 from model_check.oracle.consequences.causes import (
     Blame,
     SharedCause,
@@ -29,10 +31,11 @@ from model_check.oracle.consequences.causes import (
     serve_liveness,
     single_causes,
 )
+from model_check.oracle.consequences.culprits import Culprits, violated_by
 from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, Cost, FailOn, rank
-from model_check.oracle.foreign.failures import is_failure
+from model_check.oracle.foreign.failures import has_hung, is_failure
 from model_check.oracle.guided.precursors import Precursors
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.shortening import shortened_within
@@ -112,9 +115,14 @@ class _Group(Generic[F]):
     cases: list[_Case[F]]
 
     @property
+    def violated(self) -> tuple[str, ...]:
+        """The rules and labels of its culprits."""
+        return violated_by(self.names)
+
+    @property
     def is_open(self) -> bool:
         """Whether it may have a worse consequence than is known."""
-        is_final = all(is_failure(name) or name == PROGRESS for name in self.names)
+        is_final = all(is_failure(name) or name == PROGRESS for name in self.violated)
         return bool(self.cases) and not is_final and all(it.name not in DAMAGE for it in self.cases)
 
 
@@ -133,11 +141,11 @@ class _Costs(Generic[F]):
         self._deadline, self._withheld = deadline, withheld
         self._cases = [self._case(each, is_of_rung=True) for each in result.faults]
         self._of_rungs = {name for each in result.faults for name in each.names}
+        self._culprits = Culprits(it for each in result.faults for it in each.signatures.own)
         self._routine = frozenset[str]()
         self._precursors = Precursors.of_all(
             it.reach.precursors for it in result.results if it.reach
         )
-        self._shortening: int | None = None
         self._scouts = Scouts(result.subject, workers, deadline)
         self._taken: list[tuple[frozenset[str], int]] = []
         """The culprits and the steps of each search."""
@@ -150,7 +158,9 @@ class _Costs(Generic[F]):
 
     def _case(self, fault: RungFault[F], *, is_of_rung: bool) -> _Case[F]:
         run, steps, checker = self._subject.observed(fault.finding)
-        breaches = [*rule_violations(run.initial, steps, checker)]
+        baseline = self._subject.baseline
+        known = [each for each, own in fault.signatures.breaches if covering(baseline, own)]
+        breaches = [it for it in rule_violations(run.initial, steps, checker) if it not in known]
         is_harm = fault.names[0] in SAFETY and fault.names[0] not in RULES_BY_ID
         is_late = not is_harm and earlier_harm(run.initial, steps, checker) is not None
         return _Case(fault, guide_of(run, steps), breaches, is_of_rung, is_late)
@@ -168,7 +178,10 @@ class _Costs(Generic[F]):
         if not rules and case.name in SAFETY:  # the rungs have met only rules of liveness
             early = (it for it in precursors(case.breaches, routine) if it in self._of_rungs)
             rules = (*early, *blamed(case.name, case.breaches, routine))
-        return Blame(case.name, rules or (label,))
+        own, breaches = case.fault.signatures
+        last = {each.violates: each for each in (*(it for _, it in breaches), *own)}
+        named = (self._culprits.of(last[it]) if it in last else [it] for it in rules or [label])
+        return Blame(case.name, tuple(dict.fromkeys(chain(*named))))
 
     def _causes(self, group: Callable[[Sequence[Blame]], list[SharedCause]]) -> list[_Group[F]]:
         found = group([*map(self._blame, self._cases)])
@@ -177,7 +190,8 @@ class _Costs(Generic[F]):
     def _is_searched(self, cause: _Group[F]) -> bool:
         """Not if a run to a lesser violation has joined it to a cause that still waits."""
         names = {*cause.names}
-        return self._done >= (names & self._of_rungs or names)
+        of_rungs = {each for each in names if self._of_rungs.issuperset(violated_by([each]))}
+        return self._done >= (of_rungs or names)
 
     def findings(self, fail_on: FailOn) -> tuple[RungFault[F], ...]:
         """All findings with their costs: the worst cause first, and its worst finding first."""
@@ -203,17 +217,21 @@ class _Costs(Generic[F]):
         return _Group(cause.names, cases)
 
     def _cost(self, cause: _Group[F]) -> Cost:
-        names, cases = cause.names, cause.cases
+        names, cases, worst = cause.names, cause.cases, cause.cases[0]
         why = None
         if cause.is_open:
             why = next(filter(None, map(self._failed.get, names)), None)
             why = why or (None if self._is_searched(cause) else self.stopped_by)
             why = why or ("the adapter does not show what is committed" if self._is_blind else None)
+        needs = [it.needs for each in cases for it in each.fault.signatures.own]
         return Cost(
-            rules=tuple(name for name in names if name in RULES_BY_ID),
+            rules=tuple(name for name in cause.violated if name in RULES_BY_ID),
             violated=tuple(dict.fromkeys(it.name for it in cases if it.name in CONSEQUENCES)),
             steps=sum(steps for own, steps in self._taken if own.intersection(names)),
             stopped_by=why,
+            needs=tuple(sorted(frozenset.intersection(*needs))) if needs else (),
+            tolerated=self._subject.tolerated_in(worst.fault) if worst.name in CONSEQUENCES else (),
+            hangs=any(has_hung(each.fault.labels[0]) for each in cases),
         )
 
     # --- searches ------------------------------------------------------------------------------
@@ -226,41 +244,49 @@ class _Costs(Generic[F]):
         if is_needed and (servers := self._subject.servers_like(breaking[0].fault.finding, three)):
             with closing(servers):
                 self._routine = routine_rules(servers, self._deadline.check)
-        count = sum(not serve_liveness(each.names) for each in self._open(single_causes))
+        count = sum(not serve_liveness(each.violated) for each in self._open(single_causes))
         self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, count)
-        self._shortening = self._subject.shortening_steps(len(self._cases))
         while left := [it for it in self._open(single_causes) if not self._is_searched(it)]:
             self._scouts.expect([*map(self._planned, [*left[1:], *self._joint()])])
-            on_search(", ".join(left[0].names))
-            self._search(self._planned(left[0]))
+            on_search(", ".join(left[0].violated))
+            self._search(left[0])
             self._done.update(left[0].names)
         self._scouts.expect([])
         for group in self._joint():
-            on_search(", ".join(group.names))
-            self._search(self._planned(group))
+            on_search(", ".join(group.violated))
+            self._search(group)
 
     def _open(self, group: Callable[[Sequence[Blame]], list[SharedCause]]) -> list[_Group[F]]:
         return [each for each in self._causes(group) if each.is_open]
 
     def _joint(self) -> list[_Group[F]]:
         """The open causes on which a property depends, as one, if there are several."""
-        unsafe = [each for each in self._open(all_causes) if not serve_liveness(each.names)]
+        unsafe = [each for each in self._open(all_causes) if not serve_liveness(each.violated)]
         names = tuple(name for each in unsafe for name in each.names)
         return [_Group(names, [it for each in unsafe for it in each.cases])] if unsafe[1:] else []
 
     def _planned(self, group: _Group[F]) -> PlannedSearch[F]:
-        own, cause = frozenset(group.names), group.cases
-        culprits = {name for case in self._cases for name in self._blame(case).culprits}
+        cause, rivals = group.cases, self._culprits.rivals(group.names)
+        # A cause that breaks one rule of a rival may break its other rules, too.
+        own = frozenset(group.violated).union(each.violates for each in rivals)
+        culprits = {*violated_by(it for case in self._cases for it in self._blame(case).culprits)}
         # The rules of other causes are allowed only as far as its plainest run needs them.
         others = ({it.rule.id for it in case.breaches} - own - self._routine for case in cause)
         allowed = self._routine | min(others, key=len)
         first = min(cause, key=lambda case: len(case.guide.cues))
         best = min(rank(case.name) for case in cause)
+        unavoidable = [each for _, each in first.fault.signatures.breaches]
+        avoided = (*self._subject.baseline, *rivals)
         return PlannedSearch(
             own=own,
             forbidden=frozenset(RULES_BY_ID.keys() & culprits - own - allowed),
             unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= best),
-            takes_any_damage=all(each.name not in DAMAGE for each in self._cases),
+            takes_any_damage=not avoided and all(it.name not in DAMAGE for it in self._cases),
+            avoided=tuple(
+                each
+                for each in avoided
+                if each.violates not in self._routine and not any(map(each.covers, unavoidable))
+            ),
             steps=self._most_steps // (OF_LIVENESS if serve_liveness(own) else 1),
             withheld=self._withheld,
             guides=tuple(case.guide for case in cause),
@@ -268,17 +294,18 @@ class _Costs(Generic[F]):
             finding=first.fault.finding,
         )
 
-    def _search(self, planned: PlannedSearch[F]) -> None:
+    def _search(self, group: _Group[F]) -> None:
+        planned, own = self._planned(group), frozenset(group.names)
         if (steps := self._scouts.steps_if_fruitless(planned)) is not None:
-            self._taken.append((planned.own, steps))
+            self._taken.append((own, steps))
             return
         with planned.started(self._subject, self._before_move) as search:
             try:
-                self._take_runs(search, planned.own, planned.steps)
+                self._take_runs(search, own, planned.steps)
             except AdapterFailed as failed:
-                self._failed |= dict.fromkeys(planned.own, _because_of(failed))
+                self._failed |= dict.fromkeys(own, _because_of(failed))
             finally:
-                self._taken.append((planned.own, search.steps))
+                self._taken.append((own, search.steps))
 
     def _before_move(self) -> None:
         self._deadline.check()
@@ -312,9 +339,11 @@ class _Costs(Generic[F]):
     def _add(self, run: Run[Any], own: frozenset[str]) -> bool:
         """Add the finding of ``run``. Returns whether one of ``own`` is to blame for it, and no
         other cause."""
-        shortest, is_minimal = shortened_within(run, self._shortening, self._deadline)
+        shortest, is_minimal = shortened_within(run, None, self._deadline)
         with self._deadline.finishing():
             fault = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
+        if self._subject.accepting(fault := self._subject.signed(fault)):
+            return False
         self._cases.append(case := self._case(fault, is_of_rung=False))
         used = [
             it for it in self._causes(single_causes) if {*it.names} & {*self._blame(case).culprits}

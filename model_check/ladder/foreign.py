@@ -20,6 +20,8 @@ from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subje
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.baseline.signature import Signature, covering
+from model_check.oracle.consequences.causes import signatures_of
 from model_check.oracle.consequences.guides import ClusterShape, shape_of
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
@@ -27,6 +29,8 @@ from model_check.oracle.foreign.finding import Finding, first_rule_violation, mo
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
 from model_check.oracle.guided.run import Run
+from model_check.oracle.guided.shortening import shortened_within
+from model_check.oracle.guided.variants import Variant
 from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import Plan
@@ -61,6 +65,7 @@ class ForeignSubject(Subject[Finding]):
 
     def __post_init__(self) -> None:
         self.profile, self.network = self.given.profile, self.given.space.network
+        self.baseline = self.given.baseline
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
 
@@ -156,6 +161,33 @@ class ForeignSubject(Subject[Finding]):
         steps = [*monitored_steps(finding.run)]
         return ObservedRun(finding.run, steps, self.setup.checker(self.tested.hidden))
 
+    def signed(self, fault: RungFault[Finding]) -> RungFault[Finding]:
+        """Its diagnosis becomes the first breach that the baseline does not accept."""
+        signatures = signatures_of(fault.finding, self.setup.checker(self.tested.hidden))
+        if self.baseline and fault.finding.breach is not None:
+            new = (it for it, own in signatures.breaches if not covering(self.baseline, own))
+            finding = replace(fault.finding, breach=next(new, None))
+            fault = _fault(finding, is_shortened=fault.is_shortened)
+        return replace(fault, signatures=signatures)
+
+    def fault_of(
+        self, variant: Variant, known: Sequence[Signature], deadline: Deadline
+    ) -> RungFault[Finding] | None:
+        """None also if a departure tolerates it."""
+        setup = self._setup_of(shape_of(variant.initial))
+        setup = replace(setup, baseline=(*self.baseline, *known))
+        try:
+            with closing(AdapterServers(setup)) as servers:
+                if (run := variant.taken_on(servers)) is None:
+                    return None
+                shortest, is_minimal = shortened_within(run, None, deadline)
+            fault = self.signed(_fault(confirmed(setup, shortest), is_shortened=is_minimal))
+        except AdapterFailed as failed:
+            self.failure = self.failure or failed
+            return None
+        is_known = all(covering(setup.baseline, each) for each in fault.signatures.own)
+        return None if is_known or self.clears(fault) else fault
+
     def servers_like(self, finding: Finding, shape: ClusterShape) -> AdapterServers | None:
         """Those of a new process."""
         try:
@@ -241,7 +273,7 @@ class ForeignSubject(Subject[Finding]):
             played = run_campaign(setup, plan, deadline=deadline)
         result, progress = _result(rung, played, played.stopped_by), played.progress
         result = replace(result, size=progress.steps, reached=progress.reached, source=played)
-        return replace(result, has_gone_on=goes_on)
+        return replace(result, has_gone_on=goes_on, known=frozenset(progress.known))
 
     def _needs_fallback(self, finding: Finding) -> bool:
         fault = _fault(finding, is_shortened=False)

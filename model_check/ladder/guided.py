@@ -48,7 +48,8 @@ class GuidedRung(Generic[F, M]):
 
     def result(self, *, goes_on: bool) -> RungResult[F]:
         """All faults if it ``goes_on``, and otherwise the first."""
-        return self._all() if goes_on else self._first()
+        # Only a survey goes on after a known finding.
+        return self._all(goes_on=goes_on) if goes_on or self._subject.baseline else self._first()
 
     def _first(self) -> RungResult[F]:
         search = GuidedSearch(self._servers, self._seed, self._before_each, heals=True)
@@ -58,47 +59,50 @@ class GuidedRung(Generic[F, M]):
             return self._result(search.reach, f"stopped by {self._deadline.interrupted(interrupt)}")
         if run is not None and is_known(run.label, self._servers.setup.ignored):
             return self._result(search.reach, "a server failed on a step")
-        self._add([run] if run else [], among=1 + len(self._servers.setup.ignored))
+        self._add([run] if run else [])
         return self._result(search.reach, None)
 
-    def _all(self) -> RungResult[F]:
+    def _all(self, *, goes_on: bool) -> RungResult[F]:
         survey = Survey(self._servers, self._seed, self._before_each)
         try:
-            if self._finds_a_departure(survey):
+            if self._finds_a_departure(survey, goes_on=goes_on):
                 return RungResult(rung=self._rung)
             why = TOO_MANY if survey.is_given_up else None
         except KeyboardInterrupt as interrupt:
             why = self._deadline.interrupted(interrupt)
         self._add_witnesses(survey)
-        return replace(self._result(survey.reach, why and f"stopped by {why}"), has_gone_on=True)
+        result = self._result(survey.reach, why and f"stopped by {why}")
+        return replace(result, has_gone_on=goes_on or not result.faults)
 
     @without_garbage_collection()
-    def _finds_a_departure(self, survey: Survey[M]) -> bool:
+    def _finds_a_departure(self, survey: Survey[M], *, goes_on: bool) -> bool:
         """Take the runs, unless one needs a fallback: that changes the rules for all of them."""
         subject, deadline = self._subject, self._deadline
         for labels in survey.discoveries(self._rung.steps):
             for run in (survey.witnesses[each] for each in labels if subject.may_clear(each)):
                 # A departure may be for fewer features than a run of a core has drawn.
-                fault = self._fault(run, None if subject.kind == "core" else 0)
+                fault = self._fault(run, shortens=subject.kind == "core")
                 if subject.takes_fallback(fault):
                     return True
+            if labels and not goes_on:
+                break
             if deadline.seconds and (deadline.left or 0) < HURRY * deadline.seconds:
                 self._add_witnesses(survey)
         return False
 
     def _add_witnesses(self, survey: Survey[M]) -> None:
         """Rules come first, since the finding of a property also stands for a rule in its run."""
-        runs = sorted(survey.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID)
-        # Unlike the witnesses, the rules that were met do not depend on the other rungs.
-        self._add(runs, among=len(survey.reach.precursors.sets.keys() & RULES_BY_ID.keys()))
+        self._add(sorted(survey.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID))
 
-    def _add(self, runs: Iterable[Run[M]], *, among: int) -> None:
+    def _add(self, runs: Iterable[Run[M]]) -> None:
         for run in runs:
             if run.label not in self._faults:
-                self._faults[run.label] = self._fault(run, self._subject.shortening_steps(among))
+                self._faults[run.label] = self._fault(run)
 
-    def _fault(self, run: Run[M], steps: int | None) -> RungFault[F]:
-        shortest, is_minimal = shortened_within(run, steps, self._deadline)
+    def _fault(self, run: Run[M], *, shortens: bool = True) -> RungFault[F]:
+        shortest, is_minimal = (
+            shortened_within(run, None, self._deadline) if shortens else (run, False)
+        )
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 
@@ -110,5 +114,6 @@ class GuidedRung(Generic[F, M]):
             size=reach.steps,
             reached=reach.milestones,
             reach=reach,
+            known=frozenset(reach.known),
             unjudged=reach.undecided,
         )

@@ -10,6 +10,8 @@ from model_check.ladder.subject import F, RungFault
 from model_check.ladder.text import notes_on_profile
 from model_check.ladder.verdict import Climb
 from model_check.oracle.cost import Cost
+from model_check.present.text.baseline import baseline_rows
+from model_check.present.text.summary import as_rows
 
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """An adapter may print characters that XML cannot hold."""
@@ -40,6 +42,8 @@ def as_junit(
             _add_outcome(element, "skipped", each.incomplete)
     for rung in result.planned[len(result.results) :]:
         _add_outcome(case(rung.name), "skipped", "not begun")
+    if rows := [*as_rows(baseline_rows(result.subject.baseline, result.known))]:
+        SubElement(case("baseline"), "system-out").text = "\n".join(rows)
     if not result.faults or result.is_tolerated:
         verdict = case("verdict")
         if (reason := error or result.doubt_of_tolerance) is not None:

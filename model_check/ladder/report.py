@@ -26,9 +26,11 @@ from model_check.present.json.conform import (
     FindingPart,
     Judged,
     Judgement,
+    KnownPart,
     ProfileName,
     Unjudged,
     finding_part,
+    known_parts,
 )
 from model_check.present.json.report import (
     BoundsPart,
@@ -120,6 +122,8 @@ class CausePart(ReportPart, frozen=True, kw_only=True):
     """Why that search was not completed."""
     fails: bool
     """Whether it is bad enough for `--fail-on`."""
+    needs: Sequence[str] = ()
+    """Behind an adapter, the conditions that all its runs have, as a baseline names them."""
 
 
 class CoreCausePart(CausePart, frozen=True, kw_only=True):
@@ -204,6 +208,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     causes: Sequence[ForeignCausePart] = ()
     """The worst first. Each finding belongs to one."""
     played: PlayedPart
+    baseline: Sequence[KnownPart] = ()
 
 
 def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
@@ -242,6 +247,7 @@ def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignL
         network=text.setup.space.network,
         findings=_finding_parts(result, finding_part, of_rungs=True),
         causes=[_cause_part(ForeignCausePart, result, it, finding_part) for it in result.costs],
+        baseline=known_parts(text.setup.baseline, text.known),
         played=_played_part(result, text.setup.adapter.servers),
     )
 

@@ -18,6 +18,7 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.ladder.climb import POLL, Workers
 from model_check.ladder.subject import F, Subject
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.consequences.guides import ClusterShape, Guide, known_guides
 from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.guided.servers import Servers
@@ -32,6 +33,7 @@ class PlannedSearch(Generic[F]):
     forbidden: frozenset[str]
     unwanted: frozenset[str]
     takes_any_damage: bool
+    avoided: Baseline
     steps: int
     withheld: frozenset[str]
     guides: tuple[Guide, ...]
@@ -64,6 +66,7 @@ class PlannedSearch(Generic[F]):
                 before_each=before_each,
             )
             search.takes_any_damage, search.unwanted = self.takes_any_damage, {*self.unwanted}
+            search.avoided = self.avoided
             yield search
 
 

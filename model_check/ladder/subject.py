@@ -13,26 +13,29 @@ from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.rungs import Rung, SubjectKind
+from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE
+from model_check.oracle.baseline.signature import Baseline, Signature, covering
 from model_check.oracle.consequences.guides import ClusterShape
 from model_check.oracle.cost import Cost
 from model_check.oracle.foreign.failures import is_known
+from model_check.oracle.foreign.signatures import RunSignatures
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import Reach
 from model_check.oracle.guided.servers import Servers
+from model_check.oracle.guided.variants import Variant
 from model_check.oracle.play.campaign import Campaign
 from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
+from spec.extensions.membership.rules import removed_leader
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
 from spec.monitor.profiles import PAPER, Profile
-from spec.monitor.run import MonitoredStep
+from spec.monitor.run import MonitoredStep, rule_violations
 
 F = TypeVar("F")
 """A finding, with its run."""
-SHORTENING, LEAST_SHORTENING = 120_000, 12_000
-"""The steps of an adapter in which a run is shortened; see `Subject.shortening_steps`."""
 
 
 @dataclass(frozen=True)
@@ -48,6 +51,8 @@ class RungFault(Generic[F]):
     """Known once the ladder has ended; see `model_check.ladder.costs`."""
     failure: str | None = None
     """The label of a failed step, if its kind is known."""
+    signatures: RunSignatures = field(default_factory=RunSignatures)
+    """See `Subject.signed`."""
 
     @property
     def labels(self) -> tuple[str, ...]:
@@ -89,6 +94,8 @@ class RungResult(Generic[F]):
     reach: Reach | None = None
     """The coverage of its guided runs."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    known: frozenset[int] = frozenset()
+    """The entries of the baseline that have accepted a violation."""
     seconds: float = 0.0
     source: CheckResult | Campaign | None = None
     """The exploration of a core, or the campaign, that these figures are from."""
@@ -119,6 +126,7 @@ class Subject(ABC, Generic[F]):
     seed: int = 0
     network: NetworkName = "replayable"
     fallbacks: Fallbacks = FALLBACKS
+    baseline: Baseline = ()
     tolerated: tuple[RungFault[F], ...] = ()
     """The faults because of which `profile` has some of the fallbacks."""
     uncombined: tuple[tuple[str, Profile], ...] = ()
@@ -141,10 +149,20 @@ class Subject(ABC, Generic[F]):
         """``fault`` of an exploration, with the shortest run that a small search finds."""
         return fault
 
-    def shortening_steps(self, among: int) -> int | None:
-        """The steps for shortening a run, ``among`` so many faults. A lone bug may be deep, and is
-        worth more than one of many. A core is fast enough without a limit."""
-        return None if self.kind == "core" else max(LEAST_SHORTENING, SHORTENING // max(1, among))
+    def signed(self, fault: RungFault[F]) -> RungFault[F]:
+        """``fault`` with its signatures. The faults of a core have none."""
+        return fault
+
+    def accepting(self, fault: RungFault[F]) -> frozenset[int]:
+        """The entries of the baseline that together accept a `signed` fault; none if it is new."""
+        entries = [covering(self.baseline, each) for each in fault.signatures.own]
+        return frozenset[int]().union(*entries) if all(entries) else frozenset()
+
+    def fault_of(
+        self, variant: Variant, known: Sequence[Signature], deadline: Deadline
+    ) -> RungFault[F] | None:
+        """The shortened, confirmed and `signed` fault of a variant, unless it is ``known``."""
+        return None
 
     def learn_from(self, other: Self) -> None:
         """Take over what a copy has found out about the subject while it ran a rung."""
@@ -156,7 +174,7 @@ class Subject(ABC, Generic[F]):
         """The ``result`` of a copy, after `learn_from`. A fault that the copy has cleared counts
         after all if its fallback was not explored together with those in force here."""
         self.learn_from(other)
-        faults = (each for each in other.tolerated if not self.clears(each))
+        faults = (self.signed(each) for each in other.tolerated if not self.clears(each))
         return replace(result, faults=(*faults, *result.faults))
 
     # --- what a verdict needs ------------------------------------------------------------------
@@ -196,6 +214,17 @@ class Subject(ABC, Generic[F]):
     @abstractmethod
     def observed(self, finding: F) -> ObservedRun:
         """The run of ``finding`` as the rules see it."""
+
+    def tolerated_in(self, fault: RungFault[F]) -> tuple[str, ...]:
+        """The rules that the run of ``fault`` breaks in a way that the profile allows."""
+        run, steps, checker = self.observed(fault.finding)
+        reported = [*rule_violations(run.initial, steps, checker)]
+        strict = rule_violations(run.initial, steps, replace(checker, profile=PAPER))
+        names = {each.rule.id for each in strict if each not in reported}
+        # The rule allows such a leader until its next heartbeat, which a shortened run lacks.
+        if any(LEADER_WITHOUT_VOTE in each.needs for each in fault.signatures.own):
+            names.add(removed_leader.id)
+        return tuple(sorted(names & self.profile.weakened))
 
     def servers_like(self, finding: F, shape: ClusterShape) -> Servers[Any] | None:
         """The servers of ``finding`` in another number, with all checks; None if they do not
@@ -262,10 +291,11 @@ class Subject(ABC, Generic[F]):
             with enforced(deadline):
                 while True:
                     last = self.run(rung, known, deadline, goes_on=not stop_at_first)
-                    new = [each for each in last.faults if each.is_new(known)]
+                    new = [self.signed(each) for each in last.faults if each.is_new(known)]
                     faults += new
-                    known = known.union(*(each.labels for each in new))
-                    if stop_at_first or last.has_gone_on or not new:
+                    known = known.union(*(each.labels for each in last.faults))
+                    is_found = stop_at_first and not all(map(self.accepting, new))
+                    if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()
                 if not rung.steps:
@@ -276,4 +306,10 @@ class Subject(ABC, Generic[F]):
             is_failure = last.faults[0].names[0] == TOTALITY
             why = "a server failed on a step" if is_failure else "stopped at the first finding"
             last = replace(last, incomplete=why)
-        return replace(last, faults=tuple(faults), seconds=time.monotonic() - started)
+        # Explorations cannot pass over a known finding as runs do.
+        return replace(
+            last,
+            faults=tuple(each for each in faults if not self.accepting(each)),
+            known=last.known.union(*map(self.accepting, faults)),
+            seconds=time.monotonic() - started,
+        )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
 
@@ -18,8 +18,10 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb, duration_text
+from model_check.oracle.baseline.conditions import essential
 from model_check.oracle.cost import Cost
 from model_check.oracle.foreign.finding import Finding, verdict_on
+from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.setup import judged_vacuously
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.summary import (
@@ -76,9 +78,7 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
     violated = (name for each in result.findings for name in each.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
     for cost in result.costs if len(result.costs) > 1 else ():
-        label = next(each.labels[0] for each in result.costed if each.cost == cost)
-        name = ", ".join(cost.rules) or label.removeprefix(f"{TOTALITY}: ")
-        yield f"cause {cost.cause}", f"{name}: {cost}"
+        yield f"cause {cost.cause}", f"{_name_of_cause(result, cost)}: {cost}"
     runs = sum(each.reach.runs for each in result.results if each.reach)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
@@ -101,6 +101,16 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
     yield "not reached", ", ".join(milestone_names(result, reached=False))
     yield "situations", _situations(result)
     yield "detection", "" if result.faults else str(result.detection)
+
+
+def _name_of_cause(result: Climb[F], cost: Cost) -> str:
+    """Its rules, or the text of its failure; and the conditions that tell it from other causes."""
+    worst = next(each for each in result.costed if each.cost == cost)
+    violation, name = result.subject.observed(worst.finding).run.violation, worst.names[0]
+    if violation is not None and name == TOTALITY:
+        name = kind_of_failure(violation.explanation)
+    needs = ", ".join(sorted(essential(frozenset(cost.needs))))
+    return (", ".join(cost.rules) or name) + (f" ({needs})" if needs else "")
 
 
 def _names(rungs: Iterable[Rung]) -> str:
@@ -172,18 +182,28 @@ def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
 
 def notes_on_profile(result: Climb[F]) -> Iterator[str]:
     """The tolerated departures, and why, if the user has not asked for them."""
-    for name in dict.fromkeys(each.names[-1] for each in result.subject.tolerated):
+    harmful = {
+        it for each in result.costs if each.violated for it in (*each.tolerated, *each.rules)
+    }
+    for cost in result.costs:
+        for name in cost.tolerated:
+            yield (
+                f"warning: the profile tolerates a departure from {name}, but it is part of the "
+                f"run that {cost.consequence} (cause {cost.cause})"
+            )
+    tolerated = (each.names[-1] for each in result.subject.tolerated)
+    for name in dict.fromkeys(each for each in tolerated if each not in harmful):
         yield (
             f"note: a run breaks {name} in a way that is known to be safe; "
             "--profile paper shows such a run as a finding"
         )
-    yield from notes_on_departures(result.subject.profile)
-    yield from notes_on_uncombined(result.subject)
+    yield from notes_on_departures(result.subject.profile, harmful)
+    yield from notes_on_uncombined(result.subject, harmful)
 
 
-def notes_on_uncombined(subject: Subject[F]) -> Iterator[str]:
+def notes_on_uncombined(subject: Subject[F], harmful: Collection[str] = ()) -> Iterator[str]:
     """The findings that only stand because two departures were not explored together."""
-    for name, alone in subject.uncombined:
+    for name, alone in (each for each in subject.uncombined if each[0] not in harmful):
         both = (*subject.profile.safety_departures, *alone.safety_departures)
         ids = json.dumps([*dict.fromkeys(each.id for each in both)])
         yield (

@@ -67,6 +67,11 @@ class Climb(Generic[F]):
         return tuple(fault for each in self.results for fault in each.faults)
 
     @property
+    def known(self) -> frozenset[int]:
+        """The entries of the baseline that have accepted a violation."""
+        return frozenset[int]().union(*(each.known for each in self.results))
+
+    @property
     def completed(self) -> tuple[RungResult[F], ...]:
         """The rungs that were run to their end."""
         return tuple(each for each in self.results if each.incomplete is None)

@@ -47,7 +47,7 @@ HARM = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
 
 CONSEQUENCES: Mapping[str, str] = {
     **SAFETY,
-    TOTALITY: "crashes or hangs a server",
+    TOTALITY: "crashes a server",
     PROGRESS: "can stop progress",
 }
 """By the name of what is violated, the worst first."""
@@ -75,6 +75,12 @@ class Cost:
     stopped_by: str | None = None
     """Why that search was not completed."""
     fail_on: FailOn = "any"
+    needs: tuple[str, ...] = ()
+    """The conditions that all its runs have; see `model_check.oracle.baseline.conditions`."""
+    tolerated: tuple[str, ...] = ()
+    """The rules that the run to its worst consequence breaks in a way that the profile allows."""
+    hangs: bool = False
+    """Whether a server that fails does not answer any more."""
 
     @property
     def order(self) -> tuple[int, int]:
@@ -97,14 +103,17 @@ class Cost:
     @property
     def consequence(self) -> str:
         """The worst consequence in words."""
-        return CONSEQUENCES[self.violated[0]] if self.violated else self._search()
+        return self._words(self.violated[0]) if self.violated else self._search()
 
     def __str__(self) -> str:
         """All consequences, and how far a worse one was looked for."""
-        found = [*dict.fromkeys(CONSEQUENCES[name] for name in self.violated)]
+        found = [*dict.fromkeys(map(self._words, self.violated))]
         is_final = bool(found) and self.violated[0] in DAMAGE
         is_searched = self.steps or self.stopped_by or not found
         return "; ".join([*found, *([self._search()] if is_searched and not is_final else [])])
+
+    def _words(self, name: str) -> str:
+        return "hangs a server" if name == TOTALITY and self.hangs else CONSEQUENCES[name]
 
     def _search(self) -> str:
         what = "nothing worse" if self.violated else "no consequence"

@@ -30,7 +30,7 @@ from raft_ref.entry.judge import command
 from raft_ref.entry.systems import UnsupportedSystem, require
 
 KINDS = ("mutants", "cover", "random", "partitions", "elections")
-PASSED_ON = ("servers", "network", "profile", "walks", "seed")
+PASSED_ON = ("servers", "network", "profile", "walks", "seed", "baseline")
 """The options that ``raft-ref conform`` has, too, without ``--raft-``."""
 VERDICT = "raft_ref_verdict"
 """The property of a test, also in the JUnit file, that holds the verdict on its run."""
@@ -60,6 +60,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="One of raft-ref rules profiles, or a file of departures. By default raft-ref.toml, "
         "if the current directory has one.",
     )
+    group.addoption("--raft-baseline", metavar="FILE", help="Accept these known findings.")
     group.addoption(
         "--raft-option",
         action="append",
@@ -183,7 +184,8 @@ class RaftRun(pytest.Item):
             pytest.skip(f"not played, since {self._judge.ended_by}")
         answer = self._judge.ask({"ask": "play", "number": self._number})
         verdict = answer["verdict"]
-        self.user_properties.append((VERDICT, verdict))
+        is_known = (answer.get("covered") or {}).get("known")
+        self.user_properties.append((VERDICT, "violates" if is_known else verdict))
         if verdict == "adapter-failed":
             self._judge.ended_by = f"the adapter failed in {self.name}"
         if verdict == INTERNAL_ERROR:
@@ -300,6 +302,7 @@ class _PluginSession:
 
     def __init__(self, config: pytest.Config) -> None:
         self._is_worker = hasattr(config, "workerinput")
+        self._baseline = config.getoption("raft_baseline")
         self._is_internal_error = False
         self._covered: list[dict[str, Any]] = []
         self._summed: dict[str, Any] = {}
@@ -342,6 +345,7 @@ class _PluginSession:
             return judge.ask(
                 {
                     "ask": "sum",
+                    "baseline": self._baseline,
                     "covered": [each["covered"] for each in self._covered],
                     "hidden": self._covered[0]["hidden"],
                     "features": self._covered[0]["features"],
@@ -356,7 +360,8 @@ class _PluginSession:
         if not self._summed:
             return
         terminalreporter.section("raft-ref")
-        terminalreporter.write_line(f"{len(self._covered)} runs without a violation")
+        what = "a new finding" if self._baseline else "a violation"
+        terminalreporter.write_line(f"{len(self._covered)} runs without {what}")
         terminalreporter.write_line(self._summed["text"])
         if self._summed.get("inconclusive"):
             consequence = (

@@ -9,7 +9,6 @@ from dataclasses import replace
 import pytest
 
 from model_check.kernel.deadline import Deadline, OutOfTime
-from model_check.ladder import subject as subjects
 from model_check.ladder.climb import climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
@@ -164,15 +163,6 @@ def test_only_some_kinds_of_failures_are_new():
     assert failures.is_known("Totality: i", known)
     assert not failures.is_known("Totality: i", known - {"Totality: a"})
     assert not failures.is_known("VOTE-ONCE", known)
-
-
-@pytest.mark.parametrize(("steps", "is_shortened"), [(20, False), (20_000, True)])
-def test_shortening_ends_after_its_steps(steps, is_shortened, monkeypatch):
-    monkeypatch.setattr(subjects, "SHORTENING", steps)
-    monkeypatch.setattr(subjects, "LEAST_SHORTENING", 0)
-    with toy(monkeypatch, ("bug", "ignores-logs")) as subject:
-        result = climb(subject, [guided("adapter", 300)], Deadline())
-    assert (result.faults[0].is_shortened, result.left) == (is_shortened, ())
 
 
 # --- causes --------------------------------------------------------------------------------------

@@ -37,18 +37,26 @@ OF_RUNS = (
 )
 OF_STEPS = "role", "event", "term", "entry", "voters"
 
+BACKGROUND = frozenset({RESTART, LOST_WRITE, COMPACTION, TRUNCATION, TRANSFER, JOINT, LEARNER})
+"""Ways to replicate, elect and reconfigure, any of which may lead to an `unusual` condition."""
+_UNUSUAL = frozenset(
+    {
+        LEADER_WITHOUT_VOTE,
+        *(DUPLICATE + each for each in ("ReadIndex", "ReadIndexReply", "TimeoutNow")),
+    }
+)
+
 
 def unusual(conditions: Iterable[str]) -> frozenset[str]:
     """The conditions that few bugs need. Findings that share one probably share their cause."""
-    return frozenset(
-        each for each in conditions if each == LEADER_WITHOUT_VOTE or each.startswith(DUPLICATE)
-    )
+    return _UNUSUAL.intersection(conditions)
 
 
 def essential(conditions: frozenset[str]) -> frozenset[str]:
     """The conditions that tell causes apart. A shortened run often has the others by chance: it
     may demote a server where a removal would do."""
-    return conditions & {RESTART, COMPACTION, TRANSFER, CHANGE} | unusual(conditions)
+    duplicates = (each for each in conditions if each.startswith(DUPLICATE))
+    return unusual(conditions) or conditions & {RESTART, COMPACTION, TRANSFER, CHANGE, *duplicates}
 
 
 @dataclass(frozen=True)

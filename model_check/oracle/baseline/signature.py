@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from model_check.oracle.baseline.conditions import essential
+from model_check.oracle.baseline.conditions import BACKGROUND, essential, unusual
 
 ENOUGH = 8
 """A kind of step counts as a condition once violations with this many histories all had it."""
@@ -46,19 +46,25 @@ class Signature:
         """A wider signature, which covers what probably has the same cause."""
         return Signature(self.violates, needs=essential(self.needs))
 
-    def generalized(self, observed: Iterable[Signature]) -> Signature:
-        """With only the conditions on the step that all similar ``observed`` violations have. Of
-        a rare violation, too few are known to tell these from chance."""
-        similar = [*filter(self.at_any_step.covers, observed)]
+    def generalized(self, observed: Collection[Signature]) -> Signature:
+        """The signature of a shortened run as an entry of a baseline: without the conditions that
+        it has by chance, as far as the other ``observed`` violations tell."""
+        wider = self.at_any_step
+        if rare := unusual(self.needs):
+            alike = filter(replace(wider, needs=rare).covers, observed)
+            needs = self.needs.intersection(*(each.needs for each in alike))
+            wider = replace(wider, needs=needs - BACKGROUND)
+        similar = [*filter(wider.covers, observed)]
         common = self.step.intersection(*(each.step for each in similar))
         if len({each.needs for each in similar}) < ENOUGH:
             kept = ("role",) if essential(self.needs) else ("role", "event")
             common = frozenset(each for each in common if each[0] in kept)
-        return replace(self, step=common)
+        return replace(wider, step=common)
 
     def __str__(self) -> str:
-        parts = self.detail, f"needs {', '.join(sorted(self.needs))}" if self.needs else ""
-        words = "; ".join(filter(None, parts))
+        step = ", ".join(f"{name} {value}" for name, value in sorted(self.step))
+        needs = f"needs {', '.join(sorted(self.needs))}" if self.needs else ""
+        words = "; ".join(filter(None, (self.detail, step, needs)))
         return f"{self.violates} ({words})" if words else self.violates
 
 

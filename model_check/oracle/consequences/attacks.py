@@ -21,6 +21,7 @@ from raft_ref import (
     TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.messages import ReadIndex
 
 
 class Attacks(Tactics[M]):
@@ -188,17 +189,23 @@ class Attacks(Tactics[M]):
         leader = (outlook.leaders() or [self._victim()])[0]
         if self._state(leader).commit_index >= outlook.judge.committed.last:
             self._outdate(leader)
-        reader, start = leader if self._happens(0.85) else self._victim(), driver.now
+        term, start = self._state(leader).current_term, driver.now
+        behind = [it for it in driver.others(leader) if self._state(it).current_term <= term]
+        reader = leader if self._happens(0.85) else self._victim()
+        if "follower_reads" in self._features and behind and self._happens(0.5):
+            reader = self._chance.choice(behind)
         driver.occur(reader, ReadRequest(0))
-        answers = [each for each in self._recent() if each.link[1] == reader]
-        term = self._state(reader).current_term
-        for each in answers if self._happens(0.7) else ():
-            reply = content(each)
-            if isinstance(reply, AppendEntriesReply) and reply.term <= term:
-                driver.deliver(each)
+        if reader != leader:
+            driver.exchange(reader, leader, start, without=OF_ELECTIONS)
+        old = [each for each in self._recent() if each.link[1] == leader]
+        # An old request may start a round again, which its old answers then confirm.
+        for kind in (ReadIndex, AppendEntriesReply) if self._happens(0.7) else ():
+            for each in old:
+                if isinstance(message := content(each), kind) and message.term <= term:
+                    driver.deliver(each)
         driver.occur(reader, ReadRequest(0))
-        for follower in self.order(reader):
-            driver.exchange(reader, follower, start, without=OF_ELECTIONS)
+        for other in dict.fromkeys([leader, *self.order(reader)]):
+            driver.exchange(reader, other, start, without=OF_ELECTIONS)
 
     def _outdate(self, leader: NodeId) -> None:
         """Let another leader commit, right after a round of ``leader`` that it has not seen."""

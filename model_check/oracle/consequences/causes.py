@@ -15,6 +15,8 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.consequences.driver import GoalDriver, RunEnded
 from model_check.oracle.consequences.monitor import HarmJudge
 from model_check.oracle.cost import DAMAGE, HARM, SAFETY, rank
+from model_check.oracle.foreign.finding import Finding, monitored_steps
+from model_check.oracle.foreign.signatures import RunSignatures, signatures_in
 from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import Checks, M, Servers
@@ -28,7 +30,8 @@ from spec.rules import RULES_BY_ID
 def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> frozenset[str]:
     """The rules that are broken while a leader is elected, commits a command and answers a read."""
     run = Run(servers).resume()
-    judge = run.judge = HarmJudge(servers.checks, servers.initial, frozenset(RULES_BY_ID))
+    checks = replace(servers.checks, baseline=())
+    judge = run.judge = HarmJudge(checks, servers.initial, frozenset(RULES_BY_ID))
 
     def take(move: RunMove[M]) -> None:
         before_each()
@@ -62,6 +65,12 @@ def earlier_harm(
             if name := judge.violated(step, states):
                 return number, name
     return None
+
+
+def signatures_of(finding: Finding, checker: RuleChecker) -> RunSignatures:
+    """The signatures of a finding; after `earlier_harm`, those of the cause of that harm."""
+    run = finding.run
+    return signatures_in(run, checker, earlier_harm(run.initial, [*monitored_steps(run)], checker))
 
 
 def blamed(

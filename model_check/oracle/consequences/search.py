@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator, Sequence, Set
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Generic, cast
 
 from model_check.kernel.monitor import TOTALITY
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.consequences.attacks import Attacks
 from model_check.oracle.consequences.causes import serve_liveness
 from model_check.oracle.consequences.driver import GoalDriver, RunEnded
@@ -80,6 +81,8 @@ class ConsequenceSearch(Generic[M]):
         """The violations of which no further run is needed."""
         self.takes_any_damage = True
         """Whether `DAMAGE` counts in a run that breaks none of the own rules."""
+        self.avoided: Baseline = ()
+        """The signatures of other causes. A run ends where it meets one."""
         self.lost = 0
         """Work that counts as steps, without being any."""
 
@@ -124,7 +127,8 @@ class ConsequenceSearch(Generic[M]):
         if (servers := self._servers_of(shape)) is None:
             return
         run = Run(servers)
-        run.judge = HarmJudge(servers.checks, servers.initial, self._own, self._forbidden)
+        checks = replace(servers.checks, baseline=self.avoided)
+        run.judge = HarmJudge(checks, servers.initial, self._own, self._forbidden)
         driver, tactics = self._begin(run, self._slow(run) if is_varied else frozenset(run.nodes))
         is_literal = guide.is_literal and not (is_varied and chance.random() < 0.3)
         following = Following(driver, tactics.order, is_literal=is_literal)
@@ -175,6 +179,8 @@ class ConsequenceSearch(Generic[M]):
         if not judge.breaches or judge.violations or healer.finding or PROGRESS in self.unwanted:
             return False
         healer.offer(driver.run, int(self._taken * (1 if self._serves_liveness else HEALING)))
+        if healer.finding is not None and healer.finding.is_known():
+            healer.finding = None
         self._found += filter(None, [healer.finding])
         return self._healed.steps > before
 
@@ -187,6 +193,9 @@ class ConsequenceSearch(Generic[M]):
         trigger, breaches, waste = trigger_of(driver, move), judge.breaches, run.servers.waste
         run.take(move)
         self._taken += 1
+        self.lost += run.servers.waste - waste if run.violated else 0
+        if judge.known.seen or run.is_known():
+            raise RunEnded
         if judge.breaches > breaches:
             self._triggers[trigger] = move.event
         if (name := run.violated) is None:
@@ -194,7 +203,6 @@ class ConsequenceSearch(Generic[M]):
         is_wanted = name not in self._forbidden and name not in self.unwanted
         if is_wanted and (judge.breaches or (name in DAMAGE and self.takes_any_damage)):
             self._found.append(run.copy())
-        self.lost += run.servers.waste - waste
         if name == TOTALITY or name in self._forbidden or (name in DAMAGE and is_wanted):
             raise RunEnded
         run.violated = None

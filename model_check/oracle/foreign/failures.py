@@ -13,6 +13,7 @@ from collections.abc import Collection
 
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.cluster import StepFailed
+from model_check.oracle.adapter.process import NO_ANSWER
 from model_check.oracle.foreign.step import kind_of_failure
 
 MOST_KINDS = 8
@@ -35,6 +36,11 @@ def failure_label(description: str) -> str:
 def is_failure(label: str) -> bool:
     """Whether a label is that of a failure, and not the name of a property or a rule."""
     return label.partition(":")[0] == TOTALITY
+
+
+def has_hung(label: str) -> bool:
+    """Whether a label is that of a server that did not answer in time."""
+    return label.startswith(f"{TOTALITY}: {NO_ANSWER}")
 
 
 def is_known(label: str, known: Collection[str]) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Annotated, Literal, TypeAlias
 
 import msgspec
@@ -10,6 +10,7 @@ from msgspec import UNSET, Meta, UnsetType
 
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import ScheduledAction, encode_action
+from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Shortfall
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ReplayResult
@@ -90,6 +91,27 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     """In the report of a ladder: what its cause leads to, in words."""
     healing: StallPart | None = None
     """Null unless the property is Progress."""
+
+
+class KnownPart(ReportPart, frozen=True, kw_only=True):
+    """An entry of the baseline, with the fields of its file."""
+
+    violates: str
+    detail: str
+    step: Mapping[str, str]
+    needs: Sequence[str]
+    seen: bool
+    """Whether it has accepted a violation. Such a violation is not among the findings."""
+
+
+def known_parts(baseline: Baseline, seen: Collection[int]) -> list[KnownPart]:
+    """The entries of a baseline, of which those at these places were ``seen``."""
+    return [
+        part_from(
+            KnownPart, it, step=dict(sorted(it.step)), needs=sorted(it.needs), seen=at in seen
+        )
+        for at, it in enumerate(baseline)
+    ]
 
 
 Shortfalls = Annotated[
@@ -194,6 +216,7 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     """The first finding, shortened by leaving out actions and repeated on a fresh process. If it is
     a broken rule that leads to a violated property, a run to that violation comes before it."""
     unconfirmed: Unconfirmed
+    baseline: Sequence[KnownPart] = ()
 
 
 class ScheduleReport(Report, frozen=True, kw_only=True):

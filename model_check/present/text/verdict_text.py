@@ -55,6 +55,8 @@ class VerdictText:
     """One for each finding, if consequences were looked for."""
     hidden: frozenset[str] = frozenset()
     """The fields of a server's state that the adapter does not show."""
+    known: frozenset[int] = frozenset()
+    """The entries of the baseline that have accepted a violation."""
 
     @property
     def costed(self) -> list[tuple[Finding, Cost | None]]:
@@ -159,6 +161,9 @@ def annotate(text: VerdictText, *, err: bool) -> None:
         failures = [describe_finding(*each) for each in text.costed]
     elif text.verdict == "adapter-failed":
         failures = [describe_failure(text)]
+    elif text.verdict == "violates":  # with known findings only
+        click.echo(annotation("baseline", text.otherwise, is_error=False), err=err)
+        return
     else:
         failures = [] if text.verdict == "conforms" else [text.headline]
     for failure, cost in zip_longest(failures, text.costs):
