@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -11,7 +11,6 @@ from typing import TypeVar
 import click
 from msgspec import structs
 
-from model_check.cli.adjustments import adjustments
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
@@ -34,6 +33,7 @@ from model_check.cli.options.groups import (
     parameter_field,
     pass_options,
 )
+from model_check.cli.options.library import first_profile
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import (
@@ -42,7 +42,8 @@ from model_check.cli.options.settings import (
     settings_field,
 )
 from model_check.cli.options.usage import given
-from model_check.cli.output import STARTING, live_progress, live_status, require_writable, usable
+from model_check.cli.output import STARTING, live_progress, live_status, require_writable
+from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
@@ -54,7 +55,6 @@ from model_check.ladder.report import foreign_ladder_report
 from model_check.ladder.text import text_of_foreign_ladder
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.finding import Finding
@@ -62,8 +62,7 @@ from model_check.oracle.learn.exploration import Conformance, conform
 from model_check.oracle.learn.table_file import TableError
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
-from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import ForeignSetup, schedule_of
+from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import (
     campaign_report,
     conform_report,
@@ -85,7 +84,7 @@ from model_check.present.text.verdict_text import (
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
 from spec.monitor.fallbacks import fallbacks_for
-from spec.monitor.profiles import PAPER, Profile
+from spec.monitor.profiles import Profile
 
 _Result = TypeVar("_Result", Conformance, Campaign)
 
@@ -109,7 +108,8 @@ class JudgeOptions:
         """The implementation that the options name, and what to check of it."""
         space = completed_setup(self.space, bounds, mutant=mutant)
         adapter = self.adapter.with_servers(bounds.servers)
-        return ForeignSetup(adapter=adapter, space=space, profile=self.profile or PAPER)
+        profile = first_profile(self.profile, self.adapter.library)
+        return ForeignSetup(adapter=adapter, space=space, profile=profile)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -118,11 +118,12 @@ class _SearchOptions(JudgeOptions):
 
     space: Setup = settings_field(_WITH_RULES, "properties", "rules", *NETWORK)
     bounds: Bounds = settings_field(Bounds(), "servers", "voters")
-    schedule_path: Path | None = option_field(
+    schedule_path: str | None = option_field(
         "--save-schedule",
-        type=click.Path(dir_okay=False, path_type=Path),
+        metavar="FILE|DIR/",
         help="Write the first counterexample to this file, for raft-ref conform replay: as "
-        "text, or with the exact payloads if the name ends in .json.",
+        "text, or with the exact payloads if the name ends in .json. A directory gets a file for "
+        "each finding.",
     )
     github: bool = option_field(
         "--github",
@@ -202,7 +203,8 @@ def conform_play_command(options: PlayOptions, /) -> int:
 
 
 def _play(options: PlayOptions) -> int:
-    known, deadline = options.known_findings(), deadline_of(options.max_seconds)
+    known, prepared = options.known_findings(), _prepared(options)
+    deadline = deadline_of(options.max_seconds)
 
     def play(setup: ForeignSetup) -> Campaign:
         plan = replace(options.plan, kinds=options.schedules or DEFAULT_KINDS)
@@ -226,7 +228,7 @@ def _play(options: PlayOptions) -> int:
         entries = known_parts(result.setup.baseline, text.known)
         return structs.replace(campaign_report(result), verdict=text.verdict, baseline=entries)
 
-    return _judge(options, check, report_of, text_of)
+    return _judge(options, prepared, check, report_of, text_of)
 
 
 @click.command("conform", cls=LongCommand)
@@ -235,20 +237,22 @@ def conform_command(options: _ConformOptions, /) -> int:
     """Check an implementation of Raft, and say how many known bugs such a check finds.
 
     COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
-    adapter new writes one. The adapter is tested first. Then a ladder runs: a fixed plan of known
-    runs, guided random runs and small explorations (see raft-ref check rungs --of adapter). Every
-    violated property and rule is shown with a run to it, and with its consequence, such as a lost
-    commit; the worst comes first. The verdict is conforms only if the whole plan was done, and
-    every declared feature and event had an effect.
+    adapter new writes one. For etcd raft, raft-rs, MicroRaft and openraft, --library builds one.
+
+    The adapter is tested first. Then a ladder runs: a fixed plan of known runs, guided random runs
+    and small explorations (see raft-ref check rungs --of adapter). Every violated property and rule
+    is shown with a run to it, and with its consequence, such as a lost commit; the worst comes
+    first. The verdict is conforms only if the whole plan was done, and every declared feature and
+    event had an effect.
 
     With --schedules, --walks, --servers, --voters, --property or --no-rules, and with --seed but no
-    --depth, this is raft-ref conform play instead.
+    --depth or --library, this is raft-ref conform play instead.
 
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
-    of_play += [] if given(*LADDER_OPTIONS) else ["seed"]
+    of_play += [] if given("library", *LADDER_OPTIONS) else ["seed"]
     of_play += [] if options.plan.engine == "ray" else ["engine"]
     if not is_ladder(of_play, LADDER_OPTIONS):
         return _play(options)
@@ -272,7 +276,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     sinks.show(partial(foreign_ladder_report, result, text), text)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
-    _save(setup, text.findings, options.schedule_path)
+    save_findings(setup, text.findings, options.schedule_path)
     is_broken = failure is not None and result.is_tolerated
     return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
 
@@ -305,6 +309,7 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
     or failed on a step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     means = completed_means(options.means, options.beam, options.bounds.servers)
+    prepared = _prepared(options)
     budget = options.budget.for_engine(means.engine)
 
     def explore(setup: ForeignSetup) -> Conformance:
@@ -312,7 +317,9 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
             return conform(setup, budget, means, options.table_path, on_progress)
 
     try:
-        return _judge(options, _tolerantly(explore, options), conform_report, text_of_conformance)
+        return _judge(
+            options, prepared, _tolerantly(explore, options), conform_report, text_of_conformance
+        )
     except TableError as error:
         raise click.ClickException(str(error)) from None
 
@@ -323,7 +330,7 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
 def _prepared(options: _SearchOptions) -> ForeignSetup:
     """The setup to judge. It first checks that the results can be written."""
     options.sinks.require_usable()
-    require_writable(options.schedule_path)
+    prepare_saving(options.schedule_path)
     return options.setup_within(options.bounds)
 
 
@@ -336,12 +343,13 @@ def _tolerantly(
 
 def _judge(
     options: _SearchOptions,
+    setup: ForeignSetup,
     judge: Callable[[ForeignSetup], _Result],
     report_of: Callable[[_Result], Report],
     text_of: Callable[[_Result], VerdictText],
 ) -> int:
     """Judge the implementation, write the results, and return the exit code."""
-    setup, sinks = _prepared(options), options.sinks
+    sinks = options.sinks
     try:
         result = judge(setup)
     except AdapterFailed as failed:
@@ -351,18 +359,8 @@ def _judge(
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
     unconfirmed = () if result.unconfirmed is None else (result.unconfirmed,)
-    _save(setup, result.findings or unconfirmed, options.schedule_path)
+    save_findings(setup, result.findings or unconfirmed, options.schedule_path)
     return EXIT_CODES[result.verdict]
-
-
-def _save(setup: ForeignSetup, findings: Sequence[Finding], path: Path | None) -> None:
-    """Write the run to the first finding, if there is one."""
-    if path is not None and findings:
-        with usable(path):
-            run = findings[0].run
-            is_json = path.suffix == ".json" or adjustments().has_exact_schedules
-            text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
-            path.write_text(text, "utf-8")
 
 
 def adapter_failed(

@@ -19,6 +19,7 @@ from model_check.cli.options.groups import (
     parameter_field,
     pass_options,
 )
+from model_check.cli.options.library import first_profile, library_adapter, library_field
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import readable
@@ -43,6 +44,7 @@ from model_check.explorer.wires import wire_run
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.oracle.learn.learner import Learner
+from model_check.oracle.libraries.catalogue import LibraryChoice
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
@@ -52,7 +54,7 @@ from model_check.wiretap.files import read_and_judge
 from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.finding import files_in
 from spec.monitor.fallbacks import fallbacks_for
-from spec.monitor.profiles import PAPER, PROFILES, Profile
+from spec.monitor.profiles import PROFILES, Profile
 
 _MODES = {
     "command": {"replay", "profile", "option", "servers", "network", "at"},
@@ -134,6 +136,7 @@ class _Subject:
         default="replayable",
         help="How messages travel.",
     )
+    library: LibraryChoice | None = library_field()
     command: tuple[str, ...] = parameter_field(
         click.argument("command", metavar="[-- ADAPTER...]", nargs=-1, type=click.UNPROCESSED)
     )
@@ -155,7 +158,7 @@ def explore_command(subject: _Subject, /, *, port: int, browser: bool) -> int:
     Exit codes: 0 when it is interrupted, 2 usage error or malformed input, 3 the adapter failed.
     """
     chosen = {name for name, value in vars(subject).items() if value and given(name)}
-    _refuse_mixtures(chosen)
+    _refuse_mixtures({"command" if name == "library" else name for name in chosen})
     try:
         pages, first = _beginning(subject, [*_arguments(subject, chosen)])
         if subject.at is not None:
@@ -206,10 +209,12 @@ def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
         yield f"--profile={subject.profile.name}"
     if subject.command:
         yield from ("--", *subject.command)
+    if subject.library is not None:
+        yield from subject.library.arguments
 
 
 def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    if subject.command:
+    if subject.command or subject.library:
         return _of_adapter(subject, arguments)
     if subject.trace:
         return _of_trace(subject, arguments)
@@ -245,7 +250,9 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     if subject.replay is not None:
         schedule = read_schedule(subject.replay)
     schedule = replace(schedule, options=schedule.options | dict(subject.option))
-    setup = setup_for(schedule, subject.command, subject.profile or PAPER)
+    setup = setup_for(schedule, subject.command, first_profile(subject.profile, subject.library))
+    if subject.library is not None:
+        setup = replace(setup, adapter=library_adapter(subject.library, setup.adapter))
     learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))
     servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks_for(subject.profile))
     pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)

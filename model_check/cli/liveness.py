@@ -50,6 +50,7 @@ from model_check.liveness.variations import variation_cells
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.learn.learner import Learner
+from model_check.oracle.libraries.catalogue import arguments_of
 from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import failure_report
 from model_check.present.text.summary import as_rows
@@ -191,7 +192,7 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
     request = _request_from(options)
     adapter = options.adapter.with_servers(request.assumptions.servers)
     words = (word for pair in adapter.options for word in ("--option", "=".join(pair)))
-    arguments = (*words, "--", *adapter.command)
+    arguments = (*words, *arguments_of(adapter))
     try:
         with Learner(adapter, workers=1, deadline=request.budget.deadline) as learner:
             servers, name = TimedAdapter(learner), learner.table.init.name

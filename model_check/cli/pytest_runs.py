@@ -32,6 +32,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.baseline.file import read_baseline
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
+from model_check.oracle.libraries.catalogue import arguments_of, libraries
 from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.plan import DEFAULT_KINDS, named_runs
 from model_check.oracle.play.player import Player
@@ -40,6 +41,7 @@ from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_
 from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.campaign import coverage_rows
+from model_check.present.text.commands import profile_arguments
 from model_check.present.text.departures import notes_on_departures
 from model_check.present.text.runs import as_mermaid
 from model_check.present.text.summary import as_rows, describe_vacuous, reached_rows
@@ -65,8 +67,8 @@ class PluginRequest(Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
 class PluginOptions(PluginRequest, frozen=True, kw_only=True, tag="runs"):
     """The plugin's options of pytest."""
 
-    adapter: str
-    """The command that starts the adapter."""
+    adapter: str | None
+    """The command that starts the adapter; None if the others name a library."""
     vectors: str | None
     others: list[str]
     """The others, as ``raft-ref conform play`` takes them."""
@@ -150,7 +152,7 @@ def serve(requests: Iterable[bytes], answers: BinaryIO) -> None:
             return
         try:
             judged = _PlayedRuns(first)
-        except (_NotUsable, ProfileError) as error:
+        except (_NotUsable, ProfileError, click.ClickException) as error:
             _write(answers, RefusedOption(complaint=str(error)))
             return
         _write(answers, NamedRuns(names=[name for name, _ in judged.runs], notice=judged.notice))
@@ -247,16 +249,11 @@ class _PlayedRuns:
             self._setup, self._player = replace(setup, profile=self._choice.profile), None
             return self._played(run, is_known=is_known)
         finding = confirmed_finding(player, run, is_known=is_known)
-        profile = setup.profile.name
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
             text=f"{describe_finding(finding)}\n\n{as_mermaid(finding.run)}",
             schedule=schedule_text(setup, finding.run),
-            replay_options=[
-                *(() if profile == "paper" else ("--profile", profile)),
-                "--",
-                *setup.adapter.command,
-            ],
+            replay_options=[*profile_arguments(setup), *arguments_of(setup.adapter)],
         )
 
 
@@ -289,10 +286,12 @@ def summary_of(asked: SummaryRequest) -> Summary:
 def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
     """The options, read as those of ``raft-ref conform play``; and a notice on them."""
     try:
-        command = shlex.split(options.adapter)
+        command = shlex.split(options.adapter or "")
     except ValueError as error:
         raise _NotUsable(f"--raft-adapter: {error}: {options.adapter}") from None
-    if not command:
+    if "--library=list" in options.others:
+        raise _NotUsable(f"--raft-library: choose one of {', '.join(libraries())}")
+    if options.adapter is not None and not command:
         raise _NotUsable("--raft-adapter: no command")
     try:
         arguments = [*options.others, "--", *command]

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 import click
 
@@ -22,6 +24,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
+from model_check.oracle.foreign.saved import up_to_finding
 from model_check.oracle.guided.replay import replay_healed_schedule
 from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
@@ -38,6 +41,9 @@ from model_check.raft.bounds import Bounds
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile
 from spec.monitor.fallbacks import fallbacks_for
+from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS
+
+_R = TypeVar("_R")
 
 _file_argument = click.argument(
     "path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path)
@@ -62,10 +68,12 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
-    schedule, setup = read_schedule(path), judged.setup_within(Bounds(), mutant)
-    if setup.adapter.command:
+    schedule = read_schedule(path)
+    if judged.adapter.is_given:
         refuse(given("mutant"), "changes the core: leave it out, or the adapter")
-        return _play(judged, schedule, setup)
+        return _play(judged, schedule, judged.setup_within(Bounds()))
+    judged = replace(judged, adapter=replace(judged.adapter, command=mutant_adapter.COMMAND))
+    setup = judged.setup_within(Bounds(), mutant)
     if isinstance(schedule, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
     options = schedule.core | dict(setup.adapter.options) | ({"mutant": mutant} if mutant else {})
@@ -73,12 +81,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
         mutant_adapter.configured(schedule.servers, options, schedule.voters)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
-    core = replace(setup.adapter, command=mutant_adapter.COMMAND)
-    return _play(judged, replace(schedule, options=options), replace(setup, adapter=core))
-
-
-(_adapter,) = (each for each in schedule_command.params if each.name == "command")
-_adapter.required, _adapter.metavar = False, "[-- COMMAND...]"
+    return _play(judged, replace(schedule, options=options), setup)
 
 
 @click.command("conform replay", cls=LongCommand)
@@ -87,8 +90,9 @@ _adapter.required, _adapter.metavar = False, "[-- COMMAND...]"
 def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
     """Play a saved counterexample on an implementation again.
 
-    FILE is a schedule that --save-schedule has written; COMMAND starts an adapter, as for raft-ref
-    conform. An --option given here replaces the one in the schedule.
+    FILE is a schedule that --save-schedule has written, or the "schedule" of a finding in a JSON
+    report. COMMAND starts an adapter, as for raft-ref conform. An --option given here replaces the
+    one in the schedule. If the run has several findings, the saved one is shown.
 
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
@@ -97,15 +101,22 @@ def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
 
 
 def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
-    sinks, fallbacks = judged.sinks, fallbacks_for(judged.profile)
+    sinks, saved = judged.sinks, schedule.finding.partition(":")[0]
     sinks.require_usable()
     setup = scheduled_setup(schedule, named)
+    if saved in PROPERTY_NAMES and saved not in WITHOUT_REDIRECTS and not given("properties"):
+        setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
+
+    def result_of(play: Callable[[ForeignSetup], _R], replayed: Callable[[_R], ReplayResult]) -> _R:
+        first = with_fallbacks(play, setup, fallbacks_for(judged.profile), replayed)
+        return up_to_finding(saved, play, first, replayed)
+
     try:
         if isinstance(schedule, Schedule):
             replay = partial(replay_healed_schedule, schedule=schedule)
-            return _show_replay(with_fallbacks(replay, setup, fallbacks, lambda each: each), sinks)
+            return _show_replay(result_of(replay, lambda each: each), sinks)
         play = partial(play_schedule, schedule=schedule)
-        played = with_fallbacks(play, setup, fallbacks, lambda each: each.replay)
+        played = result_of(play, lambda each: each.replay)
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
     sinks.show(partial(played_schedule_report, played), text_of_schedule(played))

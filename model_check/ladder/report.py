@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Literal, TypeVar
 
 import msgspec
@@ -16,6 +17,7 @@ from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_lad
 from model_check.ladder.verdict import Climb
 from model_check.oracle.cost import Cost, CostKind
 from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
 from model_check.present.json.check import CheckReport, report
@@ -23,6 +25,7 @@ from model_check.present.json.conform import (
     AdapterCommand,
     AdapterName,
     AdapterOptions,
+    CheckedLibrary,
     FindingPart,
     Judged,
     Judgement,
@@ -200,6 +203,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName
+    library: CheckedLibrary = None
     network: NetworkName
     unjudged: Unjudged
     findings: Sequence[FindingPart]
@@ -238,15 +242,17 @@ def _largest(result: Climb[CheckResult]) -> CheckResult:
 
 def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignLadderReport:
     """The report of a ladder on an implementation."""
+    part_of = partial(finding_part, text.setup)
     return part_from(
         ForeignLadderReport,
         text,
         **_common(result),
         adapter=text.setup.adapter.command,
+        library=choice_of(text.setup.adapter),
         options=dict(text.setup.adapter.options),
         network=text.setup.space.network,
-        findings=_finding_parts(result, finding_part, of_rungs=True),
-        causes=[_cause_part(ForeignCausePart, result, it, finding_part) for it in result.costs],
+        findings=_finding_parts(result, part_of, of_rungs=True),
+        causes=[_cause_part(ForeignCausePart, result, it, part_of) for it in result.costs],
         baseline=known_parts(text.setup.baseline, text.known),
         played=_played_part(result, text.setup.adapter.servers),
     )

@@ -7,20 +7,17 @@ from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 
-from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
 from model_check.pages.captions import alarms_of
 from model_check.pages.diagram import diagram
 from model_check.pages.environment import environment
 from model_check.pages.states import describe_state
+from model_check.present.text.commands import explore_command, replay_command
 from model_check.present.text.runs import RunRow, rows_of
 from model_check.present.text.summary import statement_of
 from model_check.present.text.verdict_text import VerdictText
 from spec.describe import describe_undecidable
-from spec.monitor.profiles import PAPER
-from spec.properties import WITHOUT_REDIRECTS
 
 
 def write_verdict(text: VerdictText, path: Path) -> None:
@@ -41,8 +38,8 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         actions_of=lambda finding: _actions(finding, text.hidden),
         schedule_of=lambda finding: schedule_text(text.setup, finding.run),
         link_to=_link_to,
-        command_with=lambda file: shlex.join(_again(text.setup, file)),
-        explorer_with=lambda file: shlex.join(_in_explorer(text.setup, file)),
+        command_with=lambda file: shlex.join(replay_command(text.setup, file)),
+        explorer_with=lambda file: shlex.join(explore_command(text.setup, file)),
     )
     # A command line may be of any bytes, and none of them is a reason to have no page.
     path.write_text(page, "utf-8", errors="backslashreplace")
@@ -62,27 +59,3 @@ def _actions(
 def _link_to(schedule: str) -> str:
     """A schedule as a data URL."""
     return f"data:text/plain;base64,{b64encode(schedule.encode()).decode()}"
-
-
-def _in_explorer(setup: ForeignSetup, file: str) -> Iterator[str]:
-    """The words of the command that opens a schedule in the explorer."""
-    yield from ("raft-ref", "explore", "--replay", file)
-    if setup.profile.name != PAPER.name:
-        yield from ("--profile", setup.profile.name)
-    yield from ("--", *setup.adapter.command)
-
-
-def _again(setup: ForeignSetup, file: str) -> Iterator[str]:
-    """The words of the command, without what the schedule says."""
-    space, adapter = setup.space, setup.adapter
-    yield from ("raft-ref", "conform", "replay", file)
-    if set(space.properties) != set(WITHOUT_REDIRECTS) - JUDGED_AS_RULES:
-        for name in space.properties:
-            yield from ("--property", name)
-    if not space.rules:
-        yield "--no-rules"
-    if setup.profile.name != PAPER.name:
-        yield from ("--profile", setup.profile.name)
-    if adapter.step_timeout != STEP_TIMEOUT:
-        yield from ("--step-timeout", f"{adapter.step_timeout:g}")
-    yield from ("--", *adapter.command)

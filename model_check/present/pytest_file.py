@@ -71,9 +71,9 @@ class Redoing(NamedTuple):
     profile: str
 
 
-def as_foreign_pytest(runs: Sequence[Redoing], command: tuple[str, ...]) -> str:
-    """A test for each run, which replays it on an adapter."""
-    return "\n\n".join([_FOREIGN_HEAD.format(command=list(command)), *_foreign_tests(runs)])
+def as_foreign_pytest(runs: Sequence[Redoing], arguments: tuple[str, ...]) -> str:
+    """A test for each run, which replays it on the adapter that ``arguments`` name."""
+    return "\n\n".join([_FOREIGN_HEAD.format(command=list(arguments)), *_foreign_tests(runs)])
 
 
 def _foreign_tests(runs: Sequence[Redoing]) -> Iterator[str]:
@@ -110,7 +110,7 @@ def redo(schedule: str, profile: str, directory: Path) -> int:
     """The exit code of `raft-ref conform replay`."""
     file = directory / "schedule.txt"
     file.write_text(schedule)
-    command = [RAFT_REF, "conform", "replay", file, "--profile", profile, "--", *ADAPTER]
+    command = [RAFT_REF, "conform", "replay", file, "--profile", profile, *ADAPTER]
     return subprocess.run(command).returncode
 '''
 

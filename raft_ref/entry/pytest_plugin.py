@@ -30,7 +30,7 @@ from raft_ref.entry.judge import command
 from raft_ref.entry.systems import UnsupportedSystem, require
 
 KINDS = ("mutants", "cover", "random", "partitions", "elections")
-PASSED_ON = ("servers", "network", "profile", "walks", "seed", "baseline")
+PASSED_ON = ("library", "source", "servers", "network", "profile", "walks", "seed", "baseline")
 """The options that ``raft-ref conform`` has, too, without ``--raft-``."""
 VERDICT = "raft_ref_verdict"
 """The property of a test, also in the JUnit file, that holds the verdict on its run."""
@@ -46,13 +46,19 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("raft-ref", "judging an implementation of Raft (raft-ref)")
     group.addoption("--raft-adapter", metavar="COMMAND", help="The adapter on which to play runs.")
     group.addoption(
+        "--raft-library",
+        metavar="NAME[@VERSION]",
+        help="Instead of --raft-adapter: one of raft-ref conform --library list. The first use "
+        "downloads the library and its dependencies, and builds its adapter.",
+    )
+    group.addoption("--raft-source", metavar="DIR", help="A checkout of that library to check.")
+    group.addoption(
         "--raft-servers", type=int, default=3, metavar="N", help="The number of servers."
     )
     group.addoption(
         "--raft-network",
         choices=("replayable", "once", "fifo"),
-        default="replayable",
-        help="The kind of network (see raft-ref conform --help).",
+        help="The kind of network: by default the library's, or replayable.",
     )
     group.addoption(
         "--raft-profile",
@@ -91,15 +97,21 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_collection_modifyitems(session: pytest.Session, items: list[pytest.Item]) -> None:
     """Add a test for each run, if there is an adapter."""
-    if session.config.getoption("raft_adapter"):
+    if _has_adapter(session.config):
         items += RaftRuns.from_parent(session, name="raft-ref").collect()
     elif session.config.getoption("raft_vectors"):
         raise pytest.UsageError("--raft-vectors belongs to --raft-adapter")
+    elif session.config.getoption("raft_source"):
+        raise pytest.UsageError("--raft-source belongs to --raft-library")
+
+
+def _has_adapter(config: pytest.Config) -> bool:
+    return bool(config.getoption("raft_adapter")) or config.getoption("raft_library") is not None
 
 
 def pytest_configure(config: pytest.Config) -> None:
     """If there is an adapter, register the hooks that set the exit code and print the summary."""
-    if config.getoption("raft_adapter"):
+    if _has_adapter(config):
         try:
             require("adapters")
         except UnsupportedSystem as error:
@@ -158,6 +170,7 @@ class RaftRuns(pytest.Collector):
             if (damaged := damage()) is not None:
                 raise pytest.UsageError(damaged)
             pytest.exit(_internal_error(answer["text"]), EXIT_INTERNAL)
+        print(judge.printed(), end="", file=sys.stderr)  # what a build has downloaded
         if answer.get("notice"):
             print(answer["notice"], file=sys.stderr)
         return [
@@ -278,10 +291,13 @@ class JudgeProcess:
             answer: dict[str, Any] = json.loads(line)
             return answer
         code = self._process.wait()
-        self._stderr.seek(0)
-        printed = self._stderr.read().decode(errors="replace")
-        text = f"{printed}\nthe judge's process ended with exit code {code}"
+        text = f"{self.printed()}\nthe judge's process ended with exit code {code}"
         return {"verdict": INTERNAL_ERROR, "text": text}
+
+    def printed(self) -> str:
+        """The standard error of the process, which must be idle."""
+        self._stderr.seek(0)
+        return self._stderr.read().decode(errors="replace")
 
     def close(self) -> None:
         """End the process, which ends the adapter."""

@@ -10,9 +10,11 @@ from model_check.cli.options.groups import (
     option_field,
     parameter_field,
 )
+from model_check.cli.options.library import library_adapter, library_field
 from model_check.cli.options.values import POSITIVE
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
+from model_check.oracle.libraries.catalogue import LibraryChoice
 from raft_ref.entry.systems import require
 
 
@@ -29,8 +31,9 @@ def option_pairs(
 
 @dataclass(frozen=True, kw_only=True)
 class AdapterOptions:
-    """An adapter, whose command is the last argument."""
+    """A shipped adapter, or one whose command is the last argument."""
 
+    library: LibraryChoice | None = library_field()
     adapter_options: tuple[tuple[str, str], ...] = option_field(
         "--option",
         metavar="NAME=VALUE",
@@ -45,17 +48,27 @@ class AdapterOptions:
         help="Seconds that the adapter has to answer a request.",
     )
     command: tuple[str, ...] = parameter_field(
-        click.argument(
-            "command", metavar="-- COMMAND...", nargs=-1, required=True, type=click.UNPROCESSED
-        )
+        click.argument("command", metavar="[-- COMMAND...]", nargs=-1, type=click.UNPROCESSED)
     )
 
+    @property
+    def is_given(self) -> bool:
+        """Whether the command line names an adapter."""
+        return bool(self.command or self.library)
+
     def with_servers(self, servers: int) -> Adapter:
-        """The adapter, with this many servers."""
+        """The adapter, with this many servers. That of a library is built if need be.
+
+        Raises:
+            click.ClickException: if none is given, or it cannot be built.
+        """
+        if not self.is_given:
+            raise click.UsageError("Missing argument '-- COMMAND...', or --library NAME")
         require("adapters")  # before workers are started
-        return Adapter(
+        adapter = Adapter(
             command=self.command,
             servers=servers,
             options=self.adapter_options,
             step_timeout=self.step_timeout,
         )
+        return adapter if self.library is None else library_adapter(self.library, adapter)

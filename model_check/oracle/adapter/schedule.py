@@ -104,7 +104,7 @@ class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
     options: dict[str, str]
     network: NetworkPart
     finding: str = ""
-    """The finding, for readers."""
+    """The finding, as `NAME: explanation`. A replay goes past other findings to show this one."""
     actions: list[ScheduledAction]
     heal: HealPart | UnsetType = UNSET
     """It follows the actions."""
@@ -216,7 +216,12 @@ class Schedule:
 
 def write_schedule(schedule: Schedule) -> str:
     """``schedule`` as JSON text."""
-    part = SchedulePart(
+    return msgspec.json.format(msgspec.json.encode(schedule_part(schedule))).decode() + "\n"
+
+
+def schedule_part(schedule: Schedule) -> SchedulePart:
+    """``schedule`` as JSON data."""
+    return SchedulePart(
         servers=schedule.servers,
         voters=schedule.voters or UNSET,
         options=schedule.options,
@@ -225,7 +230,6 @@ def write_schedule(schedule: Schedule) -> str:
         actions=[encode_action(action) for action in schedule.actions],
         heal=schedule.heal or UNSET,
     )
-    return msgspec.json.format(msgspec.json.encode(part), indent=2).decode() + "\n"
 
 
 def parse_schedule(text: bytes) -> Schedule:

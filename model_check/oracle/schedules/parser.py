@@ -87,7 +87,8 @@ def parse_text_schedule(text: str) -> TextSchedule:
     Raises:
         ScheduleError: at the first line that is not valid.
     """
-    schedule = TextSchedule()
+    heading = re.match(r"\s*# *(.*)", text)
+    schedule = TextSchedule(finding=heading[1] if heading else "")
     for number, line in enumerate(text.split("\n"), start=1):
         found = [each for each in _WORD.finditer(line) if not each[0].startswith("#")]
         if found:

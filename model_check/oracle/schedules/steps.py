@@ -186,4 +186,6 @@ class TextSchedule:
     """For the reference core and its mutants."""
     manual: set[str] = field(default_factory=set)
     """`WRITES`, `LEASES`, `APPLIES`, and the kinds of messages that only a line delivers."""
+    finding: str = field(default="", compare=False)
+    """The comment in the first line, which names the finding of a saved run."""
     lines: list[ScheduleLine] = field(default_factory=list)

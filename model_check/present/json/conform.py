@@ -9,14 +9,21 @@ import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import ScheduledAction, encode_action
+from model_check.oracle.adapter.schedule import (
+    ScheduledAction,
+    SchedulePart,
+    encode_action,
+    schedule_part,
+)
 from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Shortfall
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.learn.exploration import Conformance
+from model_check.oracle.libraries.catalogue import LibraryChoice, choice_of
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
+from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.present.json.healing import StallPart, stall_part
 from model_check.present.json.report import (
     BreachPart,
@@ -45,6 +52,9 @@ AdapterOptions = Annotated[
     Mapping[str, str], Meta(description="The options passed to the adapter.")
 ]
 AdapterName = Annotated[str, Meta(description="The adapter's name for its implementation.")]
+CheckedLibrary = Annotated[
+    LibraryChoice | None, Meta(description="The library of `--library`; otherwise null.")
+]
 DeclaredFeatures = Annotated[
     Sequence[str], Meta(description="The features that it declares, whose rules bind it, too.")
 ]
@@ -91,6 +101,8 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     """In the report of a ladder: what its cause leads to, in words."""
     healing: StallPart | None = None
     """Null unless the property is Progress."""
+    schedule: SchedulePart | UnsetType = UNSET
+    """The whole run with its setup: as a file, `raft-ref conform replay` takes it."""
 
 
 class KnownPart(ReportPart, frozen=True, kw_only=True):
@@ -133,6 +145,7 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName
+    library: CheckedLibrary = None
     features: DeclaredFeatures
     local_states: Count
     """Distinct states of single servers that were learnt, including those of a table."""
@@ -169,6 +182,7 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName
+    library: CheckedLibrary = None
     features: DeclaredFeatures
     servers: Positive
     voters: Positive
@@ -231,6 +245,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
     actions_taken: Count
     not_enabled: ScheduledAction | None
     """The action that could not happen. The verdict is then inconclusive."""
+    library: CheckedLibrary = None
 
 
 class FailureReport(Report, frozen=True, kw_only=True):
@@ -295,6 +310,7 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
         "adapter": setup.adapter.command,
         "options": dict(setup.adapter.options),
         "name": result.name,
+        "library": choice_of(setup.adapter),
         "features": sorted(setup.features),
         "network": setup.space.network,
         "departures": {each.id: each.rule.id for each in setup.profile.departures},
@@ -302,8 +318,8 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
         "properties": result.judged,
         "vacuous": result.vacuous,
         "unjudged": result.unjudged,
-        "findings": [finding_part(finding) for finding in result.findings],
-        "unconfirmed": _finding_or_none(result.unconfirmed),
+        "findings": [finding_part(setup, finding) for finding in result.findings],
+        "unconfirmed": _finding_or_none(setup, result.unconfirmed),
         "shortfalls": result.shortfalls,
     }
 
@@ -316,7 +332,8 @@ def conform_replay_report(redone: ReplayResult) -> ScheduleReport:
     return ScheduleReport(
         verdict="violates" if redone.findings else otherwise,
         failed_step=redone.verdict == "failed-step",
-        finding=_finding_or_none(next(iter(redone.findings), None)),
+        finding=_finding_or_none(redone.setup, next(iter(redone.findings), None)),
+        library=choice_of(redone.setup.adapter),
         actions_taken=len(run.moments),
         not_enabled=None if run.not_enabled is None else encode_action(run.not_enabled),
     )
@@ -327,7 +344,7 @@ def failure_report(command: str, failed: AdapterFailed) -> FailureReport:
     return part_from(FailureReport, failed, command=command)
 
 
-def finding_part(finding: Finding) -> FindingPart:
+def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:
     """A finding as a part of a report."""
     moments = finding.run.moments
     return FindingPart(
@@ -337,8 +354,9 @@ def finding_part(finding: Finding) -> FindingPart:
         first_breach=breach_part(finding.breach),
         actions=[encode_action(moment.action) for moment in moments],
         healing=stall_part(finding.violation),
+        schedule=schedule_part(schedule_of(setup, finding.run)),
     )
 
 
-def _finding_or_none(finding: Finding | None) -> FindingPart | None:
-    return None if finding is None else finding_part(finding)
+def _finding_or_none(setup: ForeignSetup, finding: Finding | None) -> FindingPart | None:
+    return None if finding is None else finding_part(setup, finding)

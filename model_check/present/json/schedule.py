@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from model_check.oracle.schedules.interpreter import PlayedSchedule, ScheduleVerdict
-from model_check.present.json.conform import FindingPart, conform_replay_report
+from model_check.present.json.conform import CheckedLibrary, FindingPart, conform_replay_report
 from model_check.present.json.report import Count, Names, Positive, Report, part_from
 
 
@@ -25,6 +25,7 @@ class PlayedScheduleReport(Report, frozen=True, kw_only=True):
     """The lines about writes or kinds of messages that the implementation does not have."""
     unjudged: Names
     """The properties and rules that could not be checked, and what was not observable."""
+    library: CheckedLibrary = None
 
 
 def played_schedule_report(played: PlayedSchedule) -> PlayedScheduleReport:
@@ -34,6 +35,7 @@ def played_schedule_report(played: PlayedSchedule) -> PlayedScheduleReport:
         PlayedScheduleReport,
         played,
         finding=of_run.finding,
+        library=of_run.library,
         actions_taken=of_run.actions_taken,
         unjudged=played.replay.unjudged,
     )

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
+from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.self_test.checks import AdapterCheck, SelfTest, SelfTestVerdict
 from model_check.oracle.self_test.visibility import Visibility
+from model_check.present.json.conform import CheckedLibrary
 from model_check.present.json.report import Count, Report, ReportPart, part_from
 
 
@@ -35,8 +37,9 @@ class SelfTestReport(Report, frozen=True, kw_only=True):
     """The kinds of the messages sent, and whether the rules can read each."""
     visibility: Visibility | None
     """Null if the adapter failed."""
+    library: CheckedLibrary = None
 
 
 def self_test_report(result: SelfTest, visible: Visibility | None) -> SelfTestReport:
     """The report of a self-test."""
-    return part_from(SelfTestReport, result, visibility=visible)
+    return part_from(SelfTestReport, result, visibility=visible, library=choice_of(result.adapter))

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 
 from model_check.oracle.self_test.checks import CHECKS, SelfTest
 from model_check.oracle.self_test.visibility import Visibility
 from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows
+from model_check.present.text.verdict_text import describe_command
 
 
 def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
@@ -24,7 +24,7 @@ def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
 
 
 def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
-    command = shlex.join(result.adapter.command)
+    command = describe_command(result.adapter)
     yield "adapter", command if result.init is None else f"{result.init.name} ({command})"
     yield "features", ", ".join(sorted(result.init.features)) if result.init else ""
     yield "events", ", ".join(f"{name} ({count})" for name, count in result.events.items())

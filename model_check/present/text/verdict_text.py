@@ -9,11 +9,13 @@ from itertools import repeat, zip_longest
 
 import click
 
-from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import NO_ANSWER, AdapterFailed
 from model_check.oracle.cost import Cost
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
+from model_check.oracle.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
@@ -128,7 +130,7 @@ def _as_pytest(setup: ForeignSetup, findings: Sequence[Finding]) -> str:
         Redoing(finding.violation, schedule_text(setup, finding.run), setup.profile.name)
         for finding in findings
     ]
-    return as_foreign_pytest(runs, setup.adapter.command)
+    return as_foreign_pytest(runs, arguments_of(setup.adapter))
 
 
 def describe_cost(cost: Cost | None) -> Iterator[str]:
@@ -143,6 +145,9 @@ def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
         # What a server died of may be a whole stack; the run shows it.
         first, *_ = violation.explanation.splitlines() or [""]
         words = f"failed-step: after {actions} actions: {as_line(first)}"
+        if cost is None:
+            harm = "hangs a server" if NO_ANSWER in first else "crashes a server"
+            words = "\n".join([words, *as_rows([("consequence", harm)])])
     else:
         words = f"violates: {describe_violation(violation, actions)}"
     words, breach = "\n".join([words, *describe_cost(cost)]), finding.breach
@@ -173,9 +178,14 @@ def annotate(text: VerdictText, *, err: bool) -> None:
 
 def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:
     """The implementation and its options."""
-    yield "adapter", f"{name} ({shlex.join(setup.adapter.command)})"
+    yield "adapter", f"{choice_of(setup.adapter) or name} ({describe_command(setup.adapter)})"
     yield "options", _describe_options(setup)
     yield "features", ", ".join(sorted(setup.features))
+
+
+def describe_command(adapter: Adapter) -> str:
+    """The adapter's command, or the options that name its library."""
+    return shlex.join(arguments_of(adapter)).removeprefix("-- ")
 
 
 def _describe_options(setup: ForeignSetup) -> str:
@@ -237,7 +247,8 @@ def text_of_replay(redone: ReplayResult) -> VerdictText:
 
 def show_replay(text: VerdictText, rendering: Rendering) -> None:
     """Print the result of replaying a schedule, without what the schedule says."""
-    click.echo(text.headline, err=rendering != "table")
+    library = as_rows([("library", str(choice_of(text.setup.adapter) or ""))])
+    click.echo("\n".join([text.headline, *library]), err=rendering != "table")
     show_findings(text, rendering)
 
 
@@ -250,7 +261,7 @@ def text_of_failure(setup: ForeignSetup, failed: AdapterFailed) -> VerdictText:
         ("request", failed.request),
         ("reply", failed.reply or ("none" if failed.request else "")),
         *(("stderr", line) for line in failed.stderr),
-        ("adapter", shlex.join(setup.adapter.command)),
+        ("adapter", describe_command(setup.adapter)),
         ("options", _describe_options(setup)),
     )
     return VerdictText(

@@ -1,0 +1,48 @@
+"""``--save-schedule`` of ``raft-ref conform``: the first finding, or a file for each."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Sequence
+from pathlib import Path
+
+import click
+
+from model_check.cli.adjustments import adjustments
+from model_check.cli.output import require_writable, usable
+from model_check.oracle.adapter.schedule import write_schedule
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.schedules.writer import schedule_text
+from model_check.oracle.setup import ForeignSetup, schedule_of
+from model_check.present.text.commands import replay_command
+
+
+def prepare_saving(target: str | None) -> None:
+    """Check before the work that ``target`` can be written, and create it if it is a directory."""
+    if target is not None:
+        path = Path(target)
+        if target.endswith(("/", os.sep)):
+            with usable(path):
+                path.mkdir(parents=True, exist_ok=True)
+        require_writable(path / "01.txt" if path.is_dir() else path)
+
+
+def save_findings(setup: ForeignSetup, findings: Sequence[Finding], target: str | None) -> None:
+    """Write all runs into a directory, with their commands on stderr; or the first to a file."""
+    if target is None or not findings:
+        return
+    if not Path(target).is_dir():
+        _write(setup, findings[0], Path(target))
+        return
+    for number, finding in enumerate(findings, start=1):
+        path = Path(target, f"{number:02}-{finding.violation.property}.txt")
+        _write(setup, finding, path)
+        click.echo(f"saved: {shlex.join(replay_command(setup, str(path)))}", err=True)
+
+
+def _write(setup: ForeignSetup, finding: Finding, path: Path) -> None:
+    run, is_json = finding.run, path.suffix == ".json" or adjustments().has_exact_schedules
+    text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
+    with usable(path):
+        path.write_text(text, "utf-8")

@@ -1,0 +1,40 @@
+"""Replaying a saved run up to the finding for which it was saved.
+
+A search goes on past the findings that it has. So the run to a later one may pass earlier ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TypeVar
+
+from model_check.kernel.monitor import TOTALITY
+from model_check.oracle.foreign.result import ReplayResult
+from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.stall import PROGRESS
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
+
+R = TypeVar("R")
+
+
+def up_to_finding(
+    name: str, play: Callable[[ForeignSetup], R], first: R, replayed: Callable[[R], ReplayResult]
+) -> R:
+    """The result of ``play`` that shows the violation of ``name``, without the checks that end the
+    run before it. If there is none, the ``first`` result, in which everything was checked."""
+    if name not in {*PROPERTY_NAMES, *RULES_BY_ID, TOTALITY, PROGRESS}:
+        return first
+    result, setup = first, replayed(first).setup
+    while findings := replayed(result).findings:
+        found = findings[0].violation.property
+        if found == name:
+            # If it comes earlier, the user has extended the run to show a consequence.
+            is_last = len(findings[0].run.moments) >= len(replayed(first).run.moments)
+            return result if is_last else first
+        if found in {*setup.space.ignored, TOTALITY, PROGRESS}:
+            break
+        setup = replace(setup, space=replace(setup.space, ignored=setup.space.ignored | {found}))
+        result = play(setup)
+    return first

@@ -1,0 +1,127 @@
+"""Building an adapter with Cargo.
+
+A checkout becomes a path dependency. Cargo would ignore a ``[patch]`` whose version differs, and
+build the release instead.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import tomllib
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from model_check.oracle.libraries.catalogue import LibraryError
+from model_check.oracle.libraries.checkout import Files, directories, mirror
+from model_check.oracle.libraries.toolchain import DEEPEST_PACKAGE, OutputPatterns, Toolchain
+
+_MANIFEST = "Cargo.toml"
+
+
+class Cargo(Toolchain):
+    """Cargo and the Rust compiler."""
+
+    tools = ("cargo",)
+    remedy = "install the current Rust from https://rustup.rs, or run rustup update"
+    plumbing = "protocol.rs"
+    patterns = OutputPatterns(
+        download=r"^ *Downloaded (\S+ v\S+)",
+        too_old=r"requires rustc|rustc \S+ is not supported|lock file version|feature `edition"
+        r"|older than the `\d+` edition|rustup could not choose|toolchain .* is not installed",
+        no_network=r"failed to download|download of .* failed|network failure|offline mode"
+        r"|--offline was specified",
+        no_version=r"failed to select a version for the requirement `PACKAGE ",
+        error=r"^error.*(\n *-->)?",
+    )
+
+    @classmethod
+    def package_in(cls, directory: Path) -> str | None:
+        """The name of the crate."""
+        name: str | None = _manifest_in(directory).get("package", {}).get("name")
+        return name
+
+    @classmethod
+    def root_of(cls, package: Path, source: Path) -> Path:
+        """The crate's workspace, from which it may inherit settings."""
+        above = (package, *package.parents)
+        workspace = next((each for each in above if "workspace" in _manifest_in(each)), source)
+        return workspace if source.is_relative_to(workspace) else source
+
+    def environment(self) -> Mapping[str, str]:
+        """Lints are capped as for a release, and panics name files as the checkout does."""
+        dropped = ("CARGO_PROFILE_", "CARGO_BUILD_TARGET", "CARGO_BUILD_BUILD_DIR", "CARGO_TERM_")
+        flags = ("--cap-lints=allow", f"--remap-path-prefix={self.work / 'source'}=")
+        return {name: it for name, it in os.environ.items() if not name.startswith(dropped)} | {
+            "CARGO_TARGET_DIR": str(self.work / "target"),
+            "CARGO_ENCODED_RUSTFLAGS": "\x1f".join(flags),
+            "CARGO_TERM_COLOR": "never",
+        }
+
+    def compile(self, files: Files, output: Path) -> None:
+        """Point ``Cargo.toml`` at the release or the checkout, and build."""
+        manifest = self._pointed(tomllib.loads(files[_MANIFEST].decode()))
+        text = "".join(f"{name} = {_as_toml(value)}\n" for name, value in manifest.items())
+        mirror({**files, _MANIFEST: text.encode()}, self.work / "adapter")
+        build = ("build", "--release", "--bin=adapter", "--message-format=json-render-diagnostics")
+        try:  # otherwise, Cargo asks the registry whenever the lock file has to change
+            self.run("cargo", "tree", "--offline", "--edges=no-dev")
+            offline = ["--offline"]
+        except LibraryError:
+            offline = []
+        printed = self.run("cargo", *build, *offline)
+        *_, executable = re.findall(r'"executable":("(?:[^"\\]|\\.)*")', printed)
+        shutil.copy(json.loads(executable), output / self.program)
+
+    def failure(self, tool: str, output: str) -> LibraryError:
+        """The error, without the lines that Cargo prints for programs."""
+        return super().failure(tool, re.sub(r'(?m)^\{"reason".*\n', "", output))
+
+    def _pointed(self, manifest: dict[str, Any]) -> dict[str, Any]:
+        package, source = self.choice.library.package, self.work / "source"
+        needed = {
+            name: {"version": each} if isinstance(each, str) else each
+            for name, each in manifest["dependencies"].items()
+        }
+        manifest = manifest | {"dependencies": needed, "workspace": {}}
+        if self.checkout is None:
+            needed[package]["version"] = f"={self.choice.version}"
+            return manifest
+        crates = {package: source / self.checkout.package}
+        for each in directories(source, DEEPEST_PACKAGE):
+            if (name := self.package_in(each) or "").startswith(f"{package}-"):  # as raft-proto
+                crates.setdefault(name, each)
+        for name in needed.keys() & crates.keys():
+            del needed[name]["version"]
+            needed[name] |= {"path": str(crates[name]), "package": self.package_in(crates[name])}
+        # Cargo obeys only the patches of the root.
+        for registry, patches in _manifest_in(source).get("patch", {}).items():
+            for name, patch in patches.items():
+                moved = {"path": str(source / patch["path"])} if "path" in patch else {}
+                manifest.setdefault("patch", {}).setdefault(registry, {})[name] = patch | moved
+        return manifest
+
+
+def _manifest_in(directory: Path) -> dict[str, Any]:
+    """Empty if there is none.
+
+    Raises:
+        LibraryError: if it is malformed.
+    """
+    path = directory / _MANIFEST
+    try:
+        return tomllib.loads(path.read_text("utf-8-sig", "replace")) if path.is_file() else {}
+    except tomllib.TOMLDecodeError as error:
+        raise LibraryError(f"{path} is not TOML 1.0: {error}; correct it") from None
+
+
+def _as_toml(value: object) -> str:
+    if isinstance(value, dict):
+        pairs = (f"{_as_toml(name)} = {_as_toml(each)}" for name, each in value.items())
+        return f"{{{', '.join(pairs)}}}"
+    if isinstance(value, list):
+        return f"[{', '.join(map(_as_toml, value))}]"
+    return json.dumps(value, ensure_ascii=False)

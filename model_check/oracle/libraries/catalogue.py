@@ -1,0 +1,128 @@
+"""The libraries that have a shipped adapter, and the user's choice among them."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+import msgspec
+
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.raft.setup import NetworkName
+
+SHIPPED = Path(__file__).parent
+MANIFEST = "library.toml"
+
+
+class LibraryError(Exception):
+    """There is no adapter to check. The message says why, and what to do."""
+
+
+class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The manifest of a shipped adapter."""
+
+    name: str
+    language: Literal["go", "rust", "java"]
+    package: str
+    """The module, the crate, or ``group:artifact``."""
+    marker: str = ""
+    """A file of the package, by which it is found in a checkout that gives it another name."""
+    versions: tuple[str, ...]
+    """The tested releases, the default first."""
+    profile: str
+    network: NetworkName
+    """The weakest network that the library's documentation allows."""
+    options: dict[str, str] = {}
+    """The options of the adapter, each with its values."""
+
+    @property
+    def directory(self) -> Path:
+        """The directory of the adapter's sources."""
+        return SHIPPED / self.name.replace("-", "_")
+
+
+def libraries() -> dict[str, Library]:
+    """The libraries by name."""
+    paths = sorted(SHIPPED.glob(f"*/{MANIFEST}"))
+    found = (msgspec.toml.decode(path.read_bytes(), type=Library) for path in paths)
+    return {each.name: each for each in found}
+
+
+class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A release of a library, or a checkout of it."""
+
+    name: str
+    version: str | None = None
+    source: str | None = None
+    """The directory of the checkout, as it was given. There is then no version."""
+
+    def __str__(self) -> str:
+        return f"{self.name} {self.version or f'in {self.source}'}"
+
+    @property
+    def library(self) -> Library:
+        """The manifest."""
+        return libraries()[self.name]
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """The options that make this choice."""
+        if self.source is None:
+            return "--library", f"{self.name}@{self.version}"
+        return "--library", self.name, "--source", self.source
+
+
+def choose(text: str, source: Path | None = None) -> LibraryChoice:
+    """The choice that ``NAME[@VERSION]`` and the directory of a checkout stand for.
+
+    Raises:
+        LibraryError: if there is no such library, or the version cannot be that of a release.
+    """
+    (name, at, version), known = text.partition("@"), libraries()
+    if name not in known:
+        raise LibraryError(
+            f"there is no library {name!r}: choose one of {', '.join(known)}, or write an adapter "
+            "with raft-ref adapter new"
+        )
+    if source is None:
+        library = known[name]
+        version = _release(library, version) if at else library.versions[0]
+        return LibraryChoice(name=name, version=version)
+    if at:
+        raise LibraryError(f"a checkout has its own version: leave out @{version}, or the source")
+    return LibraryChoice(name=name, source=str(source))
+
+
+def _release(library: Library, text: str) -> str:
+    """Ranges and branches are refused: they move, and the cached build would not."""
+    version = text.removeprefix("v")
+    for tested in library.versions:
+        if f"{tested}.".startswith(f"{version}."):
+            return tested
+    numbers = r"\d+(\.\d+)+" if library.language == "java" else r"\d+\.\d+\.\d+"
+    if not re.fullmatch(rf"{numbers}([-+][\w.+-]+)?", version, re.ASCII) or "SNAPSHOT" in version:
+        raise LibraryError(
+            f"{text!r} is not the full number of a release: write one such as {library.name}@"
+            f"{library.versions[0]}, or check a branch with --source DIR"
+        )
+    return version
+
+
+@dataclass(frozen=True, kw_only=True)
+class LibraryAdapter(Adapter):
+    """A shipped adapter. Its command is in the cache, and may be gone after this process."""
+
+    choice: LibraryChoice
+
+
+def choice_of(adapter: Adapter) -> LibraryChoice | None:
+    """The library behind ``adapter``; None if it is the user's own."""
+    return adapter.choice if isinstance(adapter, LibraryAdapter) else None
+
+
+def arguments_of(adapter: Adapter) -> tuple[str, ...]:
+    """The last words of a command line that starts ``adapter``."""
+    choice = choice_of(adapter)
+    return ("--", *adapter.command) if choice is None else choice.arguments

@@ -1,0 +1,84 @@
+"""Building an adapter in Java. Maven fetches the jars, and javac compiles.
+
+A checkout's sources take the place of the library's jar. So it may be built by Maven or by Gradle,
+and nothing is installed into the user's local repository.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Mapping
+from pathlib import Path
+
+from model_check.oracle.libraries.checkout import Files, mirror
+from model_check.oracle.libraries.toolchain import OutputPatterns, Toolchain
+
+_COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
+_SOURCES, _RESOURCES = "src/main/java", "src/main/resources"
+_JVM_OPTIONS = "jvm.options"
+"""An adapter's file with arguments for ``java``."""
+
+
+class Maven(Toolchain):
+    """Maven and a JDK."""
+
+    tools = ("mvn", "javac", "java")
+    remedy = "install Maven and a JDK 17 or later (Debian: maven default-jdk-headless)"
+    plumbing = "Protocol.java"
+    program = "classes/Adapter.class"
+    patterns = OutputPatterns(
+        download=r"Downloaded from .*/(\S+)\.jar",
+        too_old=r"release version \d+ not supported|invalid flag: --release|has wrong version"
+        r"|requires Maven version|JAVA_HOME .*not defined correctly",
+        no_network=r"Could not transfer|in offline mode|failed to transfer",
+        no_version=r"(Could not find artifact|Failure to find) PACKAGE:|PACKAGE:\S+ was not found",
+        error=r"error: |\[ERROR\]",
+    )
+
+    @classmethod
+    def package_in(cls, directory: Path) -> str | None:
+        """The name of a directory in the standard layout."""
+        return directory.name if (directory / _SOURCES).is_dir() else None
+
+    @classmethod
+    def root_of(cls, package: Path, source: Path) -> Path:
+        """The module alone."""
+        return package
+
+    @classmethod
+    def find_tool(cls, name: str) -> str:
+        """``JAVA_HOME`` comes first, as it does for Maven."""
+        home = os.environ.get("JAVA_HOME")
+        return (home and shutil.which(name, path=Path(home, "bin"))) or super().find_tool(name)
+
+    @classmethod
+    def command(cls, build: Path) -> tuple[str, ...]:
+        """The JVM, with the classes and the jars."""
+        paths = os.pathsep.join(str(build / each) for each in ("classes", "jars/*"))
+        return cls.find_tool("java"), f"@{build / _JVM_OPTIONS}", "-cp", paths, "Adapter"
+
+    def environment(self) -> Mapping[str, str]:
+        """Options for javac, such as ``-Werror``, are dropped."""
+        return {name: it for name, it in os.environ.items() if name != "JDK_JAVAC_OPTIONS"}
+
+    def compile(self, files: Files, output: Path) -> None:
+        """Compile the adapter, and the checkout if there is one."""
+        library, module = self.choice.library, self.work / "source"
+        mirror(files, self.work / "adapter")
+        (output / _JVM_OPTIONS).write_bytes(files.get(_JVM_OPTIONS, b""))
+        sources = [Path(name) for name in files if name.endswith(".java")]
+        settings = [
+            f"-Dlibrary.version={self.choice.version or library.versions[0]}",
+            f"-DoutputDirectory={output / 'jars'}",
+        ]
+        if self.checkout is not None:
+            settings.append(f"-DexcludeArtifactIds={library.package.partition(':')[2]}")
+            sources += (
+                it for it in (module / _SOURCES).rglob("*.java") if it.stem != "module-info"
+            )
+            if (module / _RESOURCES).is_dir():
+                shutil.copytree(module / _RESOURCES, output / "classes")
+        self.run("mvn", "--batch-mode", "--update-snapshots", _COPY_JARS, *settings)
+        options = ("--release", "17", "-encoding", "UTF-8", "-proc:none", "-nowarn")
+        self.run("javac", *options, "-cp", output / "jars/*", "-d", output / "classes", *sources)

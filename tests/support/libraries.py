@@ -1,0 +1,71 @@
+"""Building the shipped adapters, and running commands and native tests on their libraries.
+
+A library is named as for ``--library``: ``NAME`` or ``NAME@VERSION``.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from model_check.oracle.libraries.build import TOOLCHAINS, adapter_variants, built
+from model_check.oracle.libraries.cache import BuildCache
+from model_check.oracle.libraries.catalogue import LibraryError, choose
+from model_check.oracle.libraries.checkout import mirror
+from model_check.oracle.libraries.toolchain import Toolchain
+
+LIBRARIES = Path(__file__).parents[1] / "libraries"
+"""The schedules and native tests, in a directory for each library."""
+
+
+def require_tools(library: str) -> None:
+    """Skip the test if a tool is missing; with RAFT_REF_TOOLCHAINS set, as in CI, fail it."""
+    tools = TOOLCHAINS[choose(library).library.language]
+    try:
+        for tool in tools.tools:
+            tools.find_tool(tool)
+    except LibraryError as error:
+        (pytest.fail if os.environ.get("RAFT_REF_TOOLCHAINS") else pytest.skip)(str(error))
+
+
+def adapter_command(library: str, source: Path | None = None) -> tuple[str, ...]:
+    """The command of the built adapter."""
+    require_tools(library)
+    return built(choose(library, source))
+
+
+def run_on(library: str, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
+    """Run ``raft-ref ARGUMENTS --library LIBRARY``."""
+    require_tools(library)
+    command = [sys.executable, "-m", "model_check", *arguments, "--library", library]
+    return subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
+
+
+def report_on(library: str, *arguments: str | Path) -> dict[str, Any]:
+    """The JSON report of `run_on`."""
+    done = run_on(library, *arguments, "--json", "-")
+    assert done.stdout, done.stderr
+    return json.loads(done.stdout)
+
+
+@contextmanager
+def project(library: str, extra: dict[str, Path], api: int = 0) -> Iterator[Toolchain]:
+    """The adapter's project with ``extra`` files, sharing the compiled dependencies of the cache.
+
+    ``.run("cargo", "test", "--release")`` on it returns the output, and raises if the tool fails.
+    """
+    require_tools(library)
+    choice = choose(library)
+    cache, files = BuildCache(choice.name), adapter_variants(choice.library)[api]
+    with cache.locked(lambda: None) as lock:
+        added = {name: path.read_bytes() for name, path in extra.items()}
+        mirror({**files, **added}, cache.work / "adapter")
+        yield TOOLCHAINS[choice.library.language](choice, None, cache.work, lock, print)
