@@ -19,7 +19,7 @@ def _sections() -> Mapping[str, Collection[str]]:
 
     return {
         "What to check": ("core", "mutant", "properties", "rules", "profile"),
-        "Adapter": ("library", "source", "adapter_options", "step_timeout", "table_path"),
+        "Adapter": ("library_name", "source", "adapter_options", "step_timeout", "table_path"),
         "Bounds": options_of(Bounds),
         "Network": ("network", "max_in_flight", "loss"),
         "Search": ("schedules", "walks", *options_of(Means), "search", "width", "seed"),

@@ -156,7 +156,8 @@ class PlayOptions(_SearchOptions):
 
     def known_findings(self, *outputs: Path | None) -> Baseline:
         """The baseline, which neither the sinks nor further ``outputs`` may overwrite."""
-        sinks = self.sinks.json_path, self.sinks.html_path, self.schedule_path
+        saved = None if self.schedule_path is None else Path(self.schedule_path)
+        sinks = self.sinks.json_path, self.sinks.html_path, saved
         return self.baseline.read(*sinks, *outputs)
 
 
@@ -252,7 +253,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
-    of_play += [] if given("library", *LADDER_OPTIONS) else ["seed"]
+    of_play += [] if given("library_name", *LADDER_OPTIONS) else ["seed"]
     of_play += [] if options.plan.engine == "ray" else ["engine"]
     if not is_ladder(of_play, LADDER_OPTIONS):
         return _play(options)

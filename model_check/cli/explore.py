@@ -15,11 +15,16 @@ from model_check.cli.check_replay import report_in
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import option_pairs
 from model_check.cli.options.groups import (
+    names_in,
     option_field,
     parameter_field,
     pass_options,
 )
-from model_check.cli.options.library import first_profile, library_adapter, library_field
+from model_check.cli.options.library import (
+    LibraryOptions,
+    first_profile,
+    library_adapter,
+)
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import readable
@@ -44,7 +49,6 @@ from model_check.explorer.wires import wire_run
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import NetworkPart, Schedule
 from model_check.oracle.learn.learner import Learner
-from model_check.oracle.libraries.catalogue import LibraryChoice
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
@@ -71,7 +75,7 @@ _LINK = 99
 
 
 @dataclass(frozen=True, kw_only=True)
-class _Subject:
+class _Subject(LibraryOptions):
     """The options that say what to explore."""
 
     mutant: str | None = option_field(
@@ -136,10 +140,6 @@ class _Subject:
         default="replayable",
         help="How messages travel.",
     )
-    library: LibraryChoice | None = library_field()
-    command: tuple[str, ...] = parameter_field(
-        click.argument("command", metavar="[-- ADAPTER...]", nargs=-1, type=click.UNPROCESSED)
-    )
 
 
 @click.command("explore")
@@ -151,14 +151,14 @@ def explore_command(subject: _Subject, /, *, port: int, browser: bool) -> int:
 
     Choose what happens next: a timeout, a client request, a crash, or the fate of a message. The
     page says what each server would do, why it refuses, and which properties and rules hold. The
-    servers run the reference core, or the implementation that ADAPTER starts.
+    servers run the reference core, or the implementation that COMMAND starts.
 
     The program listens on this machine only, until it is interrupted.
 
     Exit codes: 0 when it is interrupted, 2 usage error or malformed input, 3 the adapter failed.
     """
     chosen = {name for name, value in vars(subject).items() if value and given(name)}
-    _refuse_mixtures({"command" if name == "library" else name for name in chosen})
+    _refuse_mixtures({"command" if name in names_in(LibraryOptions) else name for name in chosen})
     try:
         pages, first = _beginning(subject, [*_arguments(subject, chosen)])
         if subject.at is not None:
@@ -214,7 +214,7 @@ def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
 
 
 def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    if subject.command or subject.library:
+    if subject.has_adapter:
         return _of_adapter(subject, arguments)
     if subject.trace:
         return _of_trace(subject, arguments)

@@ -24,7 +24,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
-from model_check.oracle.foreign.saved import up_to_finding
+from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
 from model_check.oracle.guided.replay import replay_healed_schedule
 from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
@@ -69,7 +69,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
     schedule = read_schedule(path)
-    if judged.adapter.is_given:
+    if judged.adapter.has_adapter:
         refuse(given("mutant"), "changes the core: leave it out, or the adapter")
         return _play(judged, schedule, judged.setup_within(Bounds()))
     judged = replace(judged, adapter=replace(judged.adapter, command=mutant_adapter.COMMAND))
@@ -114,9 +114,10 @@ def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: Foreig
     try:
         if isinstance(schedule, Schedule):
             replay = partial(replay_healed_schedule, schedule=schedule)
-            return _show_replay(result_of(replay, lambda each: each), sinks)
+            return _show_replay(at_last_breach(saved, result_of(replay, lambda each: each)), sinks)
         play = partial(play_schedule, schedule=schedule)
         played = result_of(play, lambda each: each.replay)
+        played = replace(played, replay=at_last_breach(saved, played.replay))
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
     sinks.show(partial(played_schedule_report, played), text_of_schedule(played))

@@ -151,7 +151,7 @@ def test_several_findings_become_one_file_with_several_tests(tmp_path: Path) -> 
         Redoing(Violation("VoteOnce", died), "1", "etcd"),
         Redoing(Violation("Totality", died), "0", "etcd"),
     ]
-    text = as_foreign_pytest(runs, ("an", "adapter"))
+    text = as_foreign_pytest(runs, ("--", "an", "adapter"))
     code, out = run_pytest_on(
         text.replace("os.path.dirname(sys.executable)", repr(str(tmp_path))), tmp_path
     )

@@ -8,13 +8,11 @@ import click
 
 from model_check.cli.options.groups import (
     option_field,
-    parameter_field,
 )
-from model_check.cli.options.library import library_adapter, library_field
+from model_check.cli.options.library import LibraryOptions, library_adapter
 from model_check.cli.options.values import POSITIVE
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
-from model_check.oracle.libraries.catalogue import LibraryChoice
 from raft_ref.entry.systems import require
 
 
@@ -30,10 +28,9 @@ def option_pairs(
 
 
 @dataclass(frozen=True, kw_only=True)
-class AdapterOptions:
-    """A shipped adapter, or one whose command is the last argument."""
+class AdapterOptions(LibraryOptions):
+    """An adapter and its settings."""
 
-    library: LibraryChoice | None = library_field()
     adapter_options: tuple[tuple[str, str], ...] = option_field(
         "--option",
         metavar="NAME=VALUE",
@@ -47,14 +44,6 @@ class AdapterOptions:
         default=STEP_TIMEOUT,
         help="Seconds that the adapter has to answer a request.",
     )
-    command: tuple[str, ...] = parameter_field(
-        click.argument("command", metavar="[-- COMMAND...]", nargs=-1, type=click.UNPROCESSED)
-    )
-
-    @property
-    def is_given(self) -> bool:
-        """Whether the command line names an adapter."""
-        return bool(self.command or self.library)
 
     def with_servers(self, servers: int) -> Adapter:
         """The adapter, with this many servers. That of a library is built if need be.
@@ -62,7 +51,7 @@ class AdapterOptions:
         Raises:
             click.ClickException: if none is given, or it cannot be built.
         """
-        if not self.is_given:
+        if not self.has_adapter:
             raise click.UsageError("Missing argument '-- COMMAND...', or --library NAME")
         require("adapters")  # before workers are started
         adapter = Adapter(

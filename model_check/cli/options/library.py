@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import time
+from dataclasses import dataclass
 from pathlib import Path
 
 import click
 
-from model_check.cli.options.groups import composite_field
+from model_check.cli.options.groups import option_field, parameter_field
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.libraries.build import TOOLCHAINS, built
 from model_check.oracle.libraries.catalogue import (
@@ -21,25 +22,6 @@ from model_check.oracle.libraries.catalogue import (
 from model_check.present.text.summary import as_rows
 from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, Profile, profile_named
-
-
-def library_field() -> LibraryChoice | None:
-    """A field of a group whose command also has the argument ``command``."""
-    library = click.option(
-        "--library",
-        metavar="NAME[@VERSION]",
-        is_eager=True,
-        callback=_on_library,
-        help="Instead of COMMAND: build the adapter that is shipped for this library, and use its "
-        "profile and network by default. --library list shows the libraries and their options.",
-    )
-    source = click.option(
-        "--source",
-        metavar="DIR",
-        type=click.Path(exists=True, file_okay=False, path_type=Path),
-        help="With --library: check this checkout or fork, not a release. It is only read.",
-    )
-    return composite_field([library, source], _read)
 
 
 def _on_library(context: click.Context, _option: object, text: str | None) -> str | None:
@@ -66,18 +48,46 @@ def _described(library: Library) -> str:
     return "\n".join([library.name, *as_rows(rows)])
 
 
-def _read(context: click.Context) -> LibraryChoice | None:
-    text, source = context.params["library"], context.params["source"]
-    if text is None:
-        if source is not None:
+@dataclass(frozen=True, kw_only=True)
+class LibraryOptions:
+    """A shipped adapter, or the command of another one."""
+
+    library_name: str | None = option_field(
+        "--library",
+        metavar="NAME[@VERSION]",
+        is_eager=True,
+        callback=_on_library,
+        help="Instead of a command: build the adapter that is shipped for this library, and use "
+        "its profile and network by default. --library list shows the libraries and their options.",
+    )
+    source: Path | None = option_field(
+        "--source",
+        metavar="DIR",
+        type=click.Path(exists=True, file_okay=False, path_type=Path),
+        help="With --library: check this checkout or fork, not a release. It is only read.",
+    )
+    command: tuple[str, ...] = parameter_field(
+        click.argument("command", metavar="[-- COMMAND...]", nargs=-1, type=click.UNPROCESSED)
+    )
+
+    def __post_init__(self) -> None:
+        if self.library is None and self.source is not None:
             raise click.UsageError("--source needs --library NAME")
-        return None
-    if command := context.params["command"]:
-        raise click.UsageError(f"--library brings its own adapter: leave it out, or {command[0]}")
-    try:
-        return choose(text, source)
-    except LibraryError as error:
-        raise click.UsageError(str(error)) from None
+        if self.library is not None and self.command:
+            raise click.UsageError(f"give --library or the command {self.command[0]}, not both")
+
+    @property
+    def library(self) -> LibraryChoice | None:
+        """The chosen release or checkout."""
+        try:
+            return None if self.library_name is None else choose(self.library_name, self.source)
+        except LibraryError as error:
+            raise click.UsageError(str(error)) from None
+
+    @property
+    def has_adapter(self) -> bool:
+        """Whether the command line names an adapter."""
+        return bool(self.command or self.library)
 
 
 def first_profile(given: Profile | None, choice: LibraryChoice | None) -> Profile:

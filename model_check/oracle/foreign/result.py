@@ -63,6 +63,8 @@ class ReplayResult(ForeignResult):
     run: ForeignReplay
     breach: RuleViolation | None
     """The first rule that the run breaks. Unless a property is violated, the run ends there."""
+    uncut: ForeignReplay
+    """The run with the actions after that, too."""
 
     @classmethod
     def of(
@@ -85,6 +87,7 @@ class ReplayResult(ForeignResult):
             findings=() if finding is None else (finding,),
             run=run if finding is None else finding.run,
             breach=breach,
+            uncut=run,
         )
 
     @property

@@ -10,9 +10,11 @@ from dataclasses import replace
 from typing import TypeVar
 
 from model_check.kernel.monitor import TOTALITY
+from model_check.oracle.foreign.finding import Finding, cut_after, monitored_steps
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.stall import PROGRESS
+from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
@@ -31,10 +33,24 @@ def up_to_finding(
         found = findings[0].violation.property
         if found == name:
             # If it comes earlier, the user has extended the run to show a consequence.
-            is_last = len(findings[0].run.moments) >= len(replayed(first).run.moments)
+            run = at_last_breach(name, replayed(result)).run
+            is_last = len(run.moments) >= len(replayed(first).run.moments)
             return result if is_last else first
         if found in {*setup.space.ignored, TOTALITY, PROGRESS}:
             break
         setup = replace(setup, space=replace(setup.space, ignored=setup.space.ignored | {found}))
         result = play(setup)
     return first
+
+
+def at_last_breach(name: str, result: ReplayResult) -> ReplayResult:
+    """``result`` with the last violation of the rule ``name``, if it has the first. A baseline may
+    have accepted the earlier ones."""
+    run = result.uncut
+    if run.violation is not None or result.breach is None or result.breach.rule.id != name:
+        return result
+    found = rule_violations(run.initial, monitored_steps(run), result.setup.checker(result.hidden))
+    breaches = (result.breach, *(each for each in found if each.rule.id == name))
+    last = max(breaches, key=lambda each: each.action)
+    cut = cut_after(run, last)
+    return replace(result, run=cut, breach=last, findings=(Finding(cut, last),))
