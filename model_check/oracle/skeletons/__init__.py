@@ -30,7 +30,9 @@ SKELETONS = {
         needs="Erlang and Jiffy (Debian: erlang-base erlang-jiffy)", run="escript adapter.erl"
     ),
     "go": Skeleton(
-        needs="Go (Debian: golang-go)", build="go build -o adapter adapter.go", run="./adapter"
+        needs="Go (Debian: golang-go)",
+        build="go build -o adapter adapter.go protocol.go",
+        run="./adapter",
     ),
     "java": Skeleton(
         needs="Java 17 and Gson (Debian: default-jdk-headless libgoogle-gson-java)",

@@ -1,0 +1,42 @@
+// The API of 3.6, where protobuf messages and their scalar fields are values.
+
+package main
+
+import pb "go.etcd.io/raft/v3/raftpb"
+
+type (
+	pbMessage   = pb.Message
+	pbEntry     = pb.Entry
+	pbSnapshot  = pb.Snapshot
+	pbHardState = pb.HardState
+	pbConfState = pb.ConfState
+)
+
+// get reads a scalar field.
+func get[T any](field T) T { return field }
+
+// set makes a scalar field.
+func set[T any](value T) T { return value }
+
+// pass returns a protobuf message in the form that the library takes.
+func pass[T any](message *T) (value T) {
+	if message != nil {
+		value = *message
+	}
+	return value
+}
+
+// pointer is the inverse of pass.
+func pointer[T any](message T) *T { return &message }
+
+func marshal(m pbMessage) ([]byte, error) { return m.Marshal() }
+
+func unmarshal(data []byte, into interface{ Unmarshal([]byte) error }) error {
+	return into.Unmarshal(data)
+}
+
+func changedServer(change pb.ConfChangeSingle) uint64 { return change.NodeID }
+
+func changeV1(kind pb.ConfChangeType, id uint64) pb.ConfChangeI {
+	return pb.ConfChange{Type: kind, NodeID: id}
+}

@@ -1,0 +1,70 @@
+// The state machine, and its snapshots.
+
+package main
+
+import (
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// stateMachine keeps no commands, since raft-ref checks them as they are applied.
+type stateMachine struct {
+	applied uint64
+	// conf is the library's result of the applied changes, and members is the adapter's.
+	conf    *pb.ConfState
+	members Members
+}
+
+func machineIn(snapshot pbSnapshot) stateMachine {
+	conf := pointer(snapshot.Metadata.ConfState)
+	return stateMachine{lastIncluded(snapshot).Index, conf, membersOf(conf)}
+}
+
+func lastIncluded(snapshot pbSnapshot) Position {
+	return Position{get(snapshot.Metadata.Index), get(snapshot.Metadata.Term)}
+}
+
+func (s *server) apply(committed []pbEntry) {
+	var described []Entry
+	described, s.machine.members = describeEntries(committed, s.machine.members)
+	for i, entry := range committed {
+		s.machine.applied = get(entry.Index)
+		s.out.Applied = append(s.out.Applied, Applied{s.machine.applied, described[i]})
+		if change := changeIn(entry); change != nil {
+			s.applyChange(change)
+		}
+	}
+}
+
+func (s *server) applyChange(change pb.ConfChangeI) {
+	if s.hasWorkarounds && !raft.IsEmptySnap(s.unstable().snapshot) {
+		return // the node has the members of a later snapshot already, and would change those
+	}
+	s.machine.conf = s.node.ApplyConfChange(change)
+	if s.storage.isCompacted() { // a new member refuses a snapshot that does not name it
+		s.storage.offer(s.machine)
+	}
+}
+
+// restore loads a leader's snapshot, once the apply thread has finished the entries before it.
+func (s *server) restore(snapshot pbSnapshot) {
+	for len(s.applyQueue) > 0 {
+		s.applyNext()
+	}
+	last := lastIncluded(snapshot)
+	s.machine, s.out.Restored = machineIn(snapshot), &last
+}
+
+// compact takes a snapshot of all applied entries, and discards those up to index.
+func (s *server) compact(index uint64) {
+	// The library leaves both checks to its caller. It does not start from a snapshot that is ahead
+	// of the stored commit index.
+	if index > s.machine.applied || s.machine.applied > s.written.commit {
+		return
+	}
+	s.storage.offer(s.machine)
+	check(s.storage.Compact(index))
+	s.written = s.written.compacted(index)
+	s.written.snapshot = s.machine
+	s.durable = s.written
+}

@@ -1,0 +1,73 @@
+// The private fields of the library that the adapter needs. It writes only the counters of the timers.
+
+package main
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+func (s *server) electionElapsed() *int { return private[int](s, "raft.electionElapsed") }
+
+func (s *server) heartbeatElapsed() *int { return private[int](s, "raft.heartbeatElapsed") }
+
+// unsent returns the first messages of the next Ready.
+func (s *server) unsent() []pbMessage { return *private[[]pbMessage](s, "raft.msgs") }
+
+// unsentResponses returns the votes and acknowledgements that follow them.
+func (s *server) unsentResponses() []pbMessage {
+	return *private[[]pbMessage](s, "raft.msgsAfterAppend")
+}
+
+// unstable returns the part of the log that the node does not know to be written.
+func (s *server) unstable() update {
+	return update{
+		snapshot: pass(*private[*pb.Snapshot](s, "raft.raftLog.unstable.snapshot")),
+		entries:  *private[[]pbEntry](s, "raft.raftLog.unstable.entries"),
+	}
+}
+
+// confState returns the configuration by which the node counts.
+func (s *server) confState() *pb.ConfState {
+	return pointer(private[tracker.ProgressTracker](s, "raft.trk").ConfState())
+}
+
+// fieldIndexes caches the search for each path.
+var fieldIndexes = map[string][]int{}
+
+// private returns the address of a field of the RawNode.
+func private[T any](s *server, path string) *T {
+	node := reflect.ValueOf(s.node).Elem()
+	indexes, isKnown := fieldIndexes[path]
+	if !isKnown {
+		indexes = findField(node.Type(), path, reflect.TypeFor[T]())
+		fieldIndexes[path] = indexes
+	}
+	return (*T)(node.FieldByIndex(indexes).Addr().UnsafePointer())
+}
+
+func findField(within reflect.Type, path string, wanted reflect.Type) (indexes []int) {
+	missing := AdapterError(fmt.Sprintf(
+		"this version of the library has no field RawNode.%s of type %v: adapt private.go", path, wanted))
+	for _, name := range strings.Split(path, ".") {
+		if within.Kind() == reflect.Pointer {
+			within = within.Elem()
+		}
+		if within.Kind() != reflect.Struct {
+			panic(missing)
+		}
+		field, exists := within.FieldByName(name)
+		if !exists {
+			panic(missing)
+		}
+		indexes, within = append(indexes, field.Index...), field.Type
+	}
+	if within != wanted {
+		panic(missing)
+	}
+	return indexes
+}

@@ -1,0 +1,156 @@
+// The options, which library.toml describes, and the features that follow from them.
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.etcd.io/raft/v3"
+)
+
+// settings are those of one server.
+type settings struct {
+	config raft.Config
+	nodes  []uint64
+
+	hasTransfer, hasSnapshots, hasMembership, autoLeaves bool
+	hasReads, followersRead, hasLeases, hasSlowDisk      bool
+	usesChangeV1, forgetsLeader                          bool
+	// hasWorkarounds is whether the application does more than the library's documentation asks for;
+	// see routeAsync and applyChange. By default, only some servers do: the others show the bugs.
+	hasWorkarounds bool
+}
+
+func newSettings(id uint64, cluster Cluster) (*settings, error) {
+	const large = 1 << 20
+	o := options{id: id, given: cluster.Options}
+	// Several defaults are those of server 1, 2, 3 and so on, and then repeat.
+	s := &settings{
+		config: raft.Config{
+			ID:                        id,
+			ElectionTick:              electionTicks,
+			HeartbeatTick:             1,
+			Logger:                    quietLogger{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}},
+			PreVote:                   o.flag("pre_vote", true),
+			CheckQuorum:               o.flag("check_quorum", true),
+			DisableProposalForwarding: !o.flag("forwarding", true),
+			AsyncStorageWrites:        o.flag("async_storage_writes", false, true, true),
+			StepDownOnRemoval:         o.flag("step_down_on_removal", false, true),
+			MaxSizePerMsg:             o.number("max_size_per_msg", 0, large, 24),
+			MaxCommittedSizePerReady:  o.number("max_committed_size_per_ready", large, 24, 1, 1),
+			MaxUncommittedEntriesSize: o.number("max_uncommitted_entries_size", 0, 0, 12),
+			MaxInflightMsgs:           int(o.number("max_inflight_msgs", 4, 2, 256, 1)),
+		},
+		nodes:          cluster.Nodes,
+		hasTransfer:    o.flag("transfer", true),
+		hasSnapshots:   o.flag("snapshots", true),
+		hasMembership:  o.flag("membership", true),
+		autoLeaves:     o.flag("auto_leave", true),
+		hasReads:       o.flag("reads", true),
+		followersRead:  o.flag("follower_reads", true),
+		hasLeases:      o.flag("lease_reads", false),
+		hasSlowDisk:    o.flag("slow_disk", true),
+		usesChangeV1:   o.flag("conf_change_v1", false, true),
+		forgetsLeader:  o.flag("forget_leader", false, false, true),
+		hasWorkarounds: o.flag("workarounds", true, true, false, false),
+	}
+	s.config.MaxInflightBytes = o.number("max_inflight_bytes", s.config.MaxSizePerMsg+8, 0, 0)
+	if s.hasLeases {
+		s.config.ReadOnlyOption = raft.ReadOnlyLeaseBased
+	}
+	if err := o.finish(); err != nil {
+		return nil, err
+	}
+	return s, s.validate()
+}
+
+// validate refuses the options on which NewRawNode would panic.
+func (s *settings) validate() error {
+	switch c := s.config; {
+	case s.hasLeases && !(c.CheckQuorum && s.hasReads):
+		return errors.New("the option lease_reads needs check_quorum and reads")
+	case c.MaxInflightMsgs == 0:
+		return errors.New("the option max_inflight_msgs must be at least 1")
+	case c.MaxInflightBytes != 0 && c.MaxInflightBytes < c.MaxSizePerMsg:
+		return fmt.Errorf("the option max_inflight_bytes must be 0 or at least max_size_per_msg, "+
+			"which is %d at server %d", c.MaxSizePerMsg, c.ID)
+	}
+	return nil
+}
+
+func (s *settings) declarations() Adapter {
+	a := Adapter{Name: "etcd-raft"}
+	declare := func(isOn bool, features, reports string) {
+		if isOn {
+			a.Features = append(a.Features, strings.Fields(features)...)
+			a.Reports = append(a.Reports, strings.Fields(reports)...)
+		}
+	}
+	declare(true, "noop", "applied redirect")
+	declare(s.hasSlowDisk, "", "disk sole_voter_waits apply_turn")
+	declare(s.config.PreVote, "pre_vote", "")
+	declare(s.config.CheckQuorum, "sticky check_quorum", "contact_lost quorum_check in_contact")
+	declare(s.hasTransfer, "transfer", "transfer transfer_timeout transferee")
+	declare(s.hasSnapshots, "snapshots", "compact")
+	declare(s.hasReads && !s.hasLeases, "read_index", "read")
+	declare(s.hasLeases, "lease_reads", "read lease_expired")
+	declare(s.hasReads && s.followersRead, "follower_reads", "")
+	declare(s.hasMembership, "single_server_changes joint_consensus members_on_apply", "change members")
+	declare(s.hasMembership && s.autoLeaves, "auto_leave", "")
+	if s.hasMembership {
+		a.Requires = []string{"unique_ids"} // as the library's documentation does
+	}
+	return a
+}
+
+// options reads the given options for one server.
+type options struct {
+	id    uint64
+	given map[string]string
+	known []string
+	err   error
+}
+
+func (o *options) flag(name string, defaults ...bool) bool {
+	return option(o, name, defaults, "true or false", strconv.ParseBool)
+}
+
+func (o *options) number(name string, defaults ...uint64) uint64 {
+	parse := func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 63) }
+	return option(o, name, defaults, "a number from 0 to 2^63-1", parse)
+}
+
+func option[T any](o *options, name string, defaults []T, expected string, parse func(string) (T, error)) T {
+	o.known = append(o.known, name)
+	text, isGiven := o.given[name]
+	if !isGiven {
+		return defaults[int(o.id-1)%len(defaults)]
+	}
+	value, err := parse(text)
+	if err != nil {
+		o.err = fmt.Errorf("the option %s must be %s, not %q", name, expected, text)
+	}
+	return value
+}
+
+// finish reports an unknown option or a wrong value.
+func (o *options) finish() error {
+	for _, name := range slices.Sorted(maps.Keys(o.given)) {
+		if !slices.Contains(o.known, name) {
+			return fmt.Errorf("no option %s; there are %s", name, strings.Join(o.known, ", "))
+		}
+	}
+	return o.err
+}
+
+// quietLogger saves the time for formatting lines that nobody reads.
+type quietLogger struct{ raft.Logger }
+
+func (quietLogger) Infof(string, ...any) {}

@@ -1,0 +1,90 @@
+// Timers. Tick drives them all, so the adapter sets the counter of the wanted one, and ticks once.
+
+package main
+
+import (
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+// electionTicks is the minimum election timeout. The randomized one is less than twice that.
+const electionTicks = 10
+
+func (s *server) electionTimeout() {
+	if s.leads() {
+		check(s.node.Campaign()) // a leader has no such timer, and must ignore the call
+		return
+	}
+	elapsed := s.electionElapsed()
+	*elapsed = 2 * electionTicks
+	s.node.Tick()
+	*elapsed = min(*elapsed, electionTicks)
+}
+
+func (s *server) heartbeatTimeout() {
+	if !s.leads() {
+		return
+	}
+	if s.hasLeases {
+		s.reads.round++
+	}
+	s.node.Tick()
+	*s.electionElapsed() = 0
+	// A snapshot that was sent in full may still be lost, so either report is true of an unanswered one.
+	status := raft.SnapshotFailure
+	if s.config.ID%2 == 0 {
+		status = raft.SnapshotFinish
+	}
+	for _, id := range s.followers(func(p tracker.Progress) bool { return p.State == tracker.StateSnapshot }) {
+		s.node.ReportSnapshot(id, status)
+	}
+}
+
+// leaderTimeout lets an election timeout pass at a leader, without a heartbeat. This one timer checks
+// the quorum and abandons a transfer. By then, the transport has noticed the silent followers.
+func (s *server) leaderTimeout() {
+	if !s.leads() {
+		return
+	}
+	for _, id := range s.followers(func(p tracker.Progress) bool { return !p.RecentActive }) {
+		s.node.ReportUnreachable(id)
+	}
+	if s.hasLeases {
+		s.reads.checked = s.reads.round
+	}
+	*s.electionElapsed(), *s.heartbeatElapsed() = electionTicks-1, -1
+	s.node.Tick()
+}
+
+// expireLease lets an election timeout pass since a round. The library has no timer for a lease, but
+// one quorum check falls into that time.
+func (s *server) expireLease(round uint64) {
+	s.reads.expired = round
+	if s.reads.checked < round {
+		s.leaderTimeout()
+	}
+}
+
+// inContact tells whether a follower has heard from its leader within the minimum election timeout.
+func (s *server) inContact() bool {
+	return s.otherLeader() != raft.None && *s.electionElapsed() < electionTicks
+}
+
+func (s *server) loseContact() {
+	if !s.inContact() {
+		return
+	}
+	*s.electionElapsed() = electionTicks
+	if s.forgetsLeader {
+		check(s.node.ForgetLeader())
+	}
+}
+
+func (s *server) followers(matches func(tracker.Progress) bool) (ids []uint64) {
+	s.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
+		if id != s.config.ID && matches(progress) {
+			ids = append(ids, id)
+		}
+	})
+	return ids
+}

@@ -1,0 +1,363 @@
+// The adapter protocol of raft-ref, which `raft-ref adapter protocol` prints.
+//
+// Nothing here is specific to one Raft. Implement Server, and call Serve.
+
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"strconv"
+)
+
+// Server is one server of your Raft, with its disk. A panic counts as a failure of that server.
+type Server interface {
+	// Handle processes an event completely. A "restart" includes the crash before it.
+	Handle(Event) Outputs
+	State() State
+	// Fingerprint has everything that influences later steps; no addresses, times or statistics.
+	Fingerprint() string
+}
+
+// Cluster is the request "init".
+type Cluster struct {
+	Nodes, Voters []uint64
+	Options       map[string]string
+}
+
+// Adapter says what the servers provide, and makes them.
+type Adapter struct {
+	Name         string   `json:"name"`
+	Unobservable []string `json:"unobservable"`
+	Unsupported  []string `json:"unsupported"`
+	Reports      []string `json:"reports,omitempty"`
+	Features     []string `json:"features,omitempty"`
+	Requires     []string `json:"requires,omitempty"`
+	// NewServer returns a server with an empty disk.
+	NewServer func(id uint64) Server `json:"-"`
+}
+
+// Event is a request to one server. Each other field belongs to one Type.
+type Event struct {
+	Type    string
+	Command string  // propose
+	From    uint64  // deliver
+	Payload string  // deliver
+	Target  uint64  // transfer
+	Index   uint64  // compact
+	Read    uint64  // read
+	Round   uint64  // lease_expired
+	Members Members // change
+}
+
+// Outputs are the effects of an event outside the server.
+type Outputs struct {
+	Messages  []Message
+	Applied   []Applied
+	Restored  *Position
+	ReadReady []AnsweredRead
+	Redirect  OptionalID
+}
+
+// Message has your own encoding as its Payload. Kind and Fields have the names of the protocol.
+type Message struct {
+	From    uint64 `json:"from"`
+	To      uint64 `json:"to"`
+	Kind    string `json:"kind"`
+	Fields  Fields `json:"fields"`
+	Payload string `json:"payload"`
+}
+
+// Fields are those of a JSON object.
+type Fields = map[string]any
+
+// Entry is an entry of a log. A no-op has neither Command nor Members.
+type Entry struct {
+	Term    uint64   `json:"term"`
+	Command *string  `json:"command"`
+	Members *Members `json:"members,omitempty"`
+}
+
+// Applied is an entry that was passed to the state machine.
+type Applied struct {
+	Index uint64 `json:"index"`
+	Entry
+}
+
+// Position names an entry.
+type Position struct {
+	Index uint64 `json:"index"`
+	Term  uint64 `json:"term"`
+}
+
+// AnsweredRead is a read whose answer reflects the entries up to Index.
+type AnsweredRead struct {
+	Read  uint64 `json:"read"`
+	Index uint64 `json:"index"`
+}
+
+// Members is a configuration. Voters must not be nil.
+type Members struct {
+	Voters   []uint64 `json:"voters"`
+	Outgoing []uint64 `json:"outgoing,omitempty"`
+	Learners []uint64 `json:"learners,omitempty"`
+}
+
+// Stored is the persistent state. Log must not be nil.
+type Stored struct {
+	CurrentTerm     uint64     `json:"current_term"`
+	VotedFor        OptionalID `json:"voted_for"`
+	Log             []Entry    `json:"log"`
+	SnapshotIndex   uint64     `json:"snapshot_index,omitempty"`
+	SnapshotTerm    uint64     `json:"snapshot_term,omitempty"`
+	SnapshotMembers *Members   `json:"snapshot_members,omitempty"`
+}
+
+// State is the state in memory. Set a pointer exactly if Adapter.Reports declares its field.
+type State struct {
+	Stored
+	Role        string      `json:"role"`
+	CommitIndex uint64      `json:"commit_index"`
+	Disk        *Disk       `json:"disk,omitempty"`
+	Backlog     *int        `json:"backlog,omitempty"`
+	InContact   *bool       `json:"in_contact,omitempty"`
+	Transferee  *OptionalID `json:"transferee,omitempty"`
+	Reads       *Reads      `json:"reads,omitempty"`
+	Members     *Members    `json:"members,omitempty"`
+	ShutDown    bool        `json:"shut_down,omitempty"`
+}
+
+// Disk has the state that a crash keeps, and the outstanding writes. Writes must not be nil.
+type Disk struct {
+	Durable Stored  `json:"durable"`
+	Writes  []Write `json:"writes"`
+}
+
+// Write has the state after a write, and the messages that wait for it. Messages must not be nil.
+type Write struct {
+	Durable  Stored    `json:"durable"`
+	Messages []Message `json:"messages"`
+}
+
+// Reads has the reads that a server may still answer, and its rounds. Pending must not be nil.
+type Reads struct {
+	Pending []uint64 `json:"pending"`
+	Round   uint64   `json:"round"`
+	Expired uint64   `json:"expired,omitempty"`
+}
+
+// OptionalID is a server, or 0 for none.
+type OptionalID uint64
+
+// MarshalJSON writes 0 as null.
+func (id OptionalID) MarshalJSON() ([]byte, error) {
+	if id == 0 {
+		return []byte("null"), nil
+	}
+	return strconv.AppendUint(nil, uint64(id), 10), nil
+}
+
+// AdapterError is for panics that are the adapter's fault, and say nothing about the Raft.
+type AdapterError string
+
+// Serve answers requests until the input ends. An error of start refuses the options.
+func Serve(start func(Cluster) (Adapter, error)) {
+	in, out := bufio.NewReaderSize(os.Stdin, 1<<16), bufio.NewWriterSize(os.Stdout, 1<<16)
+	os.Stdout = os.Stderr // for all other output
+	replies, d := json.NewEncoder(out), dispatcher{start: start}
+	for {
+		line, err := in.ReadBytes('\n')
+		if err == io.EOF && len(line) == 0 {
+			return
+		}
+		if err == nil || err == io.EOF {
+			err = replies.Encode(d.answer(line))
+		}
+		if err == nil && in.Buffered() == 0 {
+			err = out.Flush()
+		}
+		if err != nil {
+			log.Fatal(err)
+		}
+	}
+}
+
+// The codes of errors.
+const (
+	codeNotSupported = 10
+	codeMalformed    = 12
+	codeCrash        = 13
+)
+
+type request struct {
+	MsgID   uint64 `json:"msg_id"`
+	Version int    `json:"protocol_version"`
+	Node    uint64
+	Cluster
+	Event
+}
+
+type replyHeader struct {
+	Type      string `json:"type"`
+	InReplyTo uint64 `json:"in_reply_to"`
+}
+
+type errorReply struct {
+	replyHeader
+	Code int    `json:"code"`
+	Text string `json:"text"`
+}
+
+type initReply struct {
+	replyHeader
+	Adapter
+	States []serverView `json:"states"`
+}
+
+type eventReply struct {
+	replyHeader
+	serverView
+	Messages  []Message      `json:"messages"`
+	Applied   *[]Applied     `json:"applied,omitempty"`
+	Restored  *Position      `json:"restored,omitempty"`
+	ReadReady []AnsweredRead `json:"read_ready,omitempty"`
+	Redirect  *OptionalID    `json:"redirect,omitempty"`
+}
+
+type serverView struct {
+	Node        uint64 `json:"node,omitempty"`
+	State       any    `json:"state"`
+	Fingerprint string `json:"fingerprint"`
+}
+
+func (r *request) ok() replyHeader { return replyHeader{r.Type + "_ok", r.MsgID} }
+
+func (r *request) failed(code int, text ...any) errorReply {
+	return errorReply{replyHeader{"error", r.MsgID}, code, fmt.Sprint(text...)}
+}
+
+type dispatcher struct {
+	start    func(Cluster) (Adapter, error)
+	adapter  Adapter
+	provided map[string]bool
+	servers  map[uint64]Server
+}
+
+func (d *dispatcher) answer(line []byte) (reply any) {
+	r := &request{}
+	if err := json.Unmarshal(line, r); err != nil {
+		return r.failed(codeMalformed, err)
+	}
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case AdapterError:
+			reply = r.failed(codeMalformed, cause)
+		default:
+			reply = r.failed(codeCrash, "panic: ", cause)
+		}
+	}()
+	switch {
+	case r.Type == "init":
+		return d.init(r)
+	case d.servers[r.Node] == nil:
+		return r.failed(codeMalformed, "no server ", r.Node)
+	case r.Type == "crash": // nothing happens to a server until its restart
+		return r.ok()
+	case r.Type == "reset":
+		d.servers[r.Node] = d.adapter.NewServer(r.Node)
+		return d.report(r, Outputs{})
+	case d.provided[r.Type]:
+		return d.report(r, d.servers[r.Node].Handle(r.Event))
+	}
+	return r.failed(codeNotSupported, "no request ", r.Type)
+}
+
+func (d *dispatcher) init(r *request) any {
+	if r.Version != 1 {
+		return r.failed(codeNotSupported, "unknown version of the protocol: ", r.Version)
+	}
+	if r.Voters == nil {
+		r.Voters = r.Nodes
+	}
+	adapter, err := d.start(r.Cluster)
+	if err != nil {
+		return r.failed(codeNotSupported, err)
+	}
+	adapter.Unobservable, adapter.Unsupported = orEmpty(adapter.Unobservable), orEmpty(adapter.Unsupported)
+	d.adapter, d.provided, d.servers = adapter, adapter.provided(), map[uint64]Server{}
+	reply := initReply{replyHeader: r.ok(), Adapter: adapter}
+	for _, id := range r.Nodes {
+		d.servers[id] = adapter.NewServer(id)
+		view := d.view(id)
+		view.Node = id
+		reply.States = append(reply.States, view)
+	}
+	return reply
+}
+
+// provided returns the names of the adapter's events and optional fields.
+func (a Adapter) provided() map[string]bool {
+	names := map[string]bool{
+		"election_timeout": true, "heartbeat_timeout": true, "propose": true, "deliver": true, "restart": true,
+	}
+	for _, name := range a.Reports {
+		names[name] = true
+	}
+	for _, name := range a.Unsupported {
+		delete(names, name)
+	}
+	names["persist"] = names["disk"]
+	return names
+}
+
+func (d *dispatcher) report(r *request, out Outputs) eventReply {
+	reply := eventReply{replyHeader: r.ok(), serverView: d.view(r.Node),
+		Messages: orEmpty(out.Messages), Restored: out.Restored, ReadReady: out.ReadReady}
+	if applied := orEmpty(out.Applied); d.provided["applied"] {
+		reply.Applied = &applied
+	}
+	if r.Type == "propose" && d.provided["redirect"] {
+		reply.Redirect = &out.Redirect
+	}
+	return reply
+}
+
+func (d *dispatcher) view(id uint64) serverView {
+	view := serverView{State: d.servers[id].State(), Fingerprint: d.servers[id].Fingerprint()}
+	if len(d.adapter.Unobservable) > 0 {
+		text, err := json.Marshal(view.State)
+		if err != nil || json.Unmarshal(text, &view.State) != nil {
+			panic(AdapterError(fmt.Sprint("the state cannot be written as JSON: ", err)))
+		}
+		omit(view.State, d.adapter.Unobservable)
+	}
+	return view
+}
+
+// omit removes fields from a decoded state, and from the states on its disk.
+func omit(part any, names []string) {
+	switch part := part.(type) {
+	case Fields:
+		for _, name := range names {
+			delete(part, name)
+		}
+		omit([]any{part["disk"], part["writes"], part["durable"]}, names)
+	case []any:
+		for _, each := range part {
+			omit(each, names)
+		}
+	}
+}
+
+// orEmpty replaces a nil slice, which would be written as null.
+func orEmpty[T any](items []T) []T {
+	if items == nil {
+		return []T{}
+	}
+	return items
+}
