@@ -52,9 +52,9 @@ class Cargo(Toolchain):
         return workspace if source.is_relative_to(workspace) else source
 
     def environment(self) -> Mapping[str, str]:
-        """Lints are capped as for a release, and panics name files as the checkout does."""
+        """Lints fail no build, and panics name files as the checkout does."""
         dropped = ("CARGO_PROFILE_", "CARGO_BUILD_TARGET", "CARGO_BUILD_BUILD_DIR", "CARGO_TERM_")
-        flags = ("--cap-lints=allow", f"--remap-path-prefix={self.work / 'source'}=")
+        flags = ("--cap-lints=warn", f"--remap-path-prefix={self.work / 'source'}=")
         return {name: it for name, it in os.environ.items() if not name.startswith(dropped)} | {
             "CARGO_TARGET_DIR": str(self.work / "target"),
             "CARGO_ENCODED_RUSTFLAGS": "\x1f".join(flags),

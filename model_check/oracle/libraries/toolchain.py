@@ -154,7 +154,7 @@ class Toolchain(ABC):
         if process.returncode:
             raise self.failure(tool, output)
         if downloaded := re.findall(self.patterns.download, output, re.MULTILINE):
-            self.say(f"{tool} downloaded {listed(downloaded, 8, 400)}")
+            self.say(f"{tool} downloaded {listed(downloaded, 8)}")
         return output
 
     def failure(self, tool: str, output: str) -> LibraryError:
