@@ -1,0 +1,71 @@
+"""Each finding can be saved, and its replay shows that finding."""
+
+from __future__ import annotations
+
+import json
+import shlex
+
+import pytest
+
+from model_check.cli.main import run
+from tests.oracle.test_conform import TOY
+
+TWO_LEADERS = """\
+option bug=votes-twice
+timeout 1
+timeout 3
+deliver newest RequestVote 1 -> 2
+deliver newest RequestVote 3 -> 2
+deliver newest RequestVoteReply 2 -> 1
+deliver newest RequestVoteReply 2 -> 3
+"""
+CRASH = TWO_LEADERS + "heartbeat 1\ndeliver newest AppendEntries 1 -> 3\n"
+FORGETS_TWICE = "option bug=forgets-vote\ntimeout 1\ncrash 1\ntimeout 2\ncrash 2\n"
+
+
+@pytest.fixture
+def replay(tmp_path, capsys):
+    def finding_of(text):
+        (tmp_path / "run").write_text(text)
+        assert run(["conform", "replay", str(tmp_path / "run"), "--json", "-", "--", *TOY]) == 1
+        return json.loads(capsys.readouterr().out)["finding"]
+
+    return finding_of
+
+
+@pytest.mark.parametrize(
+    ("name", "steps", "depth"),
+    [
+        ("ElectionSafety", TWO_LEADERS, 6),
+        ("Totality", CRASH, 8),
+        ("RESTART-VOTE", FORGETS_TWICE, 4),
+    ],
+    ids=["property", "failure", "same rule"],
+)
+def test_a_replay_goes_past_earlier_findings(replay, name, steps, depth):
+    assert replay(steps)["depth"] < depth
+    finding = replay(f"# {name}: saved\n{steps}")
+    assert (finding["property"], finding["depth"]) == (name, depth)
+    assert replay(json.dumps(finding["schedule"])) == finding
+
+
+def test_if_the_saved_finding_is_gone_another_one_is_shown(replay):
+    assert replay(f"# LogMatching: saved\n{TWO_LEADERS}") == replay(TWO_LEADERS)
+
+
+def test_the_replay_of_a_failure_names_its_consequence(tmp_path, capsys):
+    (tmp_path / "run").write_text(f"# Totality: saved\n{CRASH}")
+    assert run(["conform", "replay", str(tmp_path / "run"), "--", *TOY]) == 1
+    assert "consequence  crashes a server" in capsys.readouterr().out
+
+
+def test_a_directory_gets_each_finding_with_its_command(tmp_path, capsys):
+    search = "conform explore --engine reference --option bug=votes-twice --max-log 0"
+    search += " --no-heartbeats --script 'timeout 1, timeout 3' --json - --save-schedule"
+    assert run([*shlex.split(search), f"{tmp_path}/new findings/", "--", *TOY]) == 1
+    out, err = capsys.readouterr()
+    findings = json.loads(out)["findings"]
+    assert len(findings) > 1
+    for finding, line in zip(findings, err.splitlines(), strict=True):
+        assert run(shlex.split(line.removeprefix("saved: raft-ref"))) == 1
+        assert capsys.readouterr().out.startswith(f"violates: {finding['property']}")

@@ -1,0 +1,177 @@
+"""``--library``, ``--source`` and the cache, with a toolchain that needs Python alone."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.oracle.libraries import build, cache, catalogue
+from model_check.oracle.libraries.build import adapter_variants, built
+from model_check.oracle.libraries.catalogue import LibraryError, choose, libraries
+from model_check.oracle.libraries.checkout import mirror, read_files
+from model_check.oracle.libraries.go import Go
+from model_check.oracle.libraries.toolchain import CompileError
+from spec.monitor.profiles import PROFILES
+from tests.oracle.test_conform import TOY
+
+MANIFEST = b"""
+name = "toy"
+language = "go"
+package = "example.test/toy"
+marker = "raft.go"
+versions = ["1.2.3"]
+profile = "etcd"
+network = "once"
+options = { bug = "a bug" }
+"""
+MODULE = {"go.mod": b"module example.test/fork", "raft.go": b"1"}
+PLAY = "conform play --workers 1 --schedules random --walks 1"
+
+
+@pytest.fixture
+def compiled(tmp_path, monkeypatch):
+    """The APIs with which builds of the library ``toy`` were tried. Its checkout is ``fork``."""
+    tried = []
+
+    class Copying(Go):
+        tools, plumbing = ("sh",), "adapter.go"
+
+        def compile(self, files, output):
+            tried.append(files["api"])
+            (output / "adapter").write_text(f"#!/bin/sh\nexec {shlex.join(TOY)}\n")
+            (output / "adapter").chmod(0o755)
+            if files["api"] != b"old" or self.choice.version == "0.0.1":
+                raise CompileError("no such function", "all errors")
+
+    shipped = {"library.toml": MANIFEST, "api/v1.9/api": b"old", "api/v1.10/api": b"new"}
+    mirror(shipped, tmp_path / "shipped/toy")
+    mirror(MODULE, tmp_path / "fork")
+    monkeypatch.setattr(catalogue, "SHIPPED", tmp_path / "shipped")
+    monkeypatch.setitem(build.TOOLCHAINS, "go", Copying)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "fork/builds"))
+    monkeypatch.chdir(tmp_path)
+    return tried
+
+
+def of_fork():
+    return Path(built(choose("toy", Path("fork")))[0])
+
+
+@pytest.mark.parametrize("library", libraries().values(), ids=libraries())
+def test_a_shipped_adapter_is_complete_and_listed(library, capsys):
+    assert library.profile in PROFILES
+    assert library.marker
+    for files in adapter_variants(library):
+        assert files.keys() & {"go.sum", "Cargo.lock", "pom.xml"}
+    assert run(["conform", "--library", "list"]) == 0
+    assert f"{library.name}\n  package      {library.package}" in capsys.readouterr().out
+
+
+def test_concurrent_checks_build_once_and_try_the_newest_api_first(compiled):
+    with ThreadPoolExecutor(4) as pool:
+        assert len({*pool.map(lambda _: of_fork(), range(4))}) == 1
+    assert compiled == [b"new", b"old"]
+
+
+def test_only_a_change_of_contents_is_rebuilt(compiled):
+    first, before = of_fork(), os.stat("fork/raft.go")
+    mirror({"CACHEDIR.TAG": b""}, Path("fork/target"))
+    mirror({"HEAD": b""}, Path("fork/.git"))
+    Path("fork/loop").symlink_to("..")
+    Path("fork/raft.go").touch()
+    assert of_fork() == first
+    Path("fork/raft.go").write_text("2")
+    os.utime("fork/raft.go", ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert of_fork() != first
+
+
+def test_a_cached_build_needs_no_tool(compiled, monkeypatch):
+    first = of_fork()
+    monkeypatch.setenv("PATH", "")
+    assert of_fork() == first
+    with pytest.raises(LibraryError, match="needs sh, which is not on the PATH: install"):
+        built(choose("toy"))
+
+
+def test_old_builds_are_removed_unless_they_are_in_use(compiled, monkeypatch):
+    monkeypatch.setattr(cache, "KEPT_BUILDS", 1)
+    monkeypatch.setattr(cache, "MOST_WORK_BYTES", 0)
+    used = of_fork()
+    unused = shutil.copytree(used.parent, used.parent.with_name("unused"))
+    built(choose("toy"))
+    assert (used.exists(), unused.exists()) == (True, False)
+    assert not (cache.BuildCache("toy").work / "source").exists()
+
+
+def test_a_deleted_program_is_rebuilt(compiled):
+    of_fork().unlink()
+    assert of_fork().exists()
+
+
+def test_a_copy_follows_deletions_and_leaves_equal_files_alone(tmp_path):
+    mirror({"same": b"", "a/b": b"", "c": b""}, tmp_path)
+    os.utime(tmp_path / "same", (1, 1))
+    mirror(files := {"same": b"", "a": b"", "c/d": b""}, tmp_path)
+    assert (read_files(tmp_path), (tmp_path / "same").stat().st_mtime) == (files, 1)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "complaint"),
+    [
+        ("--library raft", "no library 'raft': choose one of toy"),
+        ("--library toy@", "not the full number"),
+        ("--library toy@main", "not the full number"),
+        ("--library toy@0.0.1", "no such function. The whole output is in"),
+        ("--library toy@1.2.3 --source fork", "has its own version"),
+        ("--library toy --source shipped", "not a checkout of toy"),
+        ("--library toy --source .", "both hold toy"),
+        ("--library toy --option bugs=1", "no option bugs, only bug"),
+        ("--library toy -- adapter", "not both"),
+        ("--source fork -- adapter", "needs --library"),
+    ],
+)
+def test_an_error_gives_no_verdict_and_is_not_cached(compiled, capsys, arguments, complaint):
+    mirror(MODULE, Path("other"))
+    for _ in range(2):
+        assert run(["conform", *arguments.split()]) == 2
+        out, err = capsys.readouterr()
+        assert (out, complaint in err) == ("", True)
+
+
+@pytest.mark.parametrize(
+    ("flags", "settings"),
+    [("", ("etcd", "once")), ("--network replayable --profile paper", ("paper", "replayable"))],
+)
+def test_the_manifest_gives_the_defaults(compiled, capsys, flags, settings):
+    run(f"{PLAY} {flags} --library toy@v1.2 --json -".split())
+    report = json.loads(capsys.readouterr().out)
+    assert (report["profile"], report["network"]) == settings
+    assert report["library"] == {"name": "toy", "version": "1.2.3", "source": None}
+
+
+def test_a_seed_keeps_the_ladder(compiled, capsys, monkeypatch):
+    def stop(_setup, _deadline, seed):
+        raise SystemExit(seed)
+
+    monkeypatch.setattr("model_check.cli.conform.foreign_subject", stop)
+    with pytest.raises(SystemExit, match="7"):
+        run(["conform", "--library", "toy", "--seed", "7"])
+
+
+def test_printed_commands_name_the_library(compiled, capsys):
+    Path("run").write_text("option bug=forgets-vote\ntimeout 1\ncrash 1\n")
+    assert (
+        run(shlex.split("schedule run --library toy --source fork --html page --show pytest")) == 1
+    )
+    (test, summary), page = capsys.readouterr(), Path("page").read_text("utf-8")
+    assert "toy in fork (--library toy --source fork)" in summary
+    assert "'--library', 'toy', '--source', 'fork'" in test
+    assert ".txt --library toy --source fork" in page
+    assert str(cache.cache_directory()) not in test + summary + page
