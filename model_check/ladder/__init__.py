@@ -9,6 +9,7 @@ The `verdict` is positive only if the whole plan was done, and all that the subj
 effect. The clock can only make it inconclusive.
 
 Findings are grouped by their cause (`costs`), and `searches` look for the consequences of each.
+`variants` adds further causes that break the same rule, and `baseline` makes entries of findings.
 
 The *detection power* of a run is the number of known bugs that it would have found (`detection`).
 It is measured on the mutants of the catalogue (`measure`).

@@ -34,7 +34,8 @@ breaking the same rule violates a property.
 **Without exhaustive exploration**, `play` takes runs of the core on the implementation, and
 `guided` takes random runs that follow what the implementation does. Both check every step. So does
 `stateful`, in which hypothesis chooses the runs. `consequences` leads such runs on from a broken
-rule to a violated property, and `cost` says what that means to a user.
+rule to a violated property, and `cost` says what that means to a user. A `baseline` recognizes
+known findings.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
 order of their modules. `coverage` decides whether finding nothing means anything, `stall` is the

@@ -18,7 +18,6 @@ from raft_ref import (
     Restart,
     Send,
     TransferRequest,
-    role_name,
 )
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import MonitoredStep
@@ -30,6 +29,8 @@ CHANGE, JOINT, LEARNER = "membership change", "joint configuration", "learner"
 SINGLE_VOTER, LEADER_WITHOUT_VOTE = "single voter", "leader without a vote"
 DUPLICATE = "duplicate "
 """The kind of the message follows."""
+AFTER = "after "
+"""The id of another rule follows, which an earlier step has broken."""
 
 OF_RUNS = (
     *(RESTART, LOST_WRITE, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ),
@@ -120,8 +121,11 @@ def _of_log(step: MonitoredStep) -> Iterator[str]:
 def of_step(step: MonitoredStep, servers: int) -> frozenset[tuple[str, str]]:
     """The values of `OF_STEPS` for a step in a cluster of this size."""
     state = step.before
-    situation = situation_of(Stance(role_name(state.role), ()), state, step.event)
+    role = "leader" if isinstance(state.role, Leader) else "non-leader"
+    _, event, term, entry, _ = situation_of(Stance(role, ()), state, step.event)
+    if isinstance(step.event, Receive):
+        event = type(step.event.message).__name__
     members = state.log.members_at(state.log.last_index)
     parity = "odd" if (len(members.voters) if members else servers) % 2 else "even"
-    values = zip(OF_STEPS, (*situation[:4], parity), strict=True)
+    values = zip(OF_STEPS, (role, event, term, entry, parity), strict=True)
     return frozenset((name, value) for name, value in values if value)

@@ -12,12 +12,12 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
 from pathlib import Path
-from typing import NamedTuple
+from typing import Annotated, NamedTuple
 
 import msgspec
 
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.baseline.conditions import DUPLICATE, OF_RUNS, OF_STEPS
+from model_check.oracle.baseline.conditions import AFTER, DUPLICATE, OF_RUNS, OF_STEPS
 from model_check.oracle.baseline.signature import Baseline, Signature, covering
 from model_check.oracle.stall import PROGRESS
 from model_check.oracle.wire.messages import MESSAGE_TYPES
@@ -36,7 +36,11 @@ version = {VERSION}
 """
 _REMEDY = "correct the file, or delete it and run with --update-baseline"
 _NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS)
-_NEEDS = (*OF_RUNS, *(DUPLICATE + each.removeprefix("raft.") for each in MESSAGE_TYPES))
+_NEEDS = (
+    *OF_RUNS,
+    *(AFTER + each for each in RULES_BY_ID),
+    *(DUPLICATE + each.removeprefix("raft.") for each in MESSAGE_TYPES),
+)
 
 
 class NewEntry(NamedTuple):
@@ -50,7 +54,7 @@ class _Entry(msgspec.Struct, forbid_unknown_fields=True):
     # An entry that has lost a line must not accept more than before, so none has a default.
     violates: str
     detail: str
-    step: dict[str, str]
+    step: dict[str, Annotated[list[str], msgspec.Meta(min_length=1)]]
     needs: list[str]
     comment: str = ""
 
@@ -88,8 +92,8 @@ def _signature(entry: _Entry) -> Signature:
     _require_known("rule or property", [entry.violates], _NAMES)
     _require_known("condition", entry.needs, _NEEDS)
     _require_known("field of a step", entry.step, OF_STEPS)
-    needs, step = frozenset(entry.needs), frozenset(entry.step.items())
-    return Signature(entry.violates, entry.detail, needs, step)
+    step = frozenset((name, each) for name, values in entry.step.items() for each in values)
+    return Signature(entry.violates, entry.detail, frozenset(entry.needs), step)
 
 
 def _require_known(what: str, names: Iterable[str], known: tuple[str, ...]) -> None:
@@ -147,8 +151,8 @@ def _locked(directory: Path) -> Iterator[None]:
 
 
 def _text(entry: NewEntry) -> str:
-    signature, step = entry.signature, dict(entry.signature.step)
-    fields = ", ".join(f"{name} = {_value(step[name])}" for name in OF_STEPS if name in step)
+    signature = entry.signature
+    fields = ", ".join(f"{name} = {_value(it)}" for name, it in signature.step_table.items())
     lines = (
         *(f"# {abridged(printable(each))}" for each in entry.comments),
         "[[finding]]",

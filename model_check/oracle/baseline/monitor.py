@@ -5,7 +5,7 @@ from __future__ import annotations
 from copy import copy
 
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.baseline.conditions import RunConditions, of_step
+from model_check.oracle.baseline.conditions import AFTER, RunConditions, of_step
 from model_check.oracle.baseline.signature import Baseline, Signature, covering, without_numbers
 from model_check.oracle.stall import PROGRESS, Stall
 from spec.monitor.run import MonitoredStep
@@ -30,6 +30,8 @@ class BaselineMonitor:
         self._conditions = RunConditions()
         self._breaches: dict[Signature, Rule] = {}
         """Replaced, never changed: copies share it."""
+        self._earlier = self._breaches
+        """The breaches before the last step."""
         self.seen = frozenset[int]()
         """The entries that have covered a violation."""
 
@@ -42,6 +44,7 @@ class BaselineMonitor:
     def add(self, step: MonitoredStep) -> None:
         """Note the next step, also if its server has failed."""
         self._steps.append(step)
+        self._earlier = self._breaches
 
     def of_breach(self, rule: Rule, mismatch: Mismatch) -> Signature:
         """Note that the last step breaks a rule, and return the signature."""
@@ -56,7 +59,7 @@ class BaselineMonitor:
 
     def of_stall(self, stall: Stall) -> Signature:
         """The signature if the run has ended with ``stall``."""
-        return Signature(PROGRESS, without_numbers(stall.goal), self._needs())
+        return Signature(PROGRESS, without_numbers(stall.goal), self._needs(PROGRESS))
 
     def of_property(self, name: str) -> list[Signature]:
         """The signatures if the last step violates a property. The rules imply the properties, so
@@ -76,9 +79,10 @@ class BaselineMonitor:
 
     def _of_last_step(self, name: str, detail: str) -> Signature:
         step = of_step(self._steps[-1], self._servers) if self._steps else frozenset()
-        return Signature(name, detail, self._needs(), step)
+        return Signature(name, detail, self._needs(name), step)
 
-    def _needs(self) -> frozenset[str]:
+    def _needs(self, name: str) -> frozenset[str]:
         if new := self._steps[self._conditions.steps :]:
             self._conditions = self._conditions.after(new)
-        return self._conditions.met
+        others = {each.violates for each in self._earlier} - {name}
+        return self._conditions.met.union(AFTER + each for each in others)

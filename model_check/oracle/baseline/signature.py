@@ -7,10 +7,12 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from model_check.oracle.baseline.conditions import BACKGROUND, essential, unusual
+from model_check.oracle.baseline.conditions import BACKGROUND, OF_STEPS, essential, unusual
 
-ENOUGH = 8
+ENOUGH = 12
 """A kind of step counts as a condition once violations with this many histories all had it."""
+MOST_EVENTS = 3
+"""A violation that occurs on more kinds of events is taken to occur on any."""
 
 
 @dataclass(frozen=True)
@@ -25,7 +27,7 @@ class Signature:
     needs: frozenset[str] = frozenset()
     """The conditions of its run."""
     step: frozenset[tuple[str, str]] = frozenset()
-    """The conditions of its step."""
+    """The conditions of its step, by name. Several values of one name are alternatives."""
 
     def covers(self, other: Signature) -> bool:
         """Whether ``other`` is the same violation, and has all of these conditions."""
@@ -33,8 +35,17 @@ class Signature:
             self.violates == other.violates
             and self.detail in ("", other.detail)
             and self.needs <= other.needs
-            and self.step <= other.step
+            and all(set() < other.values(it) <= self.values(it) for it, _ in self.step)
         )
+
+    def values(self, name: str) -> set[str]:
+        """The values of a condition of its step; none if any will do."""
+        return {value for key, value in self.step if key == name}
+
+    @property
+    def step_table(self) -> dict[str, list[str]]:
+        """The conditions of its step, as files and reports give them."""
+        return {name: sorted(self.values(name)) for name in OF_STEPS if self.values(name)}
 
     @property
     def at_any_step(self) -> Signature:
@@ -54,15 +65,20 @@ class Signature:
             alike = filter(replace(wider, needs=rare).covers, observed)
             needs = self.needs.intersection(*(each.needs for each in alike))
             wider = replace(wider, needs=needs - BACKGROUND)
-        similar = [*filter(wider.covers, observed)]
-        common = self.step.intersection(*(each.step for each in similar))
-        if len({each.needs for each in similar}) < ENOUGH:
-            kept = ("role",) if essential(self.needs) else ("role", "event")
-            common = frozenset(each for each in common if each[0] in kept)
-        return replace(wider, step=common)
+        similar = [self, *filter(wider.covers, observed)]
+        most = {"role": 1} if essential(self.needs) else {"role": 1, "event": MOST_EVENTS}
+        if len({each.needs for each in similar}) >= ENOUGH:
+            most = dict.fromkeys(OF_STEPS, 1) | {"event": MOST_EVENTS}
+        step: set[tuple[str, str]] = set()
+        for name, limit in most.items():
+            each = [it.values(name) for it in similar]
+            if all(each) and len(values := set[str]().union(*each)) <= limit:
+                step.update((name, value) for value in values)
+        # Most runs have an odd number of voters, so that says little.
+        return replace(wider, step=frozenset(step - {("voters", "odd")}))
 
     def __str__(self) -> str:
-        step = ", ".join(f"{name} {value}" for name, value in sorted(self.step))
+        step = ", ".join(f"{name} {' or '.join(it)}" for name, it in self.step_table.items())
         needs = f"needs {', '.join(sorted(self.needs))}" if self.needs else ""
         words = "; ".join(filter(None, (self.detail, step, needs)))
         return f"{self.violates} ({words})" if words else self.violates

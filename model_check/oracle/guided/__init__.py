@@ -13,7 +13,7 @@ features, and go where they have not been:
 A `run` is taken on `servers`: those of a `core`, or those behind an `adapter`. The `judge` checks
 each step against all properties and rules. A run with a violation is shortened (`shortening`), and
 then replayed by code that shares nothing with this package. A `survey` goes on after a violation,
-and notes its `precursors`.
+and notes its `precursors` and `variants`.
 
 Some runs (`healed`) end with a `healing` phase, in which the cluster must reach its `goals`. If it
 does not, the finding is a `model_check.oracle.stall.Stall`, which has its own `replay`.

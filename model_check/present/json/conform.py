@@ -110,7 +110,7 @@ class KnownPart(ReportPart, frozen=True, kw_only=True):
 
     violates: str
     detail: str
-    step: Mapping[str, str]
+    step: Mapping[str, Sequence[str]]
     needs: Sequence[str]
     seen: bool
     """Whether it has accepted a violation. Such a violation is not among the findings."""
@@ -119,9 +119,7 @@ class KnownPart(ReportPart, frozen=True, kw_only=True):
 def known_parts(baseline: Baseline, seen: Collection[int]) -> list[KnownPart]:
     """The entries of a baseline, of which those at these places were ``seen``."""
     return [
-        part_from(
-            KnownPart, it, step=dict(sorted(it.step)), needs=sorted(it.needs), seen=at in seen
-        )
+        part_from(KnownPart, it, step=it.step_table, needs=sorted(it.needs), seen=at in seen)
         for at, it in enumerate(baseline)
     ]
 

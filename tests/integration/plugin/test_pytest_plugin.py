@@ -16,6 +16,7 @@ from model_check.cli.main import run
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.runs.stored import recorded_runs
+from tests.ladder.test_baseline import KNOWN
 from tests.support.paths import SUPPORT, TESTS
 
 TOY = f"{sys.executable} {TESTS / 'peers/toy/adapter.py'}"
@@ -204,3 +205,16 @@ def test_an_internal_error_is_not_a_verdict(statement: str, complaint: str, tmp_
     assert complaint in out
     assert "internal error: this is a bug in raft-ref" in out
     assert statement != DEFECT or "1 failed, 2 skipped" in out
+
+
+def test_a_baseline_accepts_only_its_findings(tmp_path: Path) -> None:
+    (tmp_path / "known.toml").write_text(KNOWN)
+    some = ["--raft-adapter", TOY, "--raft-schedules=mutants", "--raft-baseline=known.toml"]
+    code, out = pytest_in(tmp_path, *some, "--raft-option=bug=votes-twice")
+    assert code == 0
+    assert "1 of 1 known finding seen again" in out
+    assert pytest_in(tmp_path, *some, "--raft-option=bug=truncates", "-x")[0] == 1
+    (tmp_path / "known.toml").write_text(KNOWN[:-2])
+    code, out = pytest_in(tmp_path, *some)
+    assert code == pytest.ExitCode.USAGE_ERROR
+    assert "not valid TOML" in out

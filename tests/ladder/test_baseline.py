@@ -1,0 +1,184 @@
+"""Known findings are accepted, and hide no new cause."""
+
+import json
+import sys
+from dataclasses import replace
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.baseline.file import NewEntry, extend_baseline, read_baseline
+from model_check.oracle.baseline.signature import ENOUGH, Signature
+from model_check.oracle.consequences.culprits import Culprits
+from model_check.oracle.foreign.failures import failure_label
+from model_check.raft.runs.stored import recorded_runs
+from raft_ref.files.errors import InputError
+from tests.ladder.test_ladder import TOY
+from tests.ladder.test_surveys import guided
+from tests.support import in_process
+
+# As a user has stored it: a change of wording that breaks these tests needs a migration.
+KNOWN = """\
+version = 1
+
+# ours, see the tracker
+[[finding]]
+violates = "VOTE-ONCE"
+detail = "the vote in term #"
+step = {event = ["RequestVote"]}
+needs = []
+"""
+
+
+@pytest.fixture
+def known(tmp_path):
+    (path := tmp_path / "known.toml").write_text(KNOWN)
+    return path
+
+
+@pytest.fixture
+def conform(monkeypatch, capsys, known):
+    """The command on the toy, with a plan of a few hundred steps."""
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 400)])
+    monkeypatch.setattr("model_check.ladder.climb.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 50})
+    bugs = "vote-forgets-voted-for", "vote-not-persisted", "truncate-without-conflict"
+    runs = {each: recorded_runs()[each] for each in bugs}
+    monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
+
+    def check(bug, *options):
+        words = ["--workers=1", f"--baseline={known}", *options]
+        words += [f"--option=bug={bug}"] if bug else []
+        code = run(["conform", *words, "--", sys.executable, str(TOY)])
+        return code, "".join(capsys.readouterr())
+
+    return check
+
+
+def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tmp_path):
+    report, junit = tmp_path / "report.json", tmp_path / "junit.xml"
+    code, out = conform("votes-twice", "--github", f"--json={report}", f"--junit={junit}")
+    assert (code, out.split(";")[0]) == (0, "violates: nothing new")
+    assert "::warning" in out
+    assert "::error" not in out
+    assert 'failures="0" errors="0"' in junit.read_text()
+    assert "1 of 1 known finding seen again" in junit.read_text()
+    data = json.loads(report.read_text())
+    assert (data["verdict"], data["findings"], data["baseline"][0]["seen"]) == (
+        "violates",
+        [],
+        True,
+    )
+
+
+@pytest.mark.parametrize("options", [["--stop-at-first"], ["--schedules=mutants"]])
+def test_no_search_stops_at_a_known_finding(conform, options):
+    code, out = conform("votes-twice", *options)
+    assert (code, out.split(";")[0]) == (0, "violates: nothing new")
+
+
+def test_a_fixed_bug_is_named(conform):
+    code, out = conform(None)
+    assert (code, out.split(":")[0]) == (0, "conforms")
+    assert "not seen     VOTE-ONCE" in out
+
+
+@pytest.mark.parametrize("options", [["--stop-at-first"], ["--schedules=mutants"]])
+@pytest.mark.parametrize(
+    "other", [("[]", '["snapshot"]'), ("RequestVote", "AppendEntries"), ("the vote", "the log")]
+)
+def test_another_cause_of_the_same_rule_is_new(conform, known, other, options):
+    known.write_text(KNOWN.replace(*other))
+    code, out = conform("votes-twice", *options)
+    assert code == 1
+    assert "0 of 1 known finding seen again" in out
+
+
+def test_an_update_appends_what_is_new(conform, known):
+    code, out = conform("forgets-vote", "--update-baseline")
+    assert code == 0
+    assert "added        RESTART-VOTE" in out
+    assert known.read_text().startswith(KNOWN)
+    assert {(it.violates, *it.needs) for it in read_baseline(known)[1:]} == {
+        ("RESTART-VOTE", "restart")
+    }
+
+
+def test_played_runs_update_a_baseline_too(conform, known):
+    known.unlink()
+    assert conform("votes-twice", "--schedules=mutants")[0] == 2
+    assert conform("votes-twice", "--schedules=mutants", "--update-baseline")[0] == 0
+    assert [each.violates for each in read_baseline(known)] == ["VOTE-ONCE"]
+
+
+def test_an_unfinished_check_is_not_green(conform, monkeypatch):
+    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 3)])
+    assert conform("votes-twice")[0] == 4
+
+
+@pytest.mark.parametrize(
+    ("text", "complaint"),
+    [
+        ("", "it is no baseline"),
+        ("[project]\nname = 'x'", "it is no baseline"),
+        ("version = 2", "upgrade raft-ref"),
+        (KNOWN[:-2], "not valid TOML"),
+        (KNOWN.replace("needs = []", ""), "missing required field `needs`"),
+        (KNOWN.replace("[[finding]]", "[[findings]]"), "unknown field `findings`"),
+        (KNOWN.replace("ONCE", "ONE"), "did you mean 'VOTE-ONCE'"),
+        (KNOWN.replace("[]", '["restarts"]'), "did you mean 'restart'"),
+        (KNOWN.replace('["RequestVote"]', "[]"), "number 1 is damaged"),
+    ],
+)
+def test_a_damaged_file_is_refused_and_kept(conform, known, text, complaint):
+    known.write_text(text)
+    code, out = conform("votes-twice", "--update-baseline")
+    assert code == 2
+    assert complaint in out
+    with pytest.raises(InputError):
+        extend_baseline(known, [NewEntry(Signature("Progress"))])
+    assert known.read_text() == text
+
+
+def test_no_report_overwrites_the_baseline(conform, known):
+    assert conform(None, f"--json={known}")[0] == 2
+    assert known.read_text() == KNOWN
+
+
+def test_any_text_can_be_stored(known):
+    entry = Signature("Totality", 'größe "x" \\', frozenset({"duplicate ReadIndex"}))
+    for _ in range(2):
+        extend_baseline(known, [NewEntry(entry, ("two\nlines \x1b\x7f",))])
+    assert read_baseline(known)[1:] == (entry,)
+
+
+def test_a_failure_keeps_its_label_in_another_checkout_and_after_an_edit():
+    labels = map(failure_label, ["at /a/raft-0.7/src/raft.rs:943: None", "at src/raft.rs:9: None"])
+    assert {*labels} == {"Totality: at raft rs None"}
+
+
+def signature(rule, *needs, **step):
+    return Signature(rule, "", frozenset(needs), frozenset(step.items()))
+
+
+def test_an_entry_keeps_only_what_many_violations_share():
+    found = signature("VOTE-ONCE", event="RequestVote", term="same", entry="equal log")
+    other = signature("VOTE-ONCE", event="PreVote", term="same", entry="newer log")
+    many = [replace(other, needs=frozenset({str(each)})) for each in range(ENOUGH)]
+    events = {"event": ["PreVote", "RequestVote"]}
+    assert found.generalized([other]).step_table == events
+    assert found.generalized(many).step_table == events | {"term": ["same"]}
+    assert all(map(found.generalized(many).covers, [found, *many]))
+
+
+def test_causes_go_by_conditions_and_not_by_rules():
+    removed = signature("READ-CONFIRMED", "leader without a vote", "snapshot")
+    repeated = signature("READ-CONFIRMED", "duplicate ReadIndex")
+    reply = signature("READ-REPLY", "leader without a vote", "learner")
+    culprits = Culprits([removed, repeated, reply])
+    assert {*culprits.of(removed)} == {*culprits.of(reply)} == {"READ-CONFIRMED", "READ-REPLY"}
+    assert {*culprits.of(repeated)}.isdisjoint(culprits.of(removed))
+    assert culprits.rivals(culprits.of(removed))[0] == repeated
