@@ -36,7 +36,7 @@ SKELETONS = {
     ),
     "java": Skeleton(
         needs="Java 17 and Gson (Debian: default-jdk-headless libgoogle-gson-java)",
-        build=f"javac -cp {_GSON} Adapter.java",
+        build=f"javac -cp {_GSON} Adapter.java Protocol.java",
         run=f"java -cp {_GSON}:. Adapter",
     ),
     "javascript": Skeleton(needs="Node.js (Debian: nodejs)", run="node adapter.mjs"),

@@ -1,0 +1,184 @@
+// An adapter for MicroRaft. It steps a RaftNode through the components that its builder takes.
+//
+// Events use the public API. The state is read from RaftNodeImpl, since a report has no log.
+
+import io.microraft.MembershipChangeMode;
+import io.microraft.QueryPolicy;
+import io.microraft.RaftNode;
+import io.microraft.RaftNodeStatus;
+import io.microraft.exception.NotLeaderException;
+import io.microraft.impl.RaftNodeImpl;
+import io.microraft.impl.state.RaftState;
+import io.microraft.model.log.LogEntry;
+import io.microraft.model.message.RaftMessage;
+import java.io.IOException;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+
+/** One server: a store, and the node that currently runs on it. */
+final class Adapter implements Protocol.Server {
+  public static void main(String[] arguments) throws IOException {
+    LoggedFailures.install();
+    Protocol.serve(cluster -> {
+      var settings = new Settings(cluster);
+      Adapter.class.getClassLoader().setPackageAssertionStatus("io.microraft", settings.assertions);
+      var adapter = new Protocol.Description("microraft", id -> new Adapter(id, settings));
+      settings.declare(adapter);
+      return adapter;
+    });
+  }
+
+  private final Endpoint self;
+  private final Settings settings;
+  private final Store store = new Store();
+  private final Set<Long> pendingReads = new LinkedHashSet<>();
+  private SteppedExecutor executor;
+  private Timers timers;
+  private RaftNodeImpl node;
+  /** The protocol has no messages before the first event, so the first pre-votes are lost. */
+  private Protocol.Outputs out = new Protocol.Outputs();
+
+  private Adapter(int id, Settings settings) {
+    self = new Endpoint(id);
+    this.settings = settings;
+    LoggedFailures.rethrowAfter(this::start);
+  }
+
+  @Override
+  public void handle(Protocol.Event event, Protocol.Outputs out) {
+    this.out = out;
+    LoggedFailures.rethrowAfter(() -> {
+      if (event.type.equals("restart")) start();
+      else if (event.type.equals("persist")) persist();
+      else if (!isShutDown()) dispatch(event);
+      timers.noteRole();
+      while (!settings.slowDisk && isWriting()) persist();
+    });
+  }
+
+  private void start() {
+    pendingReads.clear();
+    executor = new SteppedExecutor();
+    var clock = new ManualClock();
+    var builder = RaftNode.newBuilder().setGroupId("g").setConfig(settings.config(self.id()))
+        .setExecutor(executor).setClock(clock).setRandom(new Random(0)).setStore(store)
+        .setTransport(new Messages(settings.membership, message -> out.messages.add(message)))
+        .setStateMachine(new Machine(this::applied, this::restored));
+    store.recover().ifPresentOrElse(builder::setRestoredState,
+        () -> builder.setLocalEndpoint(self).setInitialGroupMembers(settings.voters));
+    node = (RaftNodeImpl) builder.build();
+    timers = new Timers(node, executor, clock);
+    node.start();
+    timers.noteRole();
+    out.restored = null; // only a leader's snapshot is reported
+  }
+
+  private void dispatch(Protocol.Event event) {
+    switch (event.type) {
+      case "deliver" -> deliver(Codec.decode(event.payload));
+      case "propose" -> propose(event.command);
+      case "read" -> read(event.read);
+      case "change" -> change(event.members);
+      case "compact" -> node.takeSnapshot();
+      case "transfer" -> node.transferLeadership(new Endpoint(event.target));
+      case "election_timeout" -> timers.electionTimeout();
+      case "heartbeat_timeout" -> timers.heartbeatTimeout();
+      case "contact_lost" -> timers.contactLost();
+      case "quorum_check" -> timers.quorumCheck();
+      case "transfer_timeout" -> timers.transferTimeout();
+      default -> throw new Protocol.Failure(
+          Protocol.Failure.NOT_SUPPORTED, "no request " + event.type);
+    }
+  }
+
+  private void deliver(RaftMessage message) {
+    timers.beforeDelivery(message);
+    node.handle(message);
+  }
+
+  private void propose(String command) {
+    Throwable refusal = node.replicate(command).handle((result, failure) -> failure).getNow(null);
+    if (refusal instanceof NotLeaderException hint) out.redirect = Endpoint.idOf(hint.getLeader());
+  }
+
+  private void read(long number) {
+    pendingReads.add(number);
+    node.<Long>query(Machine.QUERY, QueryPolicy.LINEARIZABLE, Optional.empty(), Optional.empty())
+        .whenComplete((answer, failure) -> {
+          pendingReads.remove(number);
+          if (failure != null) return;
+          out.readReady.add(new Protocol.AnsweredRead(number, answer.getResult()));
+        });
+  }
+
+  /** The API cannot express a change of several servers, or the demotion of a voter. */
+  private void change(Protocol.Members wanted) {
+    Protocol.Members current = Views.members(node.getEffectiveMembers());
+    var changed =
+        settings.nodes.stream().filter(id -> mode(id, wanted) != mode(id, current)).toList();
+    if (changed.size() != 1 || !wanted.outgoing().isEmpty()) return;
+    int id = changed.get(0);
+    long expectedIndex = node.getCommittedMembers().getLogIndex();
+    node.changeMembership(new Endpoint(id), mode(id, wanted), expectedIndex);
+  }
+
+  /** The change that gives a server its place among these members. */
+  private static MembershipChangeMode mode(int id, Protocol.Members members) {
+    if (members.voters().contains(id)) return MembershipChangeMode.ADD_OR_PROMOTE_TO_FOLLOWER;
+    if (members.learners().contains(id)) return MembershipChangeMode.ADD_LEARNER;
+    return MembershipChangeMode.REMOVE_MEMBER;
+  }
+
+  /** Runs the node's flush task. Without one, the store writes its buffer back by itself. */
+  private void persist() {
+    if (hasFlushTask()) executor.runSubmitted();
+    else store.flush();
+  }
+
+  private boolean hasFlushTask() {
+    return executor.hasSubmitted() && !isShutDown();
+  }
+
+  private boolean isWriting() {
+    return hasFlushTask() || store.isDirty();
+  }
+
+  private boolean isShutDown() {
+    return RaftNodeStatus.isTerminal(node.getStatus());
+  }
+
+  private void applied(long index, Object operation) {
+    LogEntry entry = node.state().log().getLogEntry(index);
+    Object applied = operation == null ? entry.getOperation() : operation;
+    out.applied.add(new Protocol.Applied(index, Views.entry(entry.getTerm(), applied)));
+  }
+
+  private void restored(long index) {
+    out.restored = new Protocol.Position(index, node.state().log().snapshotEntry().getTerm());
+  }
+
+  @Override
+  public Protocol.State state() {
+    RaftState raft = node.state();
+    var stored = Views.stored(raft, store.lastDiscarded());
+    var state = new Protocol.State(stored, Views.role(raft), raft.commitIndex());
+    state.members = Views.members(node.getEffectiveMembers());
+    state.shutDown = isShutDown();
+    state.inContact = state.role.equals("follower") && !node.isLeaderHeartbeatTimeoutElapsed();
+    var transfer = raft.leadershipTransferState();
+    state.transferee = transfer == null ? null : Endpoint.idOf(transfer.endpoint());
+    long round = raft.leaderState() == null ? 0 : raft.leaderState().querySequenceNumber(true);
+    state.reads = new Protocol.Reads(List.copyOf(pendingReads), round, 0);
+    state.disk = new Protocol.Disk(store.durable(),
+        isWriting() ? List.of(new Protocol.Write(store.buffered(), List.of())) : List.of());
+    return state;
+  }
+
+  @Override
+  public String fingerprint() {
+    return Fingerprint.of(node, pendingReads, store.isDirty());
+  }
+}

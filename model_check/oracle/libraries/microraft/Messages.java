@@ -1,0 +1,79 @@
+import io.microraft.RaftEndpoint;
+import io.microraft.model.message.AppendEntriesFailureResponse;
+import io.microraft.model.message.AppendEntriesRequest;
+import io.microraft.model.message.AppendEntriesSuccessResponse;
+import io.microraft.model.message.InstallSnapshotRequest;
+import io.microraft.model.message.InstallSnapshotResponse;
+import io.microraft.model.message.PreVoteRequest;
+import io.microraft.model.message.PreVoteResponse;
+import io.microraft.model.message.RaftMessage;
+import io.microraft.model.message.TriggerLeaderElectionRequest;
+import io.microraft.model.message.VoteRequest;
+import io.microraft.model.message.VoteResponse;
+import io.microraft.transport.Transport;
+import java.util.function.Consumer;
+
+/** A transport that describes each message. MicroRaft's query sequence number is the round. */
+final class Messages implements Transport {
+  private record Content(String kind, Object... namesAndValues) {}
+
+  private final boolean withMembers;
+  private final Consumer<Protocol.Message> outbox;
+
+  Messages(boolean withMembers, Consumer<Protocol.Message> outbox) {
+    this.withMembers = withMembers;
+    this.outbox = outbox;
+  }
+
+  @Override
+  public void send(RaftEndpoint target, RaftMessage message) {
+    if (target == null) throw new NullPointerException("Transport.send got no target");
+    Content content = describe(message);
+    var fields = Protocol.fields(content.namesAndValues);
+    fields.put("term", message.getTerm());
+    if (!withMembers) fields.remove("members");
+    int from = Endpoint.idOf(message.getSender()), to = Endpoint.idOf(target);
+    outbox.accept(new Protocol.Message(from, to, content.kind, fields, Codec.encode(message)));
+  }
+
+  @Override
+  public boolean isReachable(RaftEndpoint endpoint) {
+    return true;
+  }
+
+  private static Content describe(RaftMessage message) {
+    if (message instanceof AppendEntriesRequest m) {
+      return new Content("AppendEntries", "prev_log_index", m.getPreviousLogIndex(),
+          "prev_log_term", m.getPreviousLogTerm(), "entries", Views.entries(m.getLogEntries()),
+          "leader_commit", m.getCommitIndex(), "round", m.getQuerySequenceNumber());
+    } else if (message instanceof AppendEntriesSuccessResponse m) {
+      return reply(true, m.getLastLogIndex(), m.getQuerySequenceNumber());
+    } else if (message instanceof AppendEntriesFailureResponse m) {
+      return reply(false, 0, m.getQuerySequenceNumber());
+    } else if (message instanceof InstallSnapshotRequest m) {
+      return new Content("raft.InstallSnapshot", "last_included_index", m.getSnapshotIndex(),
+          "last_included_term", m.getSnapshotTerm(),
+          "members", Views.members(m.getGroupMembersView()), "round", m.getQuerySequenceNumber());
+    } else if (message instanceof InstallSnapshotResponse m) { // asks for a chunk
+      return reply(true, 0, m.getQuerySequenceNumber());
+    } else if (message instanceof VoteRequest m) {
+      return new Content("RequestVote", "last_log_index", m.getLastLogIndex(),
+          "last_log_term", m.getLastLogTerm(), "by_transfer", !m.isSticky());
+    } else if (message instanceof VoteResponse m) {
+      return new Content("RequestVoteReply", "vote_granted", m.isGranted());
+    } else if (message instanceof PreVoteRequest m) {
+      return new Content("raft.PreVote",
+          "last_log_index", m.getLastLogIndex(), "last_log_term", m.getLastLogTerm());
+    } else if (message instanceof PreVoteResponse m) {
+      return new Content("raft.PreVoteReply", "vote_granted", m.isGranted());
+    } else if (message instanceof TriggerLeaderElectionRequest) {
+      return new Content("raft.TimeoutNow");
+    }
+    return new Content(message.getClass().getSimpleName());
+  }
+
+  private static Content reply(boolean success, long matchIndex, long round) {
+    return new Content(
+        "AppendEntriesReply", "success", success, "match_index", matchIndex, "round", round);
+  }
+}

@@ -1,0 +1,156 @@
+import io.microraft.model.RaftModelFactory;
+import io.microraft.model.impl.DefaultRaftModelFactory;
+import io.microraft.model.log.LogEntry;
+import io.microraft.model.log.RaftGroupMembersView;
+import io.microraft.model.log.SnapshotChunk;
+import io.microraft.model.log.SnapshotEntry;
+import io.microraft.model.persistence.RaftEndpointPersistentState;
+import io.microraft.model.persistence.RaftTermPersistentState;
+import io.microraft.persistence.RaftStore;
+import io.microraft.persistence.RestoredRaftState;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * A store whose unflushed writes a crash loses. As in MicroRaft's SQLite store, all writes share one
+ * transaction, which each flushing method commits.
+ */
+final class Store implements RaftStore {
+  private static final RaftModelFactory MODELS = new DefaultRaftModelFactory();
+
+  /** The part of the store that is buffered. */
+  private record Tables(TreeMap<Long, LogEntry> entries, List<SnapshotChunk> chunks) {
+    Tables copy() {
+      return new Tables(new TreeMap<>(entries), new ArrayList<>(chunks));
+    }
+
+    /** The latest snapshot that has all its chunks, or null. */
+    SnapshotEntry snapshot() {
+      for (int end = chunks.size(); end > 0; end--) {
+        SnapshotChunk last = chunks.get(end - 1);
+        int start = end - last.getSnapshotChunkCount();
+        if (start < 0 || chunks.get(start).getIndex() != last.getIndex()) continue;
+        return MODELS.createSnapshotEntryBuilder().setIndex(last.getIndex()).setTerm(last.getTerm())
+            .setGroupMembersView(last.getGroupMembersView())
+            .setSnapshotChunks(List.copyOf(chunks.subList(start, end))).build();
+      }
+      return null;
+    }
+  }
+
+  private RaftEndpointPersistentState endpoint;
+  private RaftGroupMembersView initialMembers;
+  private RaftTermPersistentState term;
+  private Tables durable = new Tables(new TreeMap<>(), new ArrayList<>());
+  private Tables buffered = durable;
+  /** The node keeps entries before its snapshot, but not the term of the last one it discarded. */
+  private Protocol.Base lastDiscarded;
+
+  /** Loses the unflushed writes, and returns the rest. A node without a term starts anew. */
+  Optional<RestoredRaftState> recover() {
+    buffered = durable;
+    if (term == null) return Optional.empty();
+    lastDiscarded = base(durable);
+    var entries = List.copyOf(durable.entries.values());
+    return Optional.of(
+        new RestoredRaftState(endpoint, initialMembers, term, durable.snapshot(), entries));
+  }
+
+  @Override
+  public void persistAndFlushLocalEndpoint(RaftEndpointPersistentState endpoint) {
+    this.endpoint = endpoint;
+    flush();
+  }
+
+  @Override
+  public void persistAndFlushInitialGroupMembers(RaftGroupMembersView members) {
+    initialMembers = members;
+    if (lastDiscarded == null) lastDiscarded = base(buffered);
+    flush();
+  }
+
+  @Override
+  public void persistAndFlushTerm(RaftTermPersistentState term) {
+    this.term = term;
+    flush();
+  }
+
+  @Override
+  public void persistLogEntries(List<LogEntry> entries) {
+    for (LogEntry entry : entries) writable().entries.putIfAbsent(entry.getIndex(), entry);
+  }
+
+  @Override
+  public void persistSnapshotChunk(SnapshotChunk chunk) {
+    var order = Comparator.comparingLong(SnapshotChunk::getIndex)
+        .thenComparingInt(SnapshotChunk::getSnapshotChunkIndex);
+    int place = Collections.binarySearch(buffered.chunks, chunk, order);
+    if (place < 0) writable().chunks.add(-place - 1, chunk);
+  }
+
+  @Override
+  public void truncateLogEntriesFrom(long index) {
+    writable().entries.tailMap(index, true).clear();
+  }
+
+  @Override
+  public void truncateLogEntriesUntil(long index) {
+    var discarded = writable().entries.headMap(index, true);
+    for (LogEntry entry : discarded.values()) {
+      if (entry.getIndex() > lastDiscarded.index()) lastDiscarded = Views.base(lastDiscarded, entry);
+    }
+    if (base(buffered).index() == index) lastDiscarded = base(buffered);
+    discarded.clear();
+    writable().chunks.removeIf(chunk -> chunk.getIndex() < index);
+  }
+
+  @Override
+  public void deleteSnapshotChunks(long index, int count) {
+    writable().chunks.removeIf(chunk -> chunk.getIndex() == index);
+  }
+
+  @Override
+  public void flush() {
+    durable = buffered;
+  }
+
+  boolean isDirty() {
+    return buffered != durable;
+  }
+
+  Protocol.Base lastDiscarded() {
+    return lastDiscarded;
+  }
+
+  Protocol.Stored durable() {
+    return view(durable);
+  }
+
+  Protocol.Stored buffered() {
+    return view(buffered);
+  }
+
+  private Tables writable() {
+    if (!isDirty()) buffered = durable.copy();
+    return buffered;
+  }
+
+  /** The state of a node that restarts from these tables. */
+  private Protocol.Stored view(Tables tables) {
+    Protocol.Base base = base(tables);
+    var log = Views.entries(tables.entries.tailMap(base.index(), false).values());
+    if (term == null) return new Protocol.Stored(0, null, base, log);
+    return new Protocol.Stored(term.getTerm(), Endpoint.idOf(term.getVotedFor()), base, log);
+  }
+
+  private Protocol.Base base(Tables tables) {
+    SnapshotEntry snapshot = tables.snapshot();
+    if (snapshot == null) return new Protocol.Base(0, 0, Views.members(initialMembers));
+    var members = Views.members(snapshot.getGroupMembersView());
+    return new Protocol.Base(snapshot.getIndex(), snapshot.getTerm(), members);
+  }
+}

@@ -1,0 +1,69 @@
+import io.microraft.RaftEndpoint;
+import io.microraft.impl.state.RaftState;
+import io.microraft.model.groupop.UpdateRaftGroupMembersOp;
+import io.microraft.model.log.LogEntry;
+import io.microraft.model.log.RaftGroupMembersView;
+import io.microraft.report.RaftGroupMembers;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+
+/** MicroRaft's state in the terms of the protocol. */
+final class Views {
+  private Views() {}
+
+  static String role(RaftState state) {
+    return switch (state.role()) {
+      case LEADER -> "leader";
+      case CANDIDATE -> "candidate";
+      case FOLLOWER -> state.preCandidateState() == null ? "follower" : "pre_candidate";
+      case LEARNER -> "follower";
+    };
+  }
+
+  static Protocol.Stored stored(RaftState state, Protocol.Base base) {
+    long last = state.log().lastLogOrSnapshotIndex();
+    List<LogEntry> log =
+        last > base.index() ? state.log().getLogEntriesBetween(base.index() + 1, last) : List.of();
+    Integer vote = Endpoint.idOf(state.votedEndpoint());
+    return new Protocol.Stored(state.term(), vote, base, entries(log));
+  }
+
+  /** The base of a log once it has discarded its first entry. */
+  static Protocol.Base base(Protocol.Base before, LogEntry first) {
+    Protocol.Members members = entry(first.getTerm(), first.getOperation()).members();
+    return new Protocol.Base(
+        first.getIndex(), first.getTerm(), members == null ? before.members() : members);
+  }
+
+  static List<Protocol.Entry> entries(Collection<LogEntry> entries) {
+    List<Protocol.Entry> views = new ArrayList<>(entries.size());
+    for (LogEntry entry : entries) views.add(entry(entry.getTerm(), entry.getOperation()));
+    return views;
+  }
+
+  static Protocol.Entry entry(int term, Object operation) {
+    if (operation instanceof UpdateRaftGroupMembersOp op) {
+      return new Protocol.Entry(term, null, members(op.getMembers(), op.getVotingMembers()));
+    }
+    return new Protocol.Entry(term, operation instanceof String command ? command : null, null);
+  }
+
+  static Protocol.Members members(RaftGroupMembers group) {
+    return members(group.getMembers(), group.getVotingMembers());
+  }
+
+  static Protocol.Members members(RaftGroupMembersView group) {
+    return members(group.getMembers(), group.getVotingMembers());
+  }
+
+  private static Protocol.Members members(
+      Collection<RaftEndpoint> all, Collection<RaftEndpoint> voting) {
+    List<Integer> voters = new ArrayList<>(), learners = new ArrayList<>();
+    for (var each : all) (voting.contains(each) ? voters : learners).add(Endpoint.idOf(each));
+    Collections.sort(voters);
+    Collections.sort(learners);
+    return new Protocol.Members(voters, List.of(), learners);
+  }
+}
