@@ -92,6 +92,15 @@ def one_by_one(shortening: Shortening[R]) -> None:
         pass
 
 
+def in_sweeps(shortening: Shortening[R]) -> None:
+    """As `one_by_one`, but a removal does not start the sweep again: for costly runs."""
+    before = None
+    while shortening.length != before:
+        place = before = shortening.length
+        while (place := min(place, shortening.length) - 1) >= 0:
+            shortening.leave_out((place,))
+
+
 def by_halves(shortening: Shortening[R]) -> None:
     """Halves, then quarters, and so on, the first first: for long runs that are costly to take.
 

@@ -339,7 +339,7 @@ class _Costs(Generic[F]):
     def _add(self, run: Run[Any], own: frozenset[str]) -> bool:
         """Add the finding of ``run``. Returns whether one of ``own`` is to blame for it, and no
         other cause."""
-        shortest, is_minimal = shortened_within(run, None, self._deadline)
+        shortest, is_minimal = shortened_within(run, self._deadline)
         with self._deadline.finishing():
             fault = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
         if self._subject.accepting(fault := self._subject.signed(fault)):

@@ -180,7 +180,7 @@ class ForeignSubject(Subject[Finding]):
             with closing(AdapterServers(setup)) as servers:
                 if (run := variant.taken_on(servers)) is None:
                     return None
-                shortest, is_minimal = shortened_within(run, None, deadline)
+                shortest, is_minimal = shortened_within(run, deadline)
             fault = self.signed(_fault(confirmed(setup, shortest), is_shortened=is_minimal))
         except AdapterFailed as failed:
             self.failure = self.failure or failed

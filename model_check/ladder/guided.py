@@ -100,9 +100,7 @@ class GuidedRung(Generic[F, M]):
                 self._faults[run.label] = self._fault(run)
 
     def _fault(self, run: Run[M], *, shortens: bool = True) -> RungFault[F]:
-        shortest, is_minimal = (
-            shortened_within(run, None, self._deadline) if shortens else (run, False)
-        )
+        shortest, is_minimal = shortened_within(run, self._deadline) if shortens else (run, False)
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 

@@ -11,7 +11,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from copy import copy
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
@@ -20,6 +19,7 @@ from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import Members, NodeId, NodeState
 from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.checker import STRICT, RuleChecker
+from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence, initial_evidence
 from spec.observation.monitor_state import MonitorState
@@ -62,7 +62,7 @@ class RunMonitor:
 
     def copy(self) -> RunMonitor:
         """A monitor that knows the same, for another continuation of the run."""
-        other = copy(self)
+        other = shallow_copy(self)
         other.undecided, other._servers = dict(self.undecided), dict(self._servers)
         return other
 

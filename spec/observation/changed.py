@@ -10,6 +10,7 @@ from typing import Any, TypeVar, cast
 
 _R = TypeVar("_R")
 """An instance of a dataclass with several fields, all of them positional."""
+_T = TypeVar("_T")
 
 
 def changed(record: _R, /, **values: object) -> _R:
@@ -25,6 +26,13 @@ def changed(record: _R, /, **values: object) -> _R:
     for name, value in values.items():
         arguments[places[name]] = value
     return cast("_R", kind(*arguments))
+
+
+def shallow_copy(original: _T) -> _T:
+    """As `copy.copy` for an object without slots, but several times as fast."""
+    other = object.__new__(type(original))
+    other.__dict__ = original.__dict__.copy()
+    return other
 
 
 @cache

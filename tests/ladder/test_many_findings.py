@@ -37,7 +37,7 @@ __all__ = ["toy"]  # fixtures
 def test_shortening_from_memory_gives_the_same_run_with_fewer_steps(toy, monkeypatch):
     def shortened():
         steps.clear()
-        shortest, is_minimal = shortened_within(run, 10**6, Deadline())
+        shortest, is_minimal = shortened_within(run, Deadline())
         return [each.action for each in shortest.moves], is_minimal, sum(steps)
 
     def counting(cluster, reset, events):
@@ -61,10 +61,10 @@ def test_a_run_from_memory_counts_only_if_the_servers_repeat_it(toy, monkeypatch
         closing(AdapterServers(toy())) as correct,
     ):
         run = GuidedSearch(wrong, "0").violating_run(2000)
-        assert len(shortened_within(run, 300, Deadline())[0].moves) < len(run.moves)
+        assert len(shortened_within(run, Deadline())[0].moves) < len(run.moves)
         run.servers = correct
         monkeypatch.setattr(correct, "memoized", wrong.memoized)
-        assert shortened_within(run, 300, Deadline())[0] is run
+        assert shortened_within(run, Deadline())[0] is run
 
 
 def test_an_exploration_does_not_blame_the_adapter_for_a_known_failure(toy, monkeypatch):

@@ -327,7 +327,7 @@ def test_a_violation_of_one_process_alone_is_the_adapters_fault(tmp_path: Path) 
     player.close()
     assert failed.value.reason.endswith(
         "a new process does not repeat a run that violated MonotonicTerm; "
-        "action 3 (S1 times out): "
+        "action 2 (S1 times out): "
         "state.current_term: 2, before: 0"
     )
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from copy import copy
-
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.baseline.conditions import AFTER, RunConditions, of_step
 from model_check.oracle.baseline.signature import Baseline, Signature, covering, without_numbers
 from model_check.oracle.stall import PROGRESS, Stall
 from spec.monitor.run import MonitoredStep
+from spec.observation.changed import shallow_copy
 from spec.rule_forms import Mismatch, Rule
 
 _ONLY_FOR = {"read": "LinearizableReads", "client": "ClientRedirection"}
@@ -37,7 +36,7 @@ class BaselineMonitor:
 
     def copy(self) -> BaselineMonitor:
         """A monitor that knows the same, for another continuation of the run."""
-        other = copy(self)
+        other = shallow_copy(self)
         other._steps = [*self._steps]
         return other
 

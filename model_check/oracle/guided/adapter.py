@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
@@ -131,11 +131,19 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def restore(
         self,
-        actions: Sequence[Action[EnvironmentEvent, ForeignMessage]],
+        actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
         states: Sequence[NodeState],
     ) -> None:
         """Reset the servers and repeat the actions, all in one exchange."""
-        self._on_a_sound_process(partial(self._repeat, actions, states))
+        if self._shortcuts is None:
+            events = [each for each in map(local_event, actions) if each is not None]
+        else:
+            events = [
+                (node, each)
+                for node, state in enumerate(cast("Sequence[ObservedState]", states), start=1)
+                for each in self._shortcuts.to(node, state.fingerprint)
+            ]
+        self._on_a_sound_process(partial(self._repeat, events, states))
 
     def _on_a_sound_process(self, repeat: Callable[[], None]) -> None:
         if self._failed is None or self._failed.is_alive:
@@ -150,18 +158,8 @@ class AdapterServers(Servers[ForeignMessage]):
         return repeat()
 
     def _repeat(
-        self,
-        actions: Sequence[Action[EnvironmentEvent, ForeignMessage]],
-        states: Sequence[NodeState],
+        self, events: Sequence[tuple[NodeId, ForeignEvent]], states: Sequence[NodeState]
     ) -> None:
-        if self._shortcuts is None:
-            events = [each for each in map(local_event, actions) if each is not None]
-        else:
-            events = [
-                (node, each)
-                for node, state in enumerate(cast("Sequence[ObservedState]", states), start=1)
-                for each in self._shortcuts.to(node, state.fingerprint)
-            ]
         try:
             last = self._cluster.repeat(len(states), events)
         except StepFailed as failed:
@@ -228,7 +226,6 @@ class MemoizedServers(AdapterServers):
     """
 
     _shortcuts: Shortcuts
-    restores_at_once = True
 
     def __init__(self, setup: ForeignSetup) -> None:
         super().__init__(setup, shortcuts=True)
@@ -240,7 +237,7 @@ class MemoizedServers(AdapterServers):
 
     def restore(
         self,
-        actions: Sequence[Action[EnvironmentEvent, ForeignMessage]],
+        actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
         states: Sequence[NodeState],
     ) -> None:
         """Nothing happens until a step is new."""
@@ -273,7 +270,6 @@ class MemoizedServers(AdapterServers):
         end, missed = others.pop(node, (None, ()))
         is_near = end == state.fingerprint and len(missed) <= len(way)
         events = missed if is_near else way
-        self.waste += len(events) + (not is_near)
         try:
             *_, reply = self._cluster.perform(node, events, from_start=not is_near)
         except StepFailed as failed:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Any, cast
@@ -139,7 +139,7 @@ class CoreServers(Servers[Message]):
             yield CoreServers(self._shape, self._swarm, self._features - (names & optional))
 
     def restore(
-        self, actions: Sequence[Action[EnvironmentEvent, Message]], states: Sequence[NodeState]
+        self, actions: Iterable[Action[EnvironmentEvent, Message]], states: Sequence[NodeState]
     ) -> None:
         """Nothing: a core is a function of the state."""
 

@@ -7,7 +7,6 @@ progress. The `Rates` say how often it does something else.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from copy import copy
 from itertools import accumulate, permutations
 from operator import itemgetter
 from random import Random
@@ -33,6 +32,7 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
+from spec.observation.changed import shallow_copy
 
 CHOICES = 10
 """The number of moves that are drawn when the rarest is to be taken."""
@@ -79,7 +79,7 @@ class Environment(Generic[M]):
 
     def with_run(self, run: Run[M]) -> Environment[M]:
         """The same partitions and rates, for a copy of the run."""
-        other = copy(self)
+        other = shallow_copy(self)
         other.run = run
         return other
 

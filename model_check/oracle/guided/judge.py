@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from copy import copy
 from functools import lru_cache
 from typing import Any, NamedTuple, cast
 
@@ -12,6 +11,7 @@ from model_check.oracle.guided.servers import Checks
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep, RunMonitor
+from spec.observation.changed import shallow_copy
 from spec.properties import RaftStep
 from spec.properties.changes import Changes, changes_in, is_affected
 from spec.property_forms import HistoryProperty, PairProperty, Property, StepProperty
@@ -31,7 +31,7 @@ class Judge:
 
     def copy(self) -> Judge:
         """A judge that knows the same, for another continuation of the run."""
-        other = copy(self)
+        other = shallow_copy(self)
         other._memories, other.rules = {**self._memories}, self.rules.copy()
         other.known = self.known.copy()
         return other
@@ -84,6 +84,13 @@ class Judge:
             ):
                 return pair.name
         return None
+
+
+class PropertyJudge(Judge):
+    """Checks no rule, and so need not collect evidence, which takes most of the time."""
+
+    def _broken_rules(self, step: MonitoredStep) -> list[str]:
+        return []
 
 
 class _ByForm(NamedTuple):

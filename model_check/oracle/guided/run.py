@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator
-from copy import copy
 from dataclasses import dataclass
 from itertools import takewhile
 from typing import Generic, NamedTuple, cast
@@ -14,7 +13,7 @@ from model_check.oracle.adapter.configurations import is_requestable
 from model_check.oracle.adapter.observed import allows_sole_voter
 from model_check.oracle.baseline.signature import Signature
 from model_check.oracle.guided import details
-from model_check.oracle.guided.judge import Judge
+from model_check.oracle.guided.judge import Judge, PropertyJudge
 from model_check.oracle.guided.rarity import numbered
 from model_check.oracle.guided.servers import M, Servers, Stepped
 from model_check.oracle.situations import Detailed, Stance, situation_of, stance_of
@@ -48,8 +47,10 @@ from raft_ref.types import ReadId
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.run import MonitoredStep
+from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
 from spec.properties import RaftStep
+from spec.rules import RULES_BY_ID
 
 _CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
 
@@ -100,14 +101,14 @@ class Run(Generic[M]):
         """The messages that were held back."""
         self.delivered: list[Sending[M]] = []
         """On a replayable network, those that may arrive again."""
-        self.judge = Judge(
-            servers.checks if only is None else servers.checks.only(only), servers.initial
-        )
+        checks = servers.checks if only is None else servers.checks.only(only)
+        kind = Judge if only is None or only in RULES_BY_ID else PropertyJudge
+        self.judge = kind(checks, servers.initial)
         self.violated: str | None = None
         self.failure: str | None = None
         """The label of the failure in which it ends."""
-        self.is_judged = only != PROGRESS
-        """Whether its steps are checked. No step violates `PROGRESS`."""
+        self.is_judged = only not in (PROGRESS, TOTALITY)
+        """Whether its steps are checked. A stall or a failure shows without that."""
         self.stall: Stall | None = None
         """How a healing phase at its end has failed."""
         self.snapshots: dict[tuple[NodeId, NodeId], Sending[M]] = {}
@@ -174,7 +175,7 @@ class Run(Generic[M]):
 
     def copy(self) -> Run[M]:
         """The run as it is now. Call `resume` before it takes a step."""
-        other = copy(self)
+        other = shallow_copy(self)
         other.states, other.stances, other.moves = [*self.states], [*self.stances], [*self.moves]
         other.pending, other.delayed = [*self.pending], [*self.delayed]
         other.delivered, other.judge = [*self.delivered], self.judge.copy()
@@ -185,7 +186,7 @@ class Run(Generic[M]):
 
     def resume(self) -> Run[M]:
         """A copy that can take steps, until another run on the same servers is resumed."""
-        self.servers.restore([each.action for each in self.moves], self.states)
+        self.servers.restore((each.action for each in self.moves), self.states)
         return self.copy()
 
     # --- what can happen -----------------------------------------------------------------------

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Generic, NamedTuple, TypeVar
@@ -68,10 +68,8 @@ class Servers(ABC, Generic[M]):
     """Whether a server that was removed must never be added again."""
     is_transparent = False
     """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
-    restores_at_once = False
-    """Whether `restore` repeats no steps."""
     waste = 0
-    """The time that failures have taken so far, and catching up on recalled steps; in steps."""
+    """The time that failures have taken so far, in steps."""
 
     def drawn(self, chance: Random) -> Servers[M]:
         """The servers for a new run; with other features, if these can be chosen."""
@@ -95,7 +93,7 @@ class Servers(ABC, Generic[M]):
 
     @abstractmethod
     def restore(
-        self, actions: Sequence[Action[EnvironmentEvent, M]], states: Sequence[NodeState]
+        self, actions: Iterable[Action[EnvironmentEvent, M]], states: Sequence[NodeState]
     ) -> None:
         """Prepare for steps from ``states``, to which ``actions`` lead from the initial states."""
 

@@ -30,6 +30,7 @@ from model_check.oracle.learn.exploration import ForeignExploration
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs, runs_of
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import minimal_finding
 from model_check.oracle.setup import (
     ConformanceVerdict,
     ForeignSetup,
@@ -277,9 +278,9 @@ def confirmed_finding(
     deadline = deadline or Deadline()
     began = deadline.left
     with deadline.finishing(REPLAY_GRACE):
-        first = player.play(run, deadline.check, is_known=is_known).finding
+        played = player.play(run, deadline.check, is_known=is_known)
     cost = 0.0 if began is None or deadline.left is None else began - deadline.left
-    if first is None:
+    if (first := played.finding) is None:
         raise AdapterFailed(
             "the servers are not deterministic: a run violated something, but not when it was "
             "played again"
@@ -287,7 +288,7 @@ def confirmed_finding(
 
     def without(longer: _ViolatingRun, places: Collection[int]) -> _ViolatingRun | None:
         rest = omitting(longer.run, places)
-        found = player.play(rest, partial(deadline.check, cost), is_known=is_known).finding
+        found = player.play_in(played.style, rest, partial(deadline.check, cost)).finding
         return (
             _ViolatingRun(rest, found, is_known)
             if found is not None and found.labels == first.labels
@@ -298,9 +299,10 @@ def confirmed_finding(
     shortest = shorten(
         whole, without, by_halves, length=lambda each: len(each.run), deadline=deadline
     )
+    finding = minimal_finding(player, shortest.finding, deadline, cost)
     with deadline.finishing(REPLAY_GRACE):
-        player.confirm(shortest.finding.run, deadline.check)
-    return shortest.finding
+        player.confirm(finding.run, deadline.check)
+    return finding
 
 
 def _findings(

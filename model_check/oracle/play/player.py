@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter, Cluster
@@ -38,6 +39,14 @@ from spec.monitor.profiles import Profile, ProfileError
 from spec.monitor.run import RuleViolation
 
 
+class PlayStyle(NamedTuple):
+    """One of the ways in which a run is played; see `Player.play`."""
+
+    slow_disks: bool = False
+    is_literal: bool = False
+    is_steered: bool = False
+
+
 @dataclass(frozen=True)
 class Played:
     """The result of playing a run."""
@@ -48,6 +57,7 @@ class Played:
     """The first rule that was broken."""
     coverage: Coverage
     """How much of the run could be played, and what it reached."""
+    style: PlayStyle = field(default_factory=PlayStyle)
 
     @property
     def finding(self) -> Finding | None:
@@ -144,31 +154,27 @@ class Player:
         """
         is_literal = any(map(_is_of_election_feature, actions))
         may_lag = not self.reader.init.provided.isdisjoint({"disk", "apply_turn"})
-        variants = [(True, is_literal, False)] if may_lag else []
+        styles = [PlayStyle(slow_disks=True, is_literal=is_literal)] if may_lag else []
         if "contact_lost" in events_of(self._space.bounds.features) and not is_literal:
-            variants.append((False, True, False))
+            styles.append(PlayStyle(is_literal=True))
         if is_known:
-            variants.append((False, is_literal, True))
-        played = self._play(actions, before_each, slow_disks=False, is_literal=is_literal)
+            styles.append(PlayStyle(is_literal=is_literal, is_steered=True))
+        style = PlayStyle(is_literal=is_literal)
+        played = self.play_in(style, actions, before_each)
         coverage = played.coverage
-        for variant in variants:
-            if played.finding is not None:
-                break
-            played = self._play(actions, before_each, *variant)
-            # A variant takes the servers away from the run, so skipped deliveries are no fault.
+        while styles and played.finding is None:
+            played = self.play_in(style := styles.pop(0), actions, before_each)
+            # This style takes the servers away from the run, so skipped deliveries are no fault.
             more = played.coverage
             coverage.add(Coverage(steps=more.steps, reached=more.reached, undecided=more.undecided))
             coverage.known |= more.known
-        return replace(played, coverage=coverage)
+        return replace(played, coverage=coverage, style=style)
 
-    def _play(
-        self,
-        actions: Iterable[RaftAction],
-        before_each: Callable[[], None],
-        slow_disks: bool,
-        is_literal: bool,
-        is_steered: bool = False,
+    def play_in(
+        self, style: PlayStyle, actions: Iterable[RaftAction], before_each: Callable[[], None]
     ) -> Played:
+        """As `play`, but in one style alone."""
+        slow_disks, is_literal, is_steered = style
         run = self.begin(before_each)
         translation = Translation(
             run, self._first_term, slow_disks=slow_disks, is_literal=is_literal
@@ -195,10 +201,19 @@ class Player:
             if not isinstance(run.nodes[node - 1].role, Leader):
                 yield Occur(node, request)
 
-    def take(self, actions: Iterable[ForeignAction]) -> Played:
-        """Take exactly these actions, as far as they are enabled, up to a violation."""
-        run = self.begin()
-        all(map(run.take, actions))
+    def take(
+        self,
+        actions: Iterable[ForeignAction],
+        before_each: Callable[[], None] = lambda: None,
+        *,
+        expires_leases: bool = False,
+    ) -> Played:
+        """Take exactly these actions, as far as they are enabled, up to a violation. If it
+        ``expires_leases``, also those that bounded clock drift demands."""
+        run = self.begin(before_each)
+        for action in actions:
+            if not all(map(run.take, (*(run.expiries(action) if expires_leases else ()), action))):
+                break
         return self._result(run)
 
     def _result(self, run: LiveRun) -> Played:

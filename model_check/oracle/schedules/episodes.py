@@ -22,6 +22,7 @@ from model_check.oracle.foreign.failures import is_known
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import minimal_finding
 from model_check.oracle.schedules.interpreter import play_on
 from model_check.oracle.schedules.parser import parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
@@ -152,6 +153,9 @@ def _confirmed(
         length=lambda each: len(each.schedule.lines),
         deadline=deadline,
     )
+    if is_damaged:
+        player.close()
+    finding = minimal_finding(player, finding, deadline)
     with deadline.finishing():
         player.confirm(finding.run)
     return finding

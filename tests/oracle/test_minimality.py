@@ -1,0 +1,104 @@
+"""No action of a shortened finding can be left out. The judge is the replay of saved schedules,
+which shares no code with shortening."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from model_check.kernel.actions import Occur
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.shortening import in_sweeps, omitting, shorten
+from model_check.oracle.guided import shortening
+from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.healing import heal
+from model_check.oracle.guided.replay import replay_healed_schedule
+from model_check.oracle.guided.retaking import Retaking
+from model_check.oracle.guided.run import Run
+from model_check.oracle.guided.search import GuidedSearch
+from model_check.oracle.guided.shortening import shortened_within
+from model_check.oracle.play.campaign import confirmed_finding
+from model_check.oracle.play.player import Player
+from model_check.oracle.setup import schedule_of
+from model_check.raft.runs.stored import recorded_runs
+from raft_ref import ElectionTimeout, Restart
+from tests.oracle.test_healing import LOST_ENTRY, NO_RETRY, START, opaque, played
+from tests.support.conversations import conversations, setup_of
+
+__all__ = ["conversations"]  # fixtures
+pytestmark = pytest.mark.usefixtures("conversations")
+
+
+def needless(setup, finding):
+    """The places of the actions without which the replay has the same violation."""
+    schedule = schedule_of(setup, finding.run)
+
+    def violates(*places):
+        rest = replace(schedule, actions=omitting(schedule.actions, places))
+        found = replay_healed_schedule(setup, rest).findings
+        return any(finding.label in each.labels for each in found)
+
+    assert violates()
+    return (place for place in range(len(schedule.actions)) if violates(place))
+
+
+@pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
+def test_a_guided_run(network, monkeypatch):
+    monkeypatch.setattr(shortening, "LONG", 5)
+    setup = setup_of("toy bug=commits-alone", network=network)
+    with closing(AdapterServers(setup)) as servers:
+        run = GuidedSearch(servers, "0").violating_run(2000)
+        shortest, is_minimal = shortened_within(run, Deadline())
+    assert next(needless(setup, confirmed(setup, run)), None) is not None
+    assert (is_minimal, shortest.label) == (True, run.label)
+    assert [*needless(setup, confirmed(setup, shortest))] == []
+
+
+def test_a_run_whose_progress_stops():
+    setup = setup_of(f"core mutant={NO_RETRY}")
+    with opaque(setup) as servers:
+        run = heal(played(servers, *START, *LOST_ENTRY), trusts_fingerprints=True).run
+        shortest, is_minimal = shortened_within(run, Deadline())
+    assert (is_minimal, shortest.label) == (True, "Progress")
+    assert [*needless(setup, confirmed(setup, shortest))] == []
+
+
+def test_a_played_run_in_which_each_action_is_followed_by_writes():
+    bug = "follower-commit-falls"
+    setup = setup_of(f"core disk=async mutant={bug}")
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        finding = confirmed_finding(player, recorded_runs()[bug])
+    assert [*needless(setup, finding)] == []
+
+
+def test_a_sweep_is_repeated_if_a_removal_makes_a_later_action_needless():
+    def without(run, places):
+        rest = "".join(omitting(run, places))
+        return rest if rest in ("bc", "c") else None
+
+    assert shorten("abc", without, in_sweeps, length=len) == "c"
+
+
+@pytest.fixture
+def forgotten_vote():
+    actions = Occur(1, Restart()), Occur(2, ElectionTimeout()), Occur(1, ElectionTimeout())
+    with closing(AdapterServers(setup_of("toy bug=forgets-vote"))) as servers:
+        yield Run.of(servers, (*actions, Occur(1, Restart())), only="RESTART-VOTE")
+
+
+def test_moves_without_influence_are_known_without_an_attempt(forgotten_vote):
+    retaking = Retaking(lambda: None, trusts_fingerprints=False)
+    run = retaking.on(forgotten_vote.servers, forgotten_vote)
+    assert (retaking.irrelevant(run, ()), retaking.irrelevant(run, run.nodes)) == ({0, 1}, {0})
+
+
+def test_the_servers_try_the_removals_that_the_memory_has_rejected(forgotten_vote, monkeypatch):
+    monkeypatch.setattr(shortening, "_shortened_from_memory", lambda run, _: (run, True))
+    assert len(shortening.shortened(forgotten_vote).moves) == 2
+
+
+def test_a_run_does_not_count_as_minimal_after_too_many_hangs(forgotten_vote, monkeypatch):
+    monkeypatch.setattr(shortening, "MOST_HANGS", 0)
+    assert shortened_within(forgotten_vote, Deadline()) == (forgotten_vote, False)
