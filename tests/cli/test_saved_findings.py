@@ -60,8 +60,8 @@ def test_the_replay_of_a_failure_names_its_consequence(tmp_path, capsys):
 
 
 def test_a_directory_gets_each_finding_with_its_command(tmp_path, capsys):
-    search = "conform explore --engine reference --option bug=votes-twice --max-log 0"
-    search += " --no-heartbeats --script 'timeout 1, timeout 3' --json - --save-schedule"
+    search = "conform play --workers 1 --schedules mutants --option bug=ignores-logs --json -"
+    search += " --save-schedule"
     assert run([*shlex.split(search), f"{tmp_path}/new findings/", "--", *TOY]) == 1
     out, err = capsys.readouterr()
     findings = json.loads(out)["findings"]
