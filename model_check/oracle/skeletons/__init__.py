@@ -42,7 +42,7 @@ SKELETONS = {
     "javascript": Skeleton(needs="Node.js (Debian: nodejs)", run="node adapter.mjs"),
     "python": Skeleton(needs="Python 3.11", run="python3 adapter.py"),
     "rust": Skeleton(
-        needs="Cargo, which fetches serde_json (Debian: cargo)",
+        needs="Cargo, which fetches serde and serde_json (Debian: cargo)",
         build="cargo build",
         run="target/debug/adapter",
     ),
