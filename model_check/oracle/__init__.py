@@ -35,7 +35,8 @@ breaking the same rule violates a property.
 `guided` takes random runs that follow what the implementation does. Both check every step. So does
 `stateful`, in which hypothesis chooses the runs. `consequences` leads such runs on from a broken
 rule to a violated property, and `cost` says what that means to a user. A `baseline` recognizes
-known findings.
+known findings. `libraries` builds the adapters that are shipped for real libraries, and `skeletons`
+has those from which users start.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
 order of their modules. `coverage` decides whether finding nothing means anything, `stall` is the

@@ -18,6 +18,7 @@ from model_check.kernel.engine import prepared
 from raft_ref.entry import OURS
 from tests.integration.docs.test_docs import Shown, examples
 from tests.integration.packaging.shell import UV, attempt, succeed
+from tests.support.libraries import require_tools
 from tests.support.markdown import FENCED, README
 from tests.support.paths import ROOT
 
@@ -134,6 +135,15 @@ def test_the_wheel_has_every_file_of_the_packages(wheel, repository):
     files = {path.relative_to(repository).as_posix() for path in paths if path.is_file()}
     with ZipFile(wheel) as built:
         assert {name for name in built.namelist() if ".dist-info/" not in name} == files
+
+
+def test_a_library_is_built_from_the_wheel_and_from_a_git_url(environment, tool, tmp_path):
+    require_tools("etcd-raft")
+    go_cache = succeed("go env GOCACHE", tmp_path).strip()
+    for name, path in {"wheel": on_path(environment / "bin"), "git": tool["PATH"]}.items():
+        variables = {"PATH": path, "XDG_CACHE_HOME": tmp_path / name, "GOCACHE": go_cache}
+        printed = succeed("raft-ref adapter test --library etcd-raft", tmp_path, **variables)
+        assert printed.startswith("passed")
 
 
 def test_the_wheel_works_in_the_directory_of_such_a_project(environment, project):

@@ -1,0 +1,43 @@
+"""Builds with Go and Cargo, and the lint of the shipped adapters."""
+
+from __future__ import annotations
+
+import sys
+
+import pytest
+
+from model_check.oracle.libraries.catalogue import SHIPPED
+from tests.integration.packaging.shell import attempt, succeed
+from tests.support.libraries import LIBRARIES, require_tools
+from tests.support.library_builds import BuildTests, lint
+
+
+@pytest.mark.parametrize("name", ["etcd-raft", "raft-rs"])
+class TestBuilds(BuildTests):
+    pass
+
+
+@pytest.mark.parametrize("name", ["etcd-raft", "raft-rs", "microraft"])
+def test_the_linter_finds_nothing(name):
+    lint(name)
+
+
+@pytest.mark.parametrize(
+    ("name", "pattern", "formatter"),
+    [("etcd-raft", "*.go", "gofmt"), ("raft-rs", "*.rs", "rustfmt --edition 2021")],
+)
+def test_the_sources_are_formatted(name, pattern, formatter):
+    require_tools(name)
+    paths = [*SHIPPED.parent.rglob(pattern), *LIBRARIES.rglob(pattern)]
+    assert paths
+    for path in paths:
+        assert succeed(f"{formatter} < {path.name}", path.parent) == path.read_text("utf-8"), path
+
+
+def test_the_pytest_plugin_takes_a_library(tmp_path):
+    require_tools("etcd-raft")
+    command = [sys.executable, "-m", "pytest", "--raft-schedules=random", "--raft-walks=3"]
+    done = attempt([*command, "--raft-library=etcd-raft"], tmp_path)
+    assert "runs without a violation" in done.stdout, done.stdout + done.stderr
+    done = attempt([*command, "--raft-library=etcd-raft", "--raft-source=."], tmp_path)
+    assert (done.returncode, "is not a checkout of etcd-raft" in done.stderr) == (4, True)

@@ -1,0 +1,95 @@
+"""The tests that each shipped adapter must pass with its real toolchain."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+from model_check.oracle.libraries.build import adapter_variants
+from model_check.oracle.libraries.catalogue import choose
+from model_check.oracle.libraries.checkout import mirror, read_files
+from tests.support.libraries import adapter_command, project, report_on, run_on
+
+PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
+MESSAGES = {
+    "etcd-raft": b"cannot use none as id",
+    "raft-rs": b"invalid node id",
+    "microraft": b"We are the LEADER",
+    "openraft": b"has to forward request to",
+}
+"""A text in each library's source that ends up in the build."""
+EDITED = b"edited in the fork"
+
+
+def fork_of(name: str, directory: Path) -> dict[str, bytes]:
+    """The source of the default release, with another name and one edited message."""
+    library = choose(name).library
+    package, version = library.package, library.versions[0]
+    with project(name, {}) as tools:
+        if library.language == "go":
+            root = json.loads(tools.run("go", "mod", "download", "-json", package))["Dir"]
+            old, new = package, "example.test/fork"
+        elif library.language == "rust":
+            *_, printed = tools.run("cargo", "metadata", "--format-version=1").splitlines()
+            (crate,) = (it for it in json.loads(printed)["packages"] if it["name"] == package)
+            root = Path(crate["manifest_path"]).parent
+            old, new = f'"{package}"\nversion = "{version}"', '"fork"\nversion = "9.0.0"'
+        else:
+            root, old, new = directory, "", ""
+            jar = f"-Dartifact={package}:{version}:jar:sources"
+            tools.run("mvn", f"{PLUGIN}:unpack", jar, f"-DoutputDirectory={root}/src/main/java")
+    return {
+        path: content.replace(old.encode(), new.encode()).replace(MESSAGES[name], EDITED)
+        for path, content in read_files(Path(root)).items()
+    }
+
+
+def is_edited(command: tuple[str, ...]) -> bool:
+    build = Path(next(word for word in command if "/builds/" in word).lstrip("@")).parent
+    return any(EDITED in path.read_bytes() for path in build.rglob("*") if path.is_file())
+
+
+def lint(name: str) -> None:
+    """Run the language's linter on the adapter, for each API."""
+    library = choose(name).library
+    for api, files in enumerate(adapter_variants(library)):
+        with project(name, {}, api) as tools:
+            if library.language == "go":
+                tools.run("go", "get", f"{library.package}@v{library.versions[api]}")
+                tools.run("go", "vet", ".")
+            elif library.language == "java":
+                tools.run("mvn", f"{PLUGIN}:copy-dependencies", "-DoutputDirectory=jars")
+                sources = (each for each in files if each.endswith(".java"))
+                tools.run("javac", "-Xlint:all", "-Werror", "-cp", "jars/*", *sources)
+            else:
+                printed = tools.run("cargo", "clippy", "--release", "--locked")
+                assert not re.search(r"`.*` \(bin .* generated \d+ warning", printed), printed
+
+
+class BuildTests:
+    """A subclass gives the parameter ``name``."""
+
+    def test_a_fork_is_built_and_left_unchanged(self, name, tmp_path, monkeypatch):
+        source = tmp_path / "my fork"
+        mirror(fork_of(name, tmp_path / "release"), source / "module")
+        monkeypatch.setenv("GOFLAGS", "-mod=vendor")
+        monkeypatch.setenv("GOWORK", str(source / "go.work"))
+        monkeypatch.setenv("CARGO_TARGET_DIR", str(source / "target"))
+        before = {path: path.stat().st_mtime_ns for path in source.rglob("*")}
+        report = report_on(name, "adapter", "test", "--source", source)
+        assert (report["verdict"], report["library"]["source"]) == ("passed", str(source))
+        assert is_edited(adapter_command(name, source))
+        assert not is_edited(adapter_command(name))
+        assert {path: path.stat().st_mtime_ns for path in source.rglob("*")} == before
+
+        broken = source / "module" / choose(name).library.marker
+        broken.write_bytes(broken.read_bytes() + b"}")
+        done = run_on(name, "conform", "--source", source)
+        assert (done.returncode, done.stdout) == (2, "")
+        assert re.search(rf"does not build .*{broken.name}:\d+", done.stderr), done.stderr
+
+    def test_an_unknown_version_is_named(self, name):
+        done = run_on(f"{name}@3.99.0", "conform")
+        assert (done.returncode, done.stdout) == (2, "")
+        assert "finds no version 3.99.0" in done.stderr
