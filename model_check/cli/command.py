@@ -9,6 +9,8 @@ from typing import Any
 
 import click
 
+from model_check.cli.help import HelpContext
+
 
 def _sections() -> Mapping[str, Collection[str]]:
     """By title: the parameters in each section of a help text."""
@@ -100,6 +102,8 @@ def _noticing_closed_pipes() -> Iterator[None]:
 
 class Commands(click.Group):
     """Commands by name, which may have two words, such as ``check replay``."""
+
+    context_class = HelpContext
 
     @_noticing_closed_pipes()
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:

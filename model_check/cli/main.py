@@ -16,6 +16,7 @@ import click
 
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE, EXIT_USAGE
+from model_check.cli.help import help_all_option, with_help
 from model_check.kernel.deadline import OutOfTime
 from raft_ref.entry.github import annotate_failure
 from raft_ref.files.text import abridged
@@ -51,7 +52,7 @@ _PLACES = {
     "cluster": "model_check.cli.cluster.commands:cluster_command",
     "bench": "model_check.cli.bench:bench_command",
 }
-"""Where each command is defined."""
+"""Where each command is defined. Its summary and its examples are in ``help.toml``."""
 
 
 def _with_old_forms(
@@ -60,7 +61,7 @@ def _with_old_forms(
     # Imported here, since it needs the modules that commands share, and --version does not.
     from model_check.compat.command_lines.commands import with_old_forms
 
-    return with_old_forms(name, command, others)
+    return with_old_forms(name, with_help(command), others)
 
 
 @click.group(
@@ -72,6 +73,7 @@ def _with_old_forms(
     invoke_without_command=True,
 )
 @click.version_option(package_name="raft-ref", message="%(prog)s %(version)s")
+@help_all_option
 @click.pass_context
 def cli(context: click.Context) -> None:
     """The Raft you check your Raft against.

@@ -189,7 +189,7 @@ def test_no_old_option_is_shown_suggested_or_completed(words, capsys):
         for name in each.opts
     }
     old = {each.opts[0] for each in command.params if isinstance(each, OldOption)} - present
-    assert run([*words.split(), "--help"]) == 0
+    assert run([*words.split(), "--help-all"]) == 0
     for name in old:
         assert run([*words.split(), f"{name}x"]) == 2
     out, err = capsys.readouterr()

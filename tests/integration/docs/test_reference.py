@@ -91,7 +91,7 @@ def test_every_option_of_check_is_listed() -> None:
     params = (
         each
         for each in check.get_params(click.Context(check, **cli.context_settings))
-        if "--help" not in each.opts
+        if {"--help", "--help-all"}.isdisjoint(each.opts)
     )
     names = [{*each.opts, *each.secondary_opts} for each in params]
     assert [each for each in names if not any(f"`{name}" in text for name in each)] == []

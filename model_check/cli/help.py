@@ -1,0 +1,114 @@
+"""``--help``, which shows what ``help.toml`` selects, and ``--help-all``, which shows everything."""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Mapping, Sequence
+from copy import copy
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+import click
+
+
+class CommandHelp(NamedTuple):
+    """An entry of ``help.toml``."""
+
+    group: str = ""
+    summary: str = ""
+    common: str = ""
+    examples: Sequence[str] = ()
+
+
+@cache
+def command_helps() -> Mapping[str, CommandHelp]:
+    """By the words of the command. So the list of commands imports none of them."""
+    entries = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
+    return {words: CommandHelp(**each) for words, each in entries.items()}
+
+
+class HelpContext(click.Context):
+    """A context with both help texts."""
+
+    def get_help(self, *, is_full: bool = False) -> str:
+        """The short text, or the full one."""
+        words = self.command_path.removeprefix(self.find_root().command_path).strip()
+        entry, formatter = command_helps().get(words, CommandHelp()), self.make_formatter()
+        self.command.format_usage(self, formatter)
+        self.command.format_help_text(self, formatter)
+        if entry.examples:
+            with formatter.section("Examples"):
+                for each in entry.examples:
+                    formatter.write(f"  raft-ref {words} {each}".rstrip() + "\n")
+        if entry.common and not is_full:
+            _write_sections(formatter, {"Common options": self._options(entry.common.split())})
+        elif isinstance(self.command, click.Group):  # which would list its commands, too
+            click.Command.format_options(self.command, self, formatter)
+        else:
+            self.command.format_options(self, formatter)
+        commands = {"Commands": self._subcommands(words)} if words else _groups(is_full=is_full)
+        _write_sections(formatter, commands)
+        return formatter.getvalue().rstrip("\n")
+
+    def _options(self, names: Sequence[str]) -> list[tuple[str, str]]:
+        by_flag = {flag: each for each in self.command.get_params(self) for flag in each.opts}
+        records = (by_flag[f"--{name}"].get_help_record(self) for name in (*names, "help-all"))
+        return [each for each in records if each is not None]
+
+    def _subcommands(self, words: str) -> list[tuple[str, str]]:
+        own = self.command.commands if isinstance(self.command, click.Group) else {}
+        rows = [(name, _summary(each)) for name, each in own.items() if not each.hidden]
+        return rows + [
+            (name.removeprefix(f"{words} "), f"{each.summary}.")
+            for name, each in command_helps().items()
+            if name.startswith(f"{words} ")
+        ]
+
+
+def _summary(command: click.Command) -> str:
+    return " ".join((command.help or "").partition("\n\n")[0].split())
+
+
+def _groups(*, is_full: bool) -> dict[str, list[tuple[str, str]]]:
+    shown = {words: each for words, each in command_helps().items() if each.group or is_full}
+    groups: dict[str, list[tuple[str, str]]] = {}
+    for words, each in sorted(shown.items(), key=lambda item: not item[1].group):
+        row = words.ljust(max(map(len, shown))), each.summary
+        groups.setdefault(each.group or "Further commands", []).append(row)
+    return groups
+
+
+def _write_sections(
+    formatter: click.HelpFormatter, sections: Mapping[str, Sequence[tuple[str, str]]]
+) -> None:
+    for title, rows in sections.items():
+        if rows:
+            with formatter.section(title):
+                formatter.write_dl(rows)
+
+
+def _show_all(context: click.Context, _option: object, is_given: bool) -> None:
+    if is_given and not context.resilient_parsing:
+        assert isinstance(context, HelpContext)
+        click.echo(context.get_help(is_full=True))
+        context.exit()
+
+
+help_all_option = click.option(
+    "--help-all",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_show_all,
+    help="Show all options and commands, and exit.",
+)
+
+
+def with_help(command: click.Command) -> click.Command:
+    """A copy of ``command`` and its subcommands with both help texts."""
+    command = copy(command)
+    command.context_class, command.params = HelpContext, [*command.params]
+    if isinstance(command, click.Group):
+        command.commands = {name: with_help(each) for name, each in command.commands.items()}
+    return help_all_option(command)

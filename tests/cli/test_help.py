@@ -1,0 +1,58 @@
+"""``--help`` is short and whole, ``--help-all`` lacks nothing, and the examples are valid."""
+
+from __future__ import annotations
+
+import re
+import shlex
+
+import click
+import pytest
+
+from model_check.cli.help import command_helps
+from model_check.cli.main import cli, run
+
+
+@pytest.fixture
+def printed(capsys, monkeypatch):
+    def output_of(line):
+        assert run(line.split()) == 0
+        return capsys.readouterr().out
+
+    monkeypatch.setenv("COLUMNS", "80")
+    return output_of
+
+
+def test_every_command_is_listed_with_its_whole_summary(printed):
+    short, full = printed("--help"), printed("--help-all")
+    assert {*command_helps()} == {*cli.commands}
+    for words, entry in command_helps().items():
+        row = re.compile(rf"^  {words} +{re.escape(entry.summary)}$", re.MULTILINE)
+        assert row.search(full)
+        assert bool(row.search(short)) == bool(entry.group)
+
+
+@pytest.mark.parametrize("words", command_helps())
+def test_help_has_few_options_and_help_all_has_each(words, printed):
+    command, flag = (
+        cli.commands[words],
+        re.compile(r"^  (?:-\w, )?(--(?!help)[\w-]+)", re.MULTILINE),
+    )
+    short, full = (printed(f"{words} {it}").split("Examples:")[1] for it in ("-h", "--help-all"))
+    assert len(flag.findall(short)) <= 14
+    for each in command.get_params(click.Context(command)):
+        if isinstance(each, click.Option) and not each.hidden:
+            assert re.search(rf"^  (-\w, )?{each.opts[0]}\b", full, re.MULTILINE)
+
+
+@pytest.mark.parametrize("words", command_helps())
+def test_both_examples_are_parsed(words, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    for name in ("run.txt", "run.ndjson", "history.edn", "report.json"):
+        (tmp_path / name).touch()
+    first, second = command_helps()[words].examples
+    for arguments in map(shlex.split, (first, second)):
+        command = cli.commands[words]
+        if isinstance(command, click.Group) and arguments and not arguments[0].startswith("-"):
+            command = command.commands[arguments.pop(0)]
+        assert command.make_context(words, arguments, click.Context(cli)).args == []
+    assert capsys.readouterr().err == ""  # no notice of an old form
