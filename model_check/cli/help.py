@@ -1,4 +1,4 @@
-"""``--help``, which shows what ``help.toml`` selects, and ``--help-all``, which shows everything."""
+"""``--help`` shows what ``help.toml`` selects, and ``--help-all`` shows everything."""
 
 from __future__ import annotations
 

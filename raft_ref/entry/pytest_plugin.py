@@ -14,6 +14,7 @@ the checker: if there is an adapter, a separate process judges its runs (see `ra
 from __future__ import annotations
 
 import json
+import os
 import shlex
 import subprocess
 import sys
@@ -30,7 +31,7 @@ from raft_ref.entry.judge import command
 from raft_ref.entry.systems import UnsupportedSystem, require
 
 KINDS = ("mutants", "cover", "random", "partitions", "elections")
-PASSED_ON = ("library", "source", "servers", "network", "profile", "walks", "seed", "baseline")
+PASSED_ON = ("library", "source", "servers", "profile", "walks", "seed", "baseline")
 """The options that ``raft-ref conform`` has, too, without ``--raft-``."""
 VERDICT = "raft_ref_verdict"
 """The property of a test, also in the JUnit file, that holds the verdict on its run."""
@@ -58,6 +59,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--raft-network",
         choices=("replayable", "once", "fifo"),
+        default="replayable",
         help="The kind of network: by default the library's, or replayable.",
     )
     group.addoption(
@@ -103,6 +105,13 @@ def pytest_collection_modifyitems(session: pytest.Session, items: list[pytest.It
         raise pytest.UsageError("--raft-vectors belongs to --raft-adapter")
     elif session.config.getoption("raft_source"):
         raise pytest.UsageError("--raft-source belongs to --raft-library")
+
+
+def _gives_network(config: pytest.Config) -> bool:
+    """Whether the user has set ``--raft-network``, if only to its default."""
+    words = [*config.invocation_params.args, *config.getini("addopts"), os.getenv("PYTEST_ADDOPTS")]
+    is_named = any("--raft-network" in str(each) for each in words)
+    return is_named or config.getoption("raft_network") != "replayable"
 
 
 def _has_adapter(config: pytest.Config) -> bool:
@@ -162,6 +171,8 @@ class RaftRuns(pytest.Collector):
             *(f"--option={each}" for each in option("raft_option")),
             *(f"--schedules={each}" for each in option("raft_schedules")),
         ]
+        if not option("raft_library") or _gives_network(self.config):
+            others.append(f"--network={option('raft_network')}")
         own = {"adapter": option("raft_adapter"), "vectors": option("raft_vectors")}
         answer = judge.ask({"ask": "runs", **own, "others": others})
         if "complaint" in answer:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
@@ -114,4 +114,4 @@ def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
     context = click.get_current_context(silent=True)
     if context is not None and context.obj is not None:
         context.obj += time.monotonic() - start
-    return LibraryAdapter(**vars(settings) | {"command": command}, choice=choice)
+    return LibraryAdapter(**vars(replace(settings, command=command)), choice=choice)
