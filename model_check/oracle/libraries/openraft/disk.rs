@@ -1,0 +1,77 @@
+//! A disk that records the order of writes and messages.
+//!
+//! openraft's core waits for each write, and cannot be observed meanwhile. So the server runs ahead:
+//! it is told that a write is complete once no task can run without it. Its later messages are held
+//! back until raft-ref completes that write, and a crash undoes them. To its peers, this is a server
+//! whose inputs queue up behind a slow disk.
+
+use crate::protocol::{Members, Message};
+use crate::types::{members, Entry, LogId, Membership, SnapshotMeta, Vote};
+use openraft::EntryPayload;
+use serde::Serialize;
+use std::collections::{BTreeMap, VecDeque};
+
+#[derive(Clone, Default, Serialize)]
+pub struct Contents {
+    pub vote: Vote,
+    pub log: BTreeMap<u64, Entry>,
+    pub purged: Option<LogId>,
+    pub committed: Option<LogId>,
+    pub snapshot: Option<SnapshotMeta>,
+    /// The members as of `purged`. Only raft-ref reads them.
+    pub base_members: Members,
+}
+
+#[derive(Serialize)]
+pub struct Write {
+    pub contents: Contents,
+    pub messages: Vec<Message>,
+}
+
+#[derive(Serialize)]
+pub struct Disk {
+    /// The contents that the server reads.
+    pub cached: Contents,
+    pub durable: Contents,
+    pub writes: VecDeque<Write>,
+    /// The messages that leave in this event.
+    pub released: Vec<Message>,
+}
+
+impl Disk {
+    /// The disk after the first write of `Raft::initialize`, which would also start an election.
+    pub fn initialized(membership: &Membership) -> Self {
+        let payload = EntryPayload::Membership(membership.clone());
+        let log = BTreeMap::from([(0, Entry { log_id: LogId::default(), payload })]);
+        Self::holding(Contents { log, base_members: members(membership), ..Contents::default() })
+    }
+
+    pub fn holding(durable: Contents) -> Self {
+        Self { cached: durable.clone(), durable, writes: VecDeque::new(), released: Vec::new() }
+    }
+
+    pub fn flush(&mut self) {
+        self.writes.push_back(Write { contents: self.cached.clone(), messages: Vec::new() });
+    }
+
+    /// Stores the commit index along with the latest write, which keeps runs short.
+    pub fn save_committed(&mut self, committed: Option<LogId>) {
+        let latest = self.writes.back_mut().map_or(&mut self.durable, |write| &mut write.contents);
+        latest.committed = committed;
+        self.cached.committed = committed;
+    }
+
+    pub fn send(&mut self, message: Message) {
+        let queue = self.writes.back_mut().map_or(&mut self.released, |write| &mut write.messages);
+        if !queue.iter().any(|held| held.to == message.to && held.payload == message.payload) {
+            queue.push(message);
+        }
+    }
+
+    pub fn complete_write(&mut self) {
+        if let Some(write) = self.writes.pop_front() {
+            self.durable = write.contents;
+            self.released.extend(write.messages);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The surroundings of one `Raft`, which its tasks share with the adapter.
+
+use crate::disk::{Contents, Disk};
+use crate::machine::Machine;
+use crate::network::Calls;
+use crate::protocol::{Effects, Id, Reads, Stored};
+use crate::runtime::idle;
+use crate::settings::Settings;
+use crate::types::Vote;
+use std::cell::{RefCell, RefMut};
+use std::{collections::BTreeSet, rc::Rc};
+
+pub struct Host {
+    pub id: Id,
+    pub settings: Rc<Settings>,
+    pub disk: Disk,
+    pub machine: Machine,
+    pub calls: Calls,
+    pub reads: Reads,
+    pub effects: Effects,
+    /// The terms in which the server has granted a vote. A stored `Vote` does not say so: it is also
+    /// adopted from other messages, like a term of the paper.
+    pub granted: BTreeSet<u64>,
+}
+
+impl Host {
+    pub fn term(&self) -> u64 {
+        self.settings.terms.of(self.disk.cached.vote.leader_id)
+    }
+
+    pub fn crash(&mut self) {
+        self.disk = Disk::holding(self.disk.durable.clone());
+        self.machine = Machine::restored(self.disk.durable.snapshot.clone());
+        self.calls.waiting.clear();
+        self.reads.pending.clear();
+        let term = self.term();
+        self.granted.retain(|&granted| granted == term);
+    }
+
+    /// A leader's writes never lag. It goes on leading after a restart, which the rules allow only
+    /// if the crash has lost nothing.
+    pub fn complete_fast_writes(&mut self) {
+        let leads = |vote: Vote| vote.committed && vote.leader_id.node_id == self.id;
+        let is_fast = !self.settings.slow_disk || leads(self.disk.cached.vote);
+        while !self.disk.writes.is_empty() && (is_fast || leads(self.disk.durable.vote)) {
+            self.disk.complete_write();
+        }
+    }
+
+    pub fn stored(&self, contents: &Contents) -> Stored {
+        let (terms, leader) = (self.settings.terms, contents.vote.leader_id);
+        let has_voted = leader.node_id == self.id || self.granted.contains(&terms.of(leader));
+        let base = terms.position(contents.purged);
+        Stored {
+            current_term: terms.of(leader),
+            voted_for: has_voted.then_some(leader.node_id),
+            log: terms.entries(contents.log.values()),
+            snapshot_index: base.index,
+            snapshot_term: base.term,
+            snapshot_members: self.settings.membership.then(|| contents.base_members.clone()),
+        }
+    }
+}
+
+/// openraft's log store, state machine and network.
+#[derive(Clone)]
+pub struct SharedHost(Rc<RefCell<Host>>);
+
+impl SharedHost {
+    pub fn new(id: Id, settings: Rc<Settings>) -> Self {
+        Self(Rc::new(RefCell::new(Host {
+            id,
+            disk: Disk::initialized(&settings.initial_members),
+            settings,
+            machine: Machine::default(),
+            calls: Calls::default(),
+            reads: Reads::default(),
+            effects: Effects::default(),
+            granted: BTreeSet::new(),
+        })))
+    }
+
+    pub fn get(&self) -> RefMut<'_, Host> {
+        self.0.borrow_mut()
+    }
+
+    /// Writes to the disk, after every message that does not wait for this write has left.
+    pub async fn write(&self, change: impl FnOnce(&mut Contents)) {
+        idle().await;
+        let disk = &mut self.get().disk;
+        change(&mut disk.cached);
+        disk.flush();
+    }
+}

@@ -1,0 +1,77 @@
+//! The options of library.toml.
+
+use crate::machine::SNAPSHOT_BYTES;
+use crate::protocol::{About, Id, Init};
+use crate::types::{Membership, Terms};
+use openraft::{Config, SnapshotPolicy};
+use std::num::NonZeroU64;
+
+pub struct Settings {
+    pub terms: Terms,
+    pub initial_members: Membership,
+    pub membership: bool,
+    pub slow_disk: bool,
+    pub apply_thread: bool,
+    pub save_committed: bool,
+    snapshots: bool,
+    reads: bool,
+    max_payload_entries: Option<NonZeroU64>,
+    max_in_snapshot_log_to_keep: Option<u64>,
+    chunked_snapshots: Option<bool>,
+    /// `Config::default` runs a command-line parser, which is too slow for every reset.
+    defaults: Config,
+}
+
+impl Settings {
+    pub fn read(init: &mut Init) -> Result<Self, String> {
+        Ok(Self {
+            terms: Terms { servers: init.nodes.len() as u64 },
+            initial_members: Membership::new(vec![init.voters()], ()),
+            membership: init.option("membership")?.unwrap_or(true),
+            slow_disk: init.option("slow_disk")?.unwrap_or(true),
+            apply_thread: init.option("apply_thread")?.unwrap_or(true),
+            save_committed: init.option("save_committed")?.unwrap_or(true),
+            snapshots: init.option("snapshots")?.unwrap_or(true),
+            reads: init.option("reads")?.unwrap_or(true),
+            max_payload_entries: init.option("max_payload_entries")?,
+            max_in_snapshot_log_to_keep: init.option("max_in_snapshot_log_to_keep")?,
+            chunked_snapshots: init.option("chunked_snapshots")?,
+            defaults: Config::default(),
+        })
+    }
+
+    /// Not `sticky`: followers refuse votes while they hear from a leader, but a leader does not.
+    pub fn about(&self) -> About {
+        let mut about = About { name: "openraft", ..About::default() };
+        let mut declare = |is_on, features: &[_], reports: &[_]| {
+            if is_on {
+                about.features.extend(features);
+                about.reports.extend(reports);
+            }
+        };
+        declare(true, &["noop"], &["applied", "redirect", "contact_lost", "in_contact"]);
+        declare(self.snapshots, &["snapshots"], &["compact"]);
+        declare(self.reads, &["read_index"], &["read"]);
+        declare(self.membership, &["joint_consensus"], &["change", "members"]);
+        declare(self.slow_disk, &[], &["disk", "sole_voter_waits"]);
+        declare(self.apply_thread, &[], &["apply_turn"]);
+        about
+    }
+
+    pub fn config(&self, id: Id) -> Config {
+        let (batch, kept, is_chunked, policy) = match id % 3 {
+            1 => (300, 1000, false, SnapshotPolicy::Never),
+            2 => (2, 0, true, SnapshotPolicy::Never),
+            _ => (3, 1, false, SnapshotPolicy::LogsSinceLast(6)),
+        };
+        let chunks = if self.chunked_snapshots.unwrap_or(is_chunked) { 2 } else { 1 };
+        let config = Config {
+            max_payload_entries: self.max_payload_entries.map_or(batch, NonZeroU64::get),
+            max_in_snapshot_log_to_keep: self.max_in_snapshot_log_to_keep.unwrap_or(kept),
+            snapshot_max_chunk_size: SNAPSHOT_BYTES / chunks,
+            snapshot_policy: if self.snapshots { policy } else { SnapshotPolicy::Never },
+            ..self.defaults.clone()
+        };
+        config.validate().expect("the configuration is valid")
+    }
+}
