@@ -14,6 +14,7 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.subject import F, RungFault
 from model_check.ladder.verdict import Climb
+from model_check.oracle.baseline.conditions import unusual
 from model_check.oracle.baseline.signature import covering
 from model_check.oracle.consequences.causes import serve_liveness
 from model_check.oracle.guided.variants import Variant
@@ -29,8 +30,7 @@ def with_further_causes(result: Climb[F], deadline: Deadline) -> Climb[F]:
     try:
         for place, variant in _variants(result) if subject.kind == "adapter" else ():
             name = variant.signature.violates
-            # The text of a failure tells its cause, and an earlier breach may explain a later one.
-            if name == TOTALITY or not serve_liveness(variant.earlier):
+            if not _may_have_own_cause(variant):
                 continue
             causes = [it.of_cause for each in result.faults for it in each.signatures.own]
             if tried[name] == MOST_CAUSES or covering(causes, variant.signature):
@@ -56,6 +56,14 @@ def other_variants(result: Climb[F], deadline: Deadline) -> Iterator[RungFault[F
         if (fault := result.subject.fault_of(variant, known, deadline)) is not None:
             known += (each.at_any_step for each in fault.signatures.own)
             yield fault
+
+
+def _may_have_own_cause(variant: Variant) -> bool:
+    """The text of a failure tells its cause already. An earlier breach probably explains a later
+    one, unless the run has an unusual condition."""
+    signature = variant.signature
+    is_unexplained = serve_liveness(variant.earlier) or bool(unusual(signature.needs))
+    return is_unexplained and signature.violates != TOTALITY
 
 
 def _variants(result: Climb[F]) -> list[tuple[int, Variant]]:

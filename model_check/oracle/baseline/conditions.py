@@ -38,8 +38,6 @@ OF_RUNS = (
 )
 OF_STEPS = "role", "event", "term", "entry", "voters"
 
-BACKGROUND = frozenset({RESTART, LOST_WRITE, COMPACTION, TRUNCATION, TRANSFER, JOINT, LEARNER})
-"""Ways to replicate, elect and reconfigure, any of which may lead to an `unusual` condition."""
 _UNUSUAL = frozenset(
     {
         LEADER_WITHOUT_VOTE,
@@ -51,6 +49,12 @@ _UNUSUAL = frozenset(
 def unusual(conditions: Iterable[str]) -> frozenset[str]:
     """The conditions that few bugs need. Findings that share one probably share their cause."""
     return _UNUSUAL.intersection(conditions)
+
+
+def without_background(conditions: frozenset[str]) -> frozenset[str]:
+    """The `unusual` conditions and those on reads and voters, without the way to them: a run may
+    get there by a snapshot, a transfer or a restart, or by none."""
+    return unusual(conditions) | conditions & {READ, FOLLOWER_READ, CHANGE, SINGLE_VOTER}
 
 
 def essential(conditions: frozenset[str]) -> frozenset[str]:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from model_check.oracle.baseline.conditions import BACKGROUND, OF_STEPS, essential, unusual
+from model_check.oracle.baseline.conditions import OF_STEPS, essential, unusual, without_background
 
 ENOUGH = 12
 """A kind of step counts as a condition once violations with this many histories all had it."""
@@ -64,7 +64,7 @@ class Signature:
         if rare := unusual(self.needs):
             alike = filter(replace(wider, needs=rare).covers, observed)
             needs = self.needs.intersection(*(each.needs for each in alike))
-            wider = replace(wider, needs=needs - BACKGROUND)
+            wider = replace(wider, needs=without_background(needs))
         similar = [self, *filter(wider.covers, observed)]
         most = {"role": 1} if essential(self.needs) else {"role": 1, "event": MOST_EVENTS}
         if len({each.needs for each in similar}) >= ENOUGH:
