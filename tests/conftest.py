@@ -41,6 +41,9 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 # pytest-xdist gives it to its processes; tables would be as wide as the terminal it was started in.
 os.environ.pop("COLUMNS", None)
 
+# Most tests read figures and whole runs. tests/support/answers.py turns it off for the others.
+os.environ["RAFT_REF_VERBOSE"] = "1"
+
 # Tests start hundreds of processes. Without bytecode, each would compile its sources again, which
 # doubles the time to start pytest or raft-ref.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)

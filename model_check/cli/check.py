@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_answer
 from model_check.cli.check_replay import show_run
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
@@ -36,6 +38,7 @@ from model_check.cli.options.settings import (
     settings_field,
 )
 from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import (
     STARTING,
     live_progress,
@@ -52,10 +55,16 @@ from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.junit import as_junit
 from model_check.ladder.report import core_ladder_report
-from model_check.ladder.text import describe_core_finding, summary_of_core_ladder
+from model_check.ladder.text import (
+    answer_of_core_ladder,
+    describe_core_finding,
+    summary_of_core_ladder,
+)
+from model_check.ladder.verdict import Climb
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import WRITERS, write_graph
 from model_check.present.json.check import report
+from model_check.present.text.check_answer import check_answer, core_name
 from model_check.present.text.runs import Rendering
 from model_check.present.text.summary import (
     as_rows,
@@ -200,6 +209,7 @@ class CheckOptions:
 
 
 @click.command("check", cls=LongCommand)
+@verbose_option
 @pass_options(CheckOptions)
 def check_command(options: CheckOptions, /) -> int:
     """Explore the reference core exhaustively within bounds.
@@ -261,7 +271,7 @@ def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
             raise click.UsageError(f"--forget is not possible: {error}") from None
     _require_call(result)
     if write_json(report(result), options.json_path):
-        _show(result, options.show)
+        show_answer(partial(check_answer, result), partial(_show, result, options.show))
     _save(result, options.schedule_path)
     return EXIT_CODES[result.exploration.verdict]
 
@@ -302,16 +312,21 @@ def _check_ladder(options: CheckOptions, setup: Setup) -> int:
     )
     options.ladder.write_junit(as_junit(result, describe_core_finding))
     if write_json(core_ladder_report(result), options.json_path):
-        click.echo(summary_of_core_ladder(result), err=show != "table")
-        for number, fault in enumerate(result.findings):
-            finding, words = fault.finding, describe_core_finding(fault.finding, fault.cost)
-            rows = as_rows([("bounds", describe_bounds(finding.setup))])
-            click.echo("\n".join(["", words, *rows]), err=show != "table")
-            if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
-                show_run(finding.setup, finding.counterexample, show)
+        answer = partial(answer_of_core_ladder, result, core_name(setup.core, setup.mutant))
+        show_answer(answer, partial(_show_ladder, result, show))
     if result.faults:
         _save(result.findings[0].finding, options.schedule_path)
     return ladder_exit_code(result)
+
+
+def _show_ladder(result: Climb[CheckResult], show: Rendering) -> None:
+    click.echo(summary_of_core_ladder(result), err=show != "table")
+    for number, fault in enumerate(result.findings):
+        finding, words = fault.finding, describe_core_finding(fault.finding, fault.cost)
+        rows = as_rows([("bounds", describe_bounds(finding.setup))])
+        click.echo("\n".join(["", words, *rows]), err=show != "table")
+        if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
+            show_run(finding.setup, finding.counterexample, show)
 
 
 def _show(result: CheckResult, rendering: Rendering) -> None:

@@ -42,6 +42,7 @@ from model_check.cli.options.settings import (
     settings_field,
 )
 from model_check.cli.options.usage import given
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import STARTING, live_progress, live_status, require_writable
 from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
@@ -185,6 +186,7 @@ class _ExploreOptions(_SearchOptions):
 
 
 @click.command("conform play", cls=LongCommand)
+@verbose_option
 @pass_options(PlayOptions)
 def conform_play_command(options: PlayOptions, /) -> int:
     """Check an implementation of Raft by playing runs on it.
@@ -233,6 +235,7 @@ def _play(options: PlayOptions) -> int:
 
 
 @click.command("conform", cls=LongCommand)
+@verbose_option
 @pass_options(_ConformOptions)
 def conform_command(options: _ConformOptions, /) -> int:
     """Check an implementation of Raft, and say how many known bugs such a check finds.
@@ -298,6 +301,7 @@ def _ladder(options: _ConformOptions, setup: ForeignSetup) -> tuple[Climb[Findin
 
 
 @click.command("conform explore", cls=LongCommand)
+@verbose_option
 @pass_options(_ExploreOptions)
 def conform_explore_command(options: _ExploreOptions, /) -> int:
     """Check an implementation of Raft exhaustively within bounds.

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import get_args
+from typing import Any, get_args
 
 import click
 import msgspec
@@ -20,7 +20,8 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import prepare_explorer, require_writable, usable
+from model_check.cli.options.verbose import is_verbose
+from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
 from model_check.cli.spreading import Spreading
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
@@ -35,7 +36,12 @@ from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, Subject
-from model_check.ladder.text import CORE_VERDICTS, describe_last_rung, rungs_table
+from model_check.ladder.text import (
+    CORE_VERDICTS,
+    describe_last_rung,
+    describe_progress,
+    rungs_table,
+)
 from model_check.ladder.variants import with_further_causes
 from model_check.ladder.verdict import Climb
 from model_check.oracle.cost import FailOn
@@ -107,7 +113,7 @@ def run_ladder(
     where: Means | Plan,
     profile: Profile | None,
 ) -> Climb[F]:
-    """Run the ladder and find the costs of its findings, with lines of progress on standard error.
+    """Run the ladder and find the costs of its findings, with progress on standard error.
 
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
     """
@@ -119,7 +125,6 @@ def run_ladder(
         deadline,
         depth=options.depth,
         stop_at_first=options.stop_at_first,
-        on_rung=lambda so_far: click.echo(describe_last_rung(so_far), err=True),
     )
     with ExitStack() as stack:
         try:
@@ -127,13 +132,28 @@ def run_ladder(
         except KeyboardInterrupt as interrupt:  # the ladder then ends at once, with a report
             deadline.interrupted(interrupt)
             pool = None
-        result = run(workers=pool)
+        on_rung, say = stack.enter_context(_progress())
+        result = run(workers=pool, on_rung=on_rung)
         return with_costs(
             result if options.stop_at_first else with_further_causes(result, deadline),
             deadline,
             fail_on=options.fail_on,
-            on_search=lambda names: click.echo(f"looking for consequences of {names}", err=True),
+            on_search=lambda names: say(f"looking for consequences of {names}"),
             workers=None if options.stop_at_first else pool,  # they may still be busy with rungs
+        )
+
+
+@contextmanager
+def _progress() -> Iterator[tuple[Callable[[Climb[Any]], None], Callable[[str], None]]]:
+    """Functions that show a finished rung, and a later phase."""
+    if is_verbose():
+        say = partial(click.echo, err=True)
+        yield lambda so_far: say(describe_last_rung(so_far)), say
+        return
+    with described_bar("searching") as show:
+        yield (
+            lambda it: show(describe_progress(it), len(it.results), len(it.planned) + 1),
+            lambda phase: show(phase, None, None),
         )
 
 

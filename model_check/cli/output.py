@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import sys
+import threading
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 import click
 
 from model_check.cli.adjustments import adjustments
+from model_check.cli.options.verbose import is_verbose
 from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
+from raft_ref.files.text import shortened
 
 # Every command imports this module, so what takes long to import is imported where it is used.
 if TYPE_CHECKING:
@@ -23,6 +27,8 @@ A = TypeVar("A")
 
 STARTING = "starting"
 """Shown until there is progress to report."""
+STATUS_SECONDS = 10.0
+"""Between two lines of progress in a pipe."""
 
 
 def announce(phase: str) -> None:
@@ -103,10 +109,35 @@ def prepare_explorer() -> None:
 
 
 @contextmanager
-def live_status(starting: str) -> Iterator[Callable[[str], None]]:
-    """Show a status that can be changed, if stderr is a terminal."""
-    if not sys.stderr.isatty():
+def _status_lines(status: str) -> Iterator[Callable[[str], None]]:
+    """Print the latest status at intervals, while a default answer is being worked out."""
+    if is_verbose():
         yield lambda _: None
+        return
+    latest, ended = deque([status], maxlen=1), threading.Event()
+
+    def report() -> None:
+        seconds = 0.0
+        with suppress(OSError):  # a closed pipe, which the command itself reports
+            while not ended.wait(STATUS_SECONDS):
+                seconds += STATUS_SECONDS
+                click.echo(shortened(f"[{seconds:.0f} s] {latest[0]}", 97), err=True)
+
+    thread = threading.Thread(target=report, daemon=True)
+    thread.start()
+    try:
+        yield latest.append
+    finally:
+        ended.set()
+        thread.join()
+
+
+@contextmanager
+def live_status(starting: str) -> Iterator[Callable[[str], None]]:
+    """Show a status that can be changed: in place on a terminal, and else in lines."""
+    if not sys.stderr.isatty():
+        with _status_lines(starting) as update:
+            yield update
         return
     from rich.console import Console
 
@@ -116,21 +147,33 @@ def live_status(starting: str) -> Iterator[Callable[[str], None]]:
 
 @contextmanager
 def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
-    """Show how much is done of how much, if stderr is a terminal. The total may be unknown."""
+    """Show how much is done of how much. The total may be unknown."""
+    with described_bar(description) as show:
+        yield lambda done, total: show(
+            f"{description}: {done / total:.0%}" if total else description, done, total
+        )
+
+
+@contextmanager
+def described_bar(starting: str) -> Iterator[Callable[[str, int | None, int | None], None]]:
+    """Show a status, on a terminal with a bar: so much is done of so much. None keeps a number."""
     if not sys.stderr.isatty():
-        yield lambda _done, _total: None
+        with _status_lines(starting) as update:
+            yield lambda status, _done, _total: update(status)
         return
     from rich.console import Console
-    from rich.progress import Progress
+    from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
 
-    with Progress(console=Console(stderr=True), transient=True, refresh_per_second=4) as progress:
-        task = progress.add_task(description, total=None)
-        yield lambda done, total: progress.update(task, completed=done, total=total)
+    columns = BarColumn(20), TimeElapsedColumn(), TextColumn("{task.description}", markup=False)
+    console = Console(stderr=True)
+    with Progress(*columns, console=console, transient=True, refresh_per_second=4) as bar:
+        task = bar.add_task(starting, total=None)
+        yield lambda text, done, of: bar.update(task, description=text, completed=done, total=of)
 
 
 @contextmanager
 def live_progress(starting: str) -> Iterator[Callable[[Figures], None]]:
-    """Show the progress of an exploration, if stderr is a terminal."""
+    """Show the progress of an exploration."""
     with live_status(starting) as update:
 
         def show(found: Figures) -> None:

@@ -17,6 +17,7 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter import core as mutant_adapter
@@ -26,17 +27,22 @@ from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
 from model_check.oracle.guided.replay import replay_healed_schedule
-from model_check.oracle.schedules.interpreter import play_schedule
+from model_check.oracle.schedules.interpreter import PlayedSchedule, play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.present.json.conform import conform_replay_report
 from model_check.present.json.schedule import played_schedule_report
-from model_check.present.text.runs import as_mermaid, as_table
+from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.schedule import text_of_schedule
 from model_check.present.text.tables import show_table
-from model_check.present.text.verdict_text import show_replay, text_of_replay
+from model_check.present.text.verdict_text import (
+    VerdictText,
+    show_replay,
+    show_verdict,
+    text_of_replay,
+)
 from model_check.raft.bounds import Bounds
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile
@@ -57,6 +63,7 @@ _file_argument = click.argument(
     metavar="ID|FILE.py:FUNCTION",
     help="Play it on the core with a bug, as for raft-ref check.",
 )
+@verbose_option
 @pass_options(JudgeOptions)
 def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None) -> int:
     """Play a schedule on the core, on a mutant, or on the adapter that COMMAND starts.
@@ -86,6 +93,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
 
 @click.command("conform replay", cls=LongCommand)
 @_file_argument
+@verbose_option
 @pass_options(JudgeOptions)
 def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
     """Play a saved counterexample on an implementation again.
@@ -120,21 +128,22 @@ def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: Foreig
         played = replace(played, replay=at_last_breach(saved, played.replay))
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
-    sinks.show(partial(played_schedule_report, played), text_of_schedule(played))
-    is_wanted = played.verdict != "played" or given("show")
-    if is_wanted and not played.replay.findings and not sinks.has_report_on_stdout:
-        if sinks.rendering == "mermaid":
-            click.echo(as_mermaid(played.replay.run), nl=False)
-        elif sinks.rendering == "table":
-            show_table(as_table(played.replay.run))
+    report = partial(played_schedule_report, played)
+    sinks.show(report, text_of_schedule(played), partial(_show_played, played))
     return EXIT_CODES[played.verdict]
 
 
+def _show_played(played: PlayedSchedule, text: VerdictText, rendering: Rendering) -> None:
+    show_verdict(text, rendering)
+    if (played.verdict != "played" or given("show")) and not played.replay.findings:
+        if rendering == "mermaid":
+            click.echo(as_mermaid(played.replay.run), nl=False)
+        elif rendering == "table":
+            show_table(as_table(played.replay.run))
+
+
 def _show_replay(redone: ReplayResult, sinks: Sinks) -> int:
-    text = text_of_replay(redone)
-    sinks.write(partial(conform_replay_report, redone), text)
-    if not sinks.has_report_on_stdout:
-        show_replay(text, sinks.rendering)
+    sinks.show(partial(conform_replay_report, redone), text_of_replay(redone), show_replay)
     return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
 
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_answer
 from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
 from model_check.cli.options.groups import (
     option_field,
@@ -15,6 +17,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.present.json.report import Report
+from model_check.present.text.conform_answer import conform_answer
 from model_check.present.text.runs import Rendering
 from model_check.present.text.verdict_text import VerdictText, show_verdict
 
@@ -51,11 +54,16 @@ class Sinks:
         """Whether standard output takes nothing but what a program will read."""
         return self.has_report_on_stdout or self.rendering != "table"
 
-    def show(self, report: Callable[[], Report], text: VerdictText) -> None:
-        """Write the files, and print the verdict."""
+    def show(
+        self,
+        report: Callable[[], Report],
+        text: VerdictText,
+        show_all: Callable[[VerdictText, Rendering], None] = show_verdict,
+    ) -> None:
+        """Write the files, and print the verdict. ``show_all`` prints its verbose text."""
         self.write(report, text)
         if not self.has_report_on_stdout:
-            show_verdict(text, self.rendering)
+            show_answer(partial(conform_answer, text), partial(show_all, text, self.rendering))
 
     def write(self, report: Callable[[], Report], text: VerdictText) -> None:
         """Write the files that the options name."""

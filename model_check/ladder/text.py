@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
@@ -15,7 +16,7 @@ from model_check.ladder.detection import KNOWN_BUGS, detection
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.plan import ladder
-from model_check.ladder.rungs import Depth, Rung, SubjectKind
+from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb, duration_text
 from model_check.oracle.baseline.conditions import essential
@@ -23,6 +24,9 @@ from model_check.oracle.cost import Cost
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.setup import judged_vacuously
+from model_check.present.text.answer import AnswerRow, ShortAnswer
+from model_check.present.text.causes import harmful_rules
+from model_check.present.text.check_answer import with_core_causes
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.summary import (
     as_rows,
@@ -38,6 +42,7 @@ from model_check.present.text.verdict_text import (
     describe_cost,
     describe_rules,
 )
+from model_check.present.text.wording import note_rows, plain
 from model_check.raft.check import CheckResult, Setup
 
 CORE_VERDICTS: dict[str, Verdict] = {
@@ -162,6 +167,61 @@ def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
     return "\n".join([headline, *as_rows(rows), *notes_on_ladder(result)])
 
 
+def answer_of_core_ladder(result: Climb[CheckResult], name: str) -> ShortAnswer:
+    """The default answer on the core with this name."""
+    is_pass, worst = result.outcome == "passed", dict[Cost | None, CheckResult]()
+    for each in result.findings:
+        worst.setdefault(each.cost, each.finding)
+    off = sorted(ALL_FEATURES - result.subject.features) if is_pass else ()
+    answer = ShortAnswer(
+        headline=f"{CORE_VERDICTS[result.outcome]}: {plain(_otherwise(result))}",
+        is_pass=is_pass,
+        checked=f"{name}: {_scope(result)}",
+        caveats=[
+            *_limits(result),
+            *(("turned off", each) for each in off),
+            *note_rows(notes_on_ladder(result)),
+        ],
+        advice=f"raft-ref prove proves safety without bounds; {_deeper(result)}" * is_pass,
+    )
+    return with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
+
+
+def _scope(result: Climb[F]) -> str:
+    others = sum(not each.rung.steps for each in result.results)
+    searches = count(others, "other search", "other searches")
+    return f"depth {result.depth}, {result.steps:,} random steps and {searches}"
+
+
+def _deeper(result: Climb[F]) -> str:
+    deeper = DEPTHS[DEPTHS.index(result.depth) + 1 :]
+    return f"--depth {deeper[0]} searches longer" if deeper else "another --seed tries other runs"
+
+
+def _limits(result: Climb[F]) -> Iterator[AnswerRow]:
+    """The power of the search, and each way in which it fell short of its plan."""
+    if not result.faults:
+        found, missed = len(result.detection.found), len(result.detection.missed)
+        yield "limits", f"no proof: such a search finds {found} of {found + missed} known bugs"
+    elif result.left:
+        why = result.stopped_by or "a finding"
+        yield "limits", f"{len(result.left)} of {len(result.planned)} searches stopped by {why}"
+    reasons = (it.incomplete if it.is_skipped else it.remark for it in result.results)
+    for reason, number in Counter(filter(None, reasons)).items():
+        yield "limits", f"{count(number, 'search', 'searches')}: {plain(reason)}"
+    if not result.faults and (missed := len(result.missed_situations)):
+        yield "limits", f"{count(missed, 'kind')} of step that the reference takes never occurred"
+    for reason, number in result.healed.undecided.items():
+        yield "not judged", f"progress in {count(number, 'run')}: {plain(reason)}"
+
+
+def describe_progress(so_far: Climb[F]) -> str:
+    """The searches that are done, their findings, and the time that is left."""
+    found = f", {count(len(so_far.faults), 'finding')}" * bool(so_far.faults)
+    left = f", about {duration_text(so_far.seconds_left)} left" * bool(so_far.left)
+    return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}"
+
+
 def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
     """The findings that were not shortened, and the `notes_on_profile`."""
     long = [each.names[0] for each in result.findings if not each.is_shortened]
@@ -182,9 +242,7 @@ def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
 
 def notes_on_profile(result: Climb[F]) -> Iterator[str]:
     """The tolerated departures, and why, if the user has not asked for them."""
-    harmful = {
-        it for each in result.costs if each.violated for it in (*each.tolerated, *each.rules)
-    }
+    harmful = harmful_rules(result.costs)
     for cost in result.costs:
         for name in cost.tolerated:
             yield (
@@ -233,6 +291,9 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
         findings=findings,
         costs=tuple(each.cost for each in result.costed),
         hidden=subject.tested.hidden,
+        scope=f"{_scope(result)}, {setup.space.network} network",
+        limits=tuple(_limits(result)),
+        advice=_deeper(result),
     )
 
 

@@ -24,7 +24,7 @@ def with_baseline(text: VerdictText, seen: Collection[int], before: Baseline) ->
     added = {at: each for at, each in enumerate(baseline) if each not in before}
     known = frozenset({*seen, *added})
     rows = *baseline_rows(baseline, known), *(("added", str(each)) for each in added.values())
-    text = replace(text, rows=(*rows, *text.rows), known=known)
+    text = replace(text, rows=(*rows, *text.rows), limits=(*rows, *text.limits), known=known)
     if known and text.verdict == "conforms":
         words = f"nothing new; the baseline accepts {count(len(known), 'known finding')}"
         return replace(text, verdict="violates", otherwise=words)

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from model_check.oracle.adapter.observed import describe_undelivered
 from model_check.oracle.coverage import Coverage, describe_shortfalls
 from model_check.oracle.play.campaign import Campaign, CampaignProgress
-from model_check.present.text.summary import describe_servers, describe_vacuous, reached_rows
+from model_check.present.text.summary import count, describe_servers, describe_vacuous, reached_rows
 from model_check.present.text.verdict_text import (
     VerdictText,
     describe_adapter,
@@ -31,7 +32,19 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         ("rules", describe_rules(setup, campaign.unjudged)),
         *reached_rows(progress.reached, campaign.milestones),
     )
-    return verdict_text(campaign, _otherwise(campaign), rows, _notes(campaign))
+    counts, space = dict(coverage_rows(progress)), setup.space
+    limits = (
+        ("deliveries", counts["deliveries"] if progress.deliveries_left_out else ""),
+        ("unsupported", counts["unsupported"]),
+        ("other kinds", counts["other kinds"]),
+    )
+    return replace(
+        verdict_text(campaign, _otherwise(campaign), rows, _notes(campaign)),
+        scope=f"{count(sum(progress.runs.values()), 'run')} on "
+        f"{count(space.bounds.servers, 'server')}, {space.network} network",
+        limits=() if campaign.findings else limits,
+        advice="raft-ref conform without a choice of runs searches more widely",
+    )
 
 
 def _otherwise(campaign: Campaign) -> str:
@@ -59,7 +72,7 @@ def _notes(campaign: Campaign) -> Iterator[str]:
 
 
 def _describe_runs(campaign: Campaign) -> str:
-    runs = ", ".join(f"{count:,} {kind}" for kind, count in campaign.progress.runs.items())
+    runs = ", ".join(f"{number:,} {kind}" for kind, number in campaign.progress.runs.items())
     return f"{runs} ({campaign.progress.actions:,} actions); seed {campaign.plan.seed}"
 
 
@@ -69,13 +82,13 @@ def coverage_rows(cover: Coverage) -> Iterator[tuple[str, str]]:
     gone = f"; {cover.deliveries_gone:,} skipped: the message is not in flight any more"
     rest = gone if cover.deliveries_gone else ""
     yield "deliveries", f"{cover.deliveries:,}, of which {skipped}{rest}"
-    unsupported = (f"{count:,} {name}" for name, count in sorted(cover.unsupported.items()))
+    unsupported = (f"{number:,} {name}" for name, number in sorted(cover.unsupported.items()))
     yield "unsupported", ", ".join(unsupported)
     yield "other kinds", ", ".join(f"{cover.sent[kind]:,} {kind}" for kind in cover.unknown)
 
 
 def describe_progress(progress: CampaignProgress) -> str:
     """The runs played so far, and how fast."""
-    runs = ", ".join(f"{count:,} {kind}" for kind, count in progress.runs.items())
+    runs = ", ".join(f"{number:,} {kind}" for kind, number in progress.runs.items())
     speed = progress.steps / max(progress.seconds, 1e-9)
     return f"{runs}: {progress.steps:,} steps judged ({speed:,.0f}/s)"

@@ -22,9 +22,8 @@ def replay_command(setup: ForeignSetup, file: str) -> Iterator[str]:
     """The words of the command that replays a schedule, without what the schedule says."""
     space, adapter = setup.space, setup.adapter
     yield from ("raft-ref", "conform", "replay", file)
-    if set(space.properties) != set(WITHOUT_REDIRECTS) - JUDGED_AS_RULES:
-        for name in space.properties:
-            yield from ("--property", name)
+    for name in chosen_properties(setup):
+        yield from ("--property", name)
     if not space.rules:
         yield "--no-rules"
     yield from profile_arguments(setup)
@@ -38,3 +37,9 @@ def profile_arguments(setup: ForeignSetup) -> tuple[str, ...]:
     choice = choice_of(setup.adapter)
     default = PAPER.name if choice is None else choice.library.profile
     return () if setup.profile.name == default else ("--profile", setup.profile.name)
+
+
+def chosen_properties(setup: ForeignSetup) -> tuple[str, ...]:
+    """The properties that are checked, unless they are the default ones."""
+    names = setup.space.properties
+    return () if set(names) == set(WITHOUT_REDIRECTS) - JUDGED_AS_RULES else names

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from model_check.oracle.coverage import describe_shortfalls
 from model_check.oracle.describe import server_name
@@ -41,7 +42,12 @@ def text_of_conformance(result: Conformance) -> VerdictText:
         ("rules", describe_rules(setup, result.unjudged, result.steps_judged)),
         *reached_rows(found.reached, result.milestones),
     )
-    return verdict_text(result, _otherwise(result), rows, _notes(result))
+    return replace(
+        verdict_text(result, _otherwise(result), rows, _notes(result)),
+        scope=f"{found.states:,} states",
+        limits=(("bounds", dict(rows)["bounds"]),),
+        advice="raise --max-term or --max-log; raft-ref conform tries long random runs",
+    )
 
 
 def _otherwise(result: Conformance) -> str:

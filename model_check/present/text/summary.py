@@ -42,6 +42,13 @@ def summary(result: CheckResult) -> str:
     ]
     profile = profile_named(result.setup.profile)
     tolerated = describe_departures(profile) if found.verdict == "holds" else ""
+    notes = map(as_line, check_notes(result))
+    return "\n".join([check_headline(result) + tolerated, *as_rows(rows), *notes])
+
+
+def check_notes(result: CheckResult) -> tuple[str, ...]:
+    """The notes and warnings on an exploration of a core."""
+    found, profile = result.exploration, profile_named(result.setup.profile)
     notes = *warnings(found, result.vacuous), *notes_on_departures(profile)
     if profile.membership and result.setup.bounds.membership == "none":
         notes += (
@@ -51,7 +58,7 @@ def summary(result: CheckResult) -> str:
     if holds_with_changes and "configuration_committed" not in found.reached:
         notes += ("warning: these bounds never committed a change of the members; see --max-log",)
     notes += (*notes_on_limits(result.setup.bounds.features),) if found.verdict == "holds" else ()
-    return "\n".join([_headline(result) + tolerated, *as_rows(rows), *map(as_line, notes)])
+    return notes
 
 
 def notes_on_limits(features: Collection[str]) -> Iterator[str]:
@@ -198,7 +205,8 @@ def count(number: int, one: str, many: str = "") -> str:
     return f"{number} {one if number == 1 else many or one + 's'}"
 
 
-def _headline(result: CheckResult) -> str:
+def check_headline(result: CheckResult) -> str:
+    """The verdict on an exploration of a core."""
     found = result.exploration
     if found.violation is not None:
         return "violated: " + describe_violation(found.violation, found.depth)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import repeat, zip_longest
 
 import click
@@ -59,6 +59,12 @@ class VerdictText:
     """The fields of a server's state that the adapter does not show."""
     known: frozenset[int] = frozenset()
     """The entries of the baseline that have accepted a violation."""
+    scope: str = ""
+    """For the default answer, as are the next two: the work that was done, in a few words."""
+    limits: tuple[tuple[str, str], ...] = ()
+    """The rows that weaken the verdict."""
+    advice: str = ""
+    """The next step after a pass."""
 
     @property
     def costed(self) -> list[tuple[Finding, Cost | None]]:
@@ -242,7 +248,11 @@ def text_of_replay(redone: ReplayResult) -> VerdictText:
         ("properties", ", ".join(redone.judged)),
         ("rules", describe_rules(setup, redone.unjudged)),
     )
-    return verdict_text(redone, otherwise, rows)
+    return replace(
+        verdict_text(redone, otherwise, rows),
+        scope=f"one run of {len(run.moments)} actions",
+        advice="raft-ref conform searches other runs",
+    )
 
 
 def show_replay(text: VerdictText, rendering: Rendering) -> None:

@@ -1,0 +1,117 @@
+"""Printing the default answer of a command, and saving its details in the user's cache."""
+
+from __future__ import annotations
+
+import io
+import os
+import re
+import shlex
+import shutil
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import redirect_stdout, suppress
+from pathlib import Path
+from tempfile import mkdtemp
+
+import click
+
+from model_check.cli.options.verbose import is_verbose
+from model_check.kernel.user_cache import user_cache
+from model_check.present.text.answer import ShortAnswer
+from model_check.present.text.layout import INDENT, WIDTH, command_lines, fitted_answer
+from raft_ref.files.text import printable, shortened
+
+KEPT_ANSWERS, KEPT_BYTES = 100, 100 << 20
+"""Older answers are removed beyond either limit."""
+MOST_COMMAND_LINES = 3
+"""A longer command is saved as a script."""
+DETAILS, SCRIPT = "details.txt", "replay.sh"
+
+_COLOURS = {"SAFETY BUG": "red", "CRASH": "red", "PROGRESS BUG": "magenta", "safe": "green"}
+
+
+def show_answer(answer_of: Callable[[], ShortAnswer], show_all: Callable[[], None]) -> None:
+    """Print the default answer, or with ``--verbose`` call ``show_all``.
+
+    The output of ``show_all`` is saved unless the answer is a pass that fits its lines.
+    """
+    if is_verbose():
+        show_all()
+        return
+    answer = answer_of()
+    lines, is_cut = fitted_answer(answer)
+    if is_cut or not answer.is_pass:
+        with redirect_stdout(io.StringIO()) as details:
+            show_all()
+        lines = _with_files(answer, details.getvalue())
+    click.echo("\n".join(lines if os.environ.get("NO_COLOR") else map(_coloured, lines)))
+
+
+def show_lines(answer_of: Callable[[], ShortAnswer], lines: Iterable[str]) -> None:
+    """`show_answer` for a command whose verbose text is ``lines``."""
+    show_answer(answer_of, lambda: click.echo("\n".join(lines)))
+
+
+def _coloured(line: str) -> str:
+    if found := re.match(r"\[\d\] ([\w ]+):", line):
+        colour = _COLOURS.get(found[1], "yellow")
+        return click.style(found[0], fg=colour, bold=True) + line[found.end() :]
+    return line
+
+
+def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
+    """Save the runs and the ``verbose`` text, and return the answer that names them."""
+    try:
+        directory = _saved({DETAILS: verbose, **answer.runs})
+        replay, details = _replay_lines(answer, directory), [_shell_path(directory / DETAILS)]
+        if len(names := [*answer.runs]) > 1:
+            details.append(f"to replay another cause, use its number: {names[0]} to {names[-1]}")
+    except OSError as error:
+        replay = [] if answer.runs else command_lines([*map(shlex.quote, answer.replay)])
+        replay = replay if _fits(replay) else []
+        reason = shortened(str(error.strerror), 25)
+        details = [f"not saved ({reason}): set XDG_CACHE_HOME, or use --verbose"]
+    return fitted_answer(answer, [*map(printable, replay)], [*map(printable, details)]).lines
+
+
+def _replay_lines(answer: ShortAnswer, directory: Path) -> list[str]:
+    words = [*map(shlex.quote, answer.replay)]
+    if name := next(iter(answer.runs), None):
+        words[words.index(name)] = _shell_path(directory / name)
+    if _fits(lines := command_lines(words)):
+        return lines
+    (directory / SCRIPT).write_bytes(os.fsencode(" ".join(words) + "\n"))
+    return [f"sh {_shell_path(directory / SCRIPT)}"]
+
+
+def _fits(command: list[str]) -> bool:
+    is_plain = all(INDENT + len(line) <= WIDTH and line == printable(line) for line in command)
+    return is_plain and len(command) <= MOST_COMMAND_LINES
+
+
+def _shell_path(path: Path) -> str:
+    if os.name != "posix":
+        return f'"{path}"'
+    if (home := os.environ.get("HOME")) and path.is_relative_to(home):
+        return f"~/{shlex.quote(str(path.relative_to(home)))}"
+    return shlex.quote(str(path))
+
+
+def _saved(files: Mapping[str, str]) -> Path:
+    """A new directory with these files, which only the user can read."""
+    root = user_cache() / "runs"
+    root.mkdir(parents=True, exist_ok=True)
+    with suppress(OSError):  # another process is removing the same directories
+        _remove_oldest(root)
+    directory = Path(mkdtemp(prefix="", dir=root))
+    for name, text in files.items():
+        (directory / name).write_text(text, "utf-8", errors="backslashreplace")
+    return directory
+
+
+def _remove_oldest(root: Path) -> None:
+    size = 0
+    newest_first = sorted(root.glob(f"*/{DETAILS}"), key=lambda each: -each.stat().st_mtime_ns)
+    for number, details in enumerate(newest_first, start=1):
+        size += sum(each.stat().st_size for each in details.parent.iterdir())
+        if number >= KEPT_ANSWERS or size > KEPT_BYTES:
+            shutil.rmtree(details.parent, ignore_errors=True)

@@ -1,0 +1,66 @@
+"""The default answer of a command, which `model_check.present.text.layout` fits on one screen.
+
+This module imports little, for commands that must start fast.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple, TypeAlias
+
+Severity: TypeAlias = Literal[
+    "SAFETY BUG", "CRASH", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "safe"
+]
+"""`BROKEN RULE`: harm is possible, but no run shows it. `safe`: the rule serves only liveness."""
+
+AnswerRow: TypeAlias = tuple[str, str]
+"""A label and a text. Rows with one label are shown as one list; those without text are not."""
+
+
+class KeyStep(NamedTuple):
+    """A step on the way to a violation."""
+
+    place: str
+    """The number of the action, or of the line in a file."""
+    text: str
+    mark: str = ""
+    """Why the step is decisive."""
+    weight: int = 0
+    """If there is too little room, the lightest steps without a mark are left out."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class AnswerCause:
+    """One defect. Of all but the worst, only the severity and the `summary` are shown."""
+
+    severity: Severity
+    title: str
+    summary: str = ""
+    """Stands for the title and the rows; by default, the title."""
+    rows: Sequence[AnswerRow] = ()
+    steps: Sequence[KeyStep] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class ShortAnswer:
+    """A verdict, its causes and limits, and what to do next."""
+
+    headline: str
+    """Begins with the verdict and a colon."""
+    is_pass: bool
+    causes: Sequence[AnswerCause] = ()
+    """The worst first."""
+    checked: str = ""
+    caveats: Sequence[AnswerRow] = ()
+    """All that weakens the verdict."""
+    advice: str = ""
+    replay: Sequence[str] = ()
+    """The words of the command that shows the worst cause again. One may name a saved run."""
+    runs: Mapping[str, str] = field(default_factory=dict)
+    """The files to save, by name: the run of each cause."""
+
+
+def rows_without(rows: Iterable[AnswerRow], labels: Collection[str]) -> list[AnswerRow]:
+    """The rows of a verbose text, except for details. A new kind of row is thus never lost."""
+    return [(label, text) for label, text in rows if text and label not in labels]

@@ -1,0 +1,145 @@
+"""The cause of a violating run as a default answer tells it: harm, rule and decisive steps."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+
+from model_check.kernel.monitor import TOTALITY, Violation
+from model_check.oracle.adapter.process import NO_ANSWER
+from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential
+from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
+from model_check.oracle.describe import AnyReplay
+from model_check.oracle.foreign.step import kind_of_failure
+from model_check.oracle.stall import Stall
+from model_check.present.text.answer import AnswerCause, AnswerRow
+from model_check.present.text.severity import risk_of, rule_row, severity_of
+from model_check.present.text.story import story
+from model_check.present.text.summary import count, statement_of
+from model_check.present.text.wording import plain
+from spec.monitor.run import RuleViolation
+from spec.rules import RULES_BY_ID
+
+
+def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
+    """The rules that are broken on the way to some consequence. None of them is called safe."""
+    harmful = (each for each in costs if each and each.violated)
+    return frozenset(name for each in harmful for name in (*each.tolerated, *each.rules))
+
+
+def decisive_breach(
+    run: AnyReplay, breaches: Sequence[RuleViolation], cost: Cost | None
+) -> RuleViolation | None:
+    """The breach to blame for ``run``. An earlier one may belong to another cause."""
+    name = run.violation.property if run.violation else ""
+    own = [each for each in breaches if each.rule.id == name]
+    if own and name not in CONSEQUENCES:
+        return max(own, key=lambda each: each.action)
+    blamed = [each for each in breaches if cost is None or each.rule.id in cost.rules]
+    return min(blamed or own, key=lambda each: each.rule.serves_liveness, default=None)
+
+
+@dataclass(frozen=True)
+class ExplainedRun:
+    """The run to the worst finding of a cause."""
+
+    run: AnyReplay
+    breach: RuleViolation | None
+    cost: Cost | None = None
+    harmful: Collection[str] = ()
+    """The `harmful_rules` of the whole report."""
+
+    @property
+    def _violation(self) -> Violation:
+        assert self.run.violation is not None
+        return self.run.violation
+
+    @property
+    def _rules(self) -> list[str]:
+        names = [self.breach.rule.id] if self.breach else []
+        names += [self._violation.property, *(self.cost.rules if self.cost else ())]
+        return [name for name in dict.fromkeys(names) if name in RULES_BY_ID]
+
+    @property
+    def harm(self) -> str:
+        """The consequence that the run shows; empty if it only breaks a rule."""
+        name, explanation = self._violation.property, self._violation.explanation
+        has_hung = name == TOTALITY and NO_ANSWER in kind_of_failure(explanation)
+        return "hangs a server" if has_hung else CONSEQUENCES.get(name, "")
+
+    def headline(self, verdict: str) -> str:
+        """The first line of an answer whose worst cause this is."""
+        name = "" if verdict == "failed-step" else f"{self._violation.property} "
+        start = f"{verdict}: {name}after {count(len(self.run.moments), 'action')}"
+        return f"{start}: {self.harm or 'a server breaks this rule'}"
+
+    def cause(self) -> AnswerCause:
+        """The cause in words."""
+        name, rules = self._violation.property, ", ".join(self._rules)
+        names = [name] if self.harm else self._rules
+        title = self._explanation() if self.harm else risk_of(names, self.harmful)
+        if not self.harm:
+            parts = [rules, title, self._search()]
+        elif name == TOTALITY or isinstance(self._violation, Stall):
+            parts = [self.harm, title, rules and f"breaks {rules}"]
+        else:
+            parts = [self.harm, f"breaks {rules}" if rules else title]
+        needs = self._needs()
+        details = "; ".join(filter(None, [*parts[1:], needs and f"needs {needs}"]))
+        return AnswerCause(
+            severity=severity_of(names, self.harmful),
+            title=title,
+            summary=f"{parts[0]}: {details}",
+            rows=[*self._rows(), ("needs", needs), ("harm", self._search())],
+            steps=story(self.run, self.breach, self._marks()),
+        )
+
+    def _explanation(self) -> str:
+        violation = self._violation
+        if violation.property == TOTALITY:
+            return kind_of_failure(violation.explanation)
+        if isinstance(violation, Stall) and violation.goal:
+            return f"even after the faults have ended, {violation.goal}"
+        return plain(violation.explanation)
+
+    def _rows(self) -> Iterator[AnswerRow]:
+        violation, rules = self._violation, self._rules
+        if rules:
+            yield rule_row(rules[0])
+        elif violation.property != TOTALITY:
+            yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
+        yield from (("also breaks", name) for name in rules[1:])
+        if violation.property == TOTALITY:
+            yield from (("output", it.strip()) for it in violation.explanation.splitlines()[1:])
+        if isinstance(violation, Stall):
+            yield "evidence", re.sub(r"^.*?, although ", "", violation.explanation)
+
+    def _needs(self) -> str:
+        needs = sorted(essential(frozenset(self.cost.needs))) if self.cost else ()
+        words = {LEADER_WITHOUT_VOTE: "leader that is removed or demoted"}
+        return " and ".join(f"a {words.get(each, each)}" for each in needs)
+
+    def _search(self) -> str:
+        """How far a worse consequence was looked for."""
+        cost = self.cost
+        if cost is None or self._violation.property in DAMAGE:
+            return ""
+        if cost.stopped_by is not None:
+            return f"the search for harm did not finish: {cost.stopped_by}"
+        found = "nothing worse" if self.harm else "no harm"
+        return f"{found} found in {cost.steps:,} steps" if cost.steps else ""
+
+    def _marks(self) -> dict[int, str]:
+        violation, breach, last = self._violation, self.breach, len(self.run.moments)
+        if isinstance(violation, Stall):
+            marks = {violation.begins + 1: "no more faults from here on", last: "still no progress"}
+        elif violation.property == TOTALITY:
+            marks = {last: "the server fails here"}
+        elif violation.property in RULES_BY_ID:
+            marks = {last: f"breaks {violation.property}: {plain(violation.explanation)}"}
+        else:
+            marks = {last: f"violates {violation.property}"}
+        if breach is not None:
+            marks[breach.action] = f"breaks {breach.rule.id}: {plain(str(breach.mismatch))}"
+        return marks

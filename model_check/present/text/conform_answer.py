@@ -1,0 +1,79 @@
+"""The default answer on an implementation: ``raft-ref conform`` and its subcommands."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from model_check.oracle.cost import Cost, rank
+from model_check.oracle.foreign.finding import Finding, monitored_steps
+from model_check.oracle.libraries.catalogue import choice_of
+from model_check.oracle.schedules.writer import schedule_text
+from model_check.present.text.answer import AnswerRow, ShortAnswer
+from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
+from model_check.present.text.commands import chosen_properties, replay_command
+from model_check.present.text.verdict_text import VerdictText
+from model_check.present.text.wording import note_rows, plain, unjudged_rows
+from spec.describe import describe_undecidable
+from spec.monitor.run import rule_violations
+
+
+def conform_answer(text: VerdictText) -> ShortAnswer:
+    """The verdict, with one run for each cause."""
+    setup, worst = text.setup, worst_findings(text)
+    explained = [explained_finding(text, *text.costed[at]) for at in worst]
+    headline = f"{text.verdict}: {plain(text.otherwise)}"
+    if worst:
+        is_failure = text.findings[0].is_failure  # the first word of the verbose text
+        headline = explained[0].headline("failed-step" if is_failure else "violates")
+    # Without findings, "violates" means that the baseline accepts all of them.
+    is_pass = not worst and text.verdict in ("conforms", "played", "not reproduced", "violates")
+    options = ", ".join(map("=".join, setup.adapter.options))
+    name = f"{choice_of(setup.adapter) or text.name}{options and f' ({options})'}"
+    return ShortAnswer(
+        headline=headline,
+        is_pass=is_pass,
+        causes=[each.cause() for each in explained],
+        checked=f"{name}: {text.scope}",
+        caveats=[*_caveats(text)],
+        advice=text.advice if is_pass else "",
+        replay=[*replay_command(setup, "1.txt")] if worst else (),
+        runs={
+            f"{number}.txt": schedule_text(setup, text.findings[at].run)
+            for number, at in enumerate(worst, start=1)
+        },
+    )
+
+
+def worst_findings(text: VerdictText) -> list[int]:
+    """The place of each cause's worst finding, the worst cause first. Without costs, findings
+    that break the same rule first have one cause."""
+    findings, costs = text.findings, text.costs
+    places = range(len(findings))
+
+    def order(at: int) -> tuple[int, bool]:
+        breach = findings[at].breach
+        return rank(findings[at].violation.property), bool(breach and breach.rule.serves_liveness)
+
+    worst: dict[object, int] = {}
+    for at in places if costs else sorted(places, key=order):
+        worst.setdefault(costs[at] if costs else findings[at].labels[-1], at)
+    return [*worst.values()]
+
+
+def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) -> ExplainedRun:
+    """A finding with the step to blame for it."""
+    run, breaches = finding.run, [finding.breach] if finding.breach else []
+    if breaches and not finding.is_broken_rule:
+        checker = text.setup.checker(text.hidden)
+        breaches += rule_violations(run.initial, monitored_steps(run), checker)
+    return ExplainedRun(run, decisive_breach(run, breaches, cost), cost, harmful_rules(text.costs))
+
+
+def _caveats(text: VerdictText) -> Iterator[AnswerRow]:
+    yield from text.limits
+    if not text.setup.space.rules:
+        yield "not judged", "the rules (--no-rules)"
+    reasons = {name: describe_undecidable(it, text.hidden) for name, it in text.unjudged.items()}
+    yield from unjudged_rows(reasons)
+    yield "properties", ", ".join(chosen_properties(text.setup))
+    yield from note_rows(text.notes)

@@ -1,0 +1,43 @@
+"""How bad it is to violate a property or to break a rule."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from model_check.kernel.monitor import TOTALITY
+from model_check.oracle.cost import SAFETY
+from model_check.oracle.stall import PROGRESS
+from model_check.present.text.answer import AnswerRow, Severity
+from spec.rules import RULES_BY_ID
+
+
+def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
+    """The severity of a cause that violates ``names``. No ``harmful`` rule is called safe."""
+    if any(name in SAFETY for name in names):
+        return "SAFETY BUG"
+    if TOTALITY in names:
+        return "CRASH"
+    if PROGRESS in names:
+        return "PROGRESS BUG"
+    rules = (RULES_BY_ID.get(name) for name in names)
+    is_safe = all(it and it.serves_liveness and it.id not in harmful for it in rules)
+    return "safe" if is_safe else "BROKEN RULE"
+
+
+def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
+    """The risk of a cause that violates ``names``, in words."""
+    if names[0] in SAFETY:
+        return SAFETY[names[0]]
+    if severity_of(names, harmful) == "safe":
+        return "no data is at risk, since the rule serves only liveness"
+    if severity_of(names) == "safe":
+        return "a harmful run of another cause breaks this rule, too"
+    return "Raft's safety relies on this rule"
+
+
+def rule_row(name: str) -> AnswerRow:
+    """The rule with its section of the paper; an empty row if ``name`` is no rule."""
+    if (rule := RULES_BY_ID.get(name)) is None:
+        return "rule", ""
+    section = rule.citation.partition(";")[0].partition(":")[0]
+    return "rule", f"{name} ({section}): {rule.statement}"

@@ -1,0 +1,254 @@
+"""The decisive steps of a run, as sentences.
+
+A step weighs as much as its most important effect. It weighs more if it comes before the broken
+rule and concerns its server or its topic, and if it sends the message on which the rule is broken.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from model_check.kernel.actions import Deliver, Occur
+from model_check.oracle.describe import (
+    AnyMessage,
+    AnyMoment,
+    AnyReplay,
+    describe_action,
+    describe_output,
+    server_name,
+)
+from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.present.text.answer import KeyStep
+from raft_ref import (
+    NOOP,
+    AppendEntries,
+    AppendEntriesReply,
+    Apply,
+    ApplyTurn,
+    Candidate,
+    ChangeRequest,
+    ClientRequest,
+    Compact,
+    InstallSnapshot,
+    Leader,
+    LeaseExpired,
+    NodeState,
+    PreVote,
+    PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
+    ReadReady,
+    ReadRequest,
+    RequestVote,
+    RequestVoteReply,
+    Restart,
+    TimeoutNow,
+    TransferRequest,
+)
+from raft_ref.disk import WriteCompleted
+from raft_ref.files.text import shortened
+from spec.describe import members_text
+from spec.monitor.run import RuleViolation
+
+NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
+FEW_STEPS = 5
+"""So many steps are told even if they are noise."""
+
+
+class _Clause(NamedTuple):
+    """Something that a server does, without the subject."""
+
+    text: str
+    weight: int = NOISE
+    topics: str = ""
+    """The groups of rules for which it matters."""
+
+
+def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]) -> list[KeyStep]:
+    """The steps of ``run`` that matter, with the ``marks`` of some actions, numbered from 1."""
+    moments: tuple[AnyMoment, ...] = run.moments
+    origins, repeats = _deliveries(moments)
+    sent = {origins[at]: moments[at - 1].action for at in marks if at in origins}
+    steps = []
+    for number, moment in enumerate(moments, start=1):
+        if moment.outcome is None:
+            steps.append(KeyStep(str(number), describe_action(moment.action)))
+            continue
+        clauses = _clauses(moment, is_marked=number in marks, is_repeat=number in repeats)
+        if isinstance(delivery := sent.get(number), Deliver):
+            clauses.append(_sending(delivery.message))
+        elif breach and number == breach.action and "outputs" in breach.rule.observes:
+            clauses += map(_sending, moment.outcome.messages[:2])
+        weight = max(each.weight for each in clauses)
+        if breach and number < breach.action:
+            weight += 3 * any(breach.rule.group in each.topics.split() for each in clauses)
+            weight += bool(weight) and moment.node == breach.node
+        text = f"{server_name(moment.node)} {_joined([each.text for each in clauses])}"
+        steps.append(KeyStep(str(number), text, marks.get(number, ""), weight))
+    noise = [each for each in steps if not each.weight and not each.mark]
+    dropped = {*noise[: max(0, len(steps) - FEW_STEPS)]}
+    return [each for each in steps if each not in dropped]
+
+
+def _joined(parts: Sequence[str]) -> str:
+    return " and ".join(filter(None, [", ".join(parts[:-1]), parts[-1]]))
+
+
+def _deliveries(moments: Sequence[AnyMoment]) -> tuple[dict[int, int], set[int]]:
+    """For each delivery the action that sent its message, and the deliveries of duplicates."""
+    senders: dict[AnyMessage, int] = {}
+    in_flight, origins, repeats = Counter[AnyMessage](), {}, set()
+    for number, moment in enumerate(moments, start=1):
+        if isinstance(moment.action, Deliver) and (message := moment.action.message) in senders:
+            origins[number] = senders[message]
+            if in_flight[message]:
+                in_flight[message] -= 1
+            else:
+                repeats.add(number)
+        for each in moment.outcome.messages if moment.outcome else ():
+            senders[each] = number
+            in_flight[each] += 1
+    return origins, repeats
+
+
+def _clauses(moment: AnyMoment, *, is_marked: bool, is_repeat: bool) -> list[_Clause]:
+    """The trigger of a step, unless its effects imply it; and these effects."""
+    effects = [each for each in _effects(moment) if each.weight or is_marked]
+    if isinstance(moment.action, Deliver):
+        message = moment.action.message
+        noun = _message(message)
+        text = f"gets {noun.text} from {server_name(message.source)}"
+        if is_repeat:
+            return [_Clause(f"{text} again", MAJOR, noun.topics), *effects]
+        trigger, is_implied = noun._replace(text=text), not noun.weight
+    else:
+        assert isinstance(moment.action, Occur)
+        trigger = _event(moment)
+        requests = ClientRequest | ChangeRequest | Compact | WriteCompleted
+        is_implied = isinstance(moment.action.event, requests)
+    return effects if effects and is_implied and not is_marked else [trigger, *effects]
+
+
+def _sending(message: AnyMessage) -> _Clause:
+    return _Clause(f"sends {server_name(message.destination)} {_message(message).text}", MAJOR)
+
+
+def _message(message: AnyMessage) -> _Clause:
+    """A message as a noun."""
+    match known := understood(message) if isinstance(message, ForeignMessage) else message:
+        case RequestVote():
+            noun = _Clause("a vote request")
+        case RequestVoteReply(vote_granted=granted):
+            noun = _Clause("a vote" if granted else "a refused vote", topics="election")
+        case PreVote():
+            noun = _Clause("a pre-vote request", topics="prevote")
+        case PreVoteReply(vote_granted=granted):
+            noun = _Clause("a pre-vote" if granted else "a refused pre-vote", topics="prevote")
+        case AppendEntries(prev_log_index=last, entries=entries) if entries:
+            return _Clause(f"{_entries(last + 1, last + len(entries))} (sent in term {known.term})")
+        case AppendEntries():
+            noun = _Clause("a heartbeat", topics="contact")
+        case AppendEntriesReply(success=True, match_index=index):
+            noun = _Clause(f"an ack up to entry {index}" if index else "an ack", topics="commit")
+        case AppendEntriesReply():
+            noun = _Clause("a rejection")
+        case InstallSnapshot():
+            noun = _Clause("a snapshot", topics="snapshot")
+        case TimeoutNow():
+            noun = _Clause("a TimeoutNow", USUAL, "transfer")
+        case ReadIndex():
+            return _Clause("a read request", MINOR, "read")
+        case ReadIndexReply():
+            return _Clause("a read index", MINOR, "read")
+        case _:
+            kind = message.kind if isinstance(message, ForeignMessage) else type(message).__name__
+            return _Clause(f"a message {shortened(kind, 40)}", MINOR)
+    return noun._replace(text=f"{noun.text} (term {known.term})")
+
+
+def _event(moment: AnyMoment) -> _Clause:
+    text = describe_action(moment.action).removeprefix(f"{server_name(moment.node)} ")
+    match moment.action:
+        case Occur(event=ClientRequest(command)):
+            return _Clause(f"gets the command {shortened(str(command), 20)}", topics="client")
+        case Occur(event=ReadRequest(read)):
+            return _Clause(f"gets read {read} from a client", MAJOR, "read")
+        case Occur(event=WriteCompleted()):
+            return _Clause("completes a disk write", topics="disk")
+        case Occur(event=ApplyTurn()):
+            return _Clause("runs its apply thread", topics="apply membership")
+        case Occur(event=LeaseExpired(number)):
+            return _Clause(f"lets the lease of round {number} expire", USUAL, "read")
+        case Occur(event=Restart() | TransferRequest()):
+            return _Clause(text, MAJOR, "restart disk transfer")
+        case _:
+            own = text.replace(f"the transfer of S{moment.node} times out", "gives up its transfer")
+            return _Clause(own, topics="prevote contact transfer")
+
+
+def _effects(moment: AnyMoment) -> Iterator[_Clause]:
+    before, outcome = moment.before, moment.outcome
+    if before is None or outcome is None or outcome.failure is not None:
+        return
+    after = outcome.state
+    yield from _of_elections(before, after, moment.node)
+    yield from _of_log(before, after)
+    if after.commit_index > before.commit_index:
+        weight = MAJOR - 1 if isinstance(before.role, Leader) else MINOR
+        entries = _entries(before.commit_index + 1, after.commit_index)
+        yield _Clause(f"commits {entries}", weight, "commit apply")
+    elif applied := [each.index for each in outcome.outputs if isinstance(each, Apply)]:
+        yield _Clause(f"applies {_entries(applied[0], applied[-1])}")
+    for each in outcome.outputs:
+        if isinstance(each, ReadReady):
+            yield _Clause(describe_output(each), MAJOR)
+
+
+def _of_elections(before: NodeState, after: NodeState, node: int | None) -> Iterator[_Clause]:
+    term, vote = after.current_term, after.voted_for
+    is_new_term = term != before.current_term
+    is_new_role = is_new_term or type(before.role) is not type(after.role)
+    if isinstance(before.role, Leader) and not isinstance(after.role, Leader):
+        yield _Clause("steps down", USUAL, "term")
+    if term < before.current_term:
+        yield _Clause(f"falls back to term {term}", MAJOR)
+    elif is_new_role and isinstance(after.role, Leader):
+        yield _Clause(f"becomes leader of term {term}", MAJOR + 1)
+    elif is_new_role and isinstance(after.role, Candidate):
+        yield _Clause(f"starts an election for term {term}", MINOR - 1, "vote election")
+    elif vote not in (None, node) and (is_new_term or vote != before.voted_for):
+        text = f"votes for {server_name(vote)} in term {term}"
+        yield _Clause(text, MINOR, "vote election restart disk")
+    elif is_new_term:
+        yield _Clause(f"enters term {term}", MINOR, "term")
+    elif vote is None and before.voted_for is not None:
+        yield _Clause(f"forgets its vote for {server_name(before.voted_for)}", MAJOR)
+
+
+def _of_log(before: NodeState, after: NodeState) -> Iterator[_Clause]:
+    base = max(before.log.snapshot_index, after.log.snapshot_index)
+    if base > before.log.snapshot_index:
+        yield _Clause(f"stores a snapshot up to entry {base}", MAJOR - 1, "snapshot")
+    old, new = (log.entries[base - log.snapshot_index :] for log in (before.log, after.log))
+    pairs = [*zip(old, new, strict=False)]
+    kept = next((at for at, (was, now) in enumerate(pairs) if was != now), len(pairs))
+    if old[kept:]:
+        yield _Clause(f"drops {_entries(base + kept + 1, base + len(old))}", MAJOR, "log")
+    if not new[kept:]:
+        return
+    entries, last = _entries(base + kept + 1, base + len(new)), new[-1]
+    if not isinstance(after.role, Leader):
+        term = f" of term {last.term}" * (new[kept].term == last.term)
+        yield _Clause(f"stores {entries}{term}", MINOR + 1, "log acknowledgement restart disk")
+    elif last.members is not None:
+        text = f"appends {entries} (new members: {members_text(last.members)})"
+        yield _Clause(text, MAJOR, "membership")
+    else:
+        content = "no-op" if last.payload is NOOP else f"command {shortened(str(last.payload), 20)}"
+        yield _Clause(f"appends {entries} ({content})", USUAL, "log append commit")
+
+
+def _entries(first: int, last: int) -> str:
+    return f"entry {last}" if first == last else f"entries {first} to {last}"
