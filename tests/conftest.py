@@ -13,7 +13,7 @@ import sys
 import pytest
 from hypothesis import HealthCheck, settings
 
-pytest_plugins = ["tests.support.processor_time"]
+pytest_plugins = ["tests.support.processor_time", "tests.support.answers"]
 
 # The same examples in every run, and no verdict that depends on how fast the machine is.
 settings.register_profile(

@@ -39,15 +39,20 @@ def show_answer(answer_of: Callable[[], ShortAnswer], show_all: Callable[[], Non
         return
     answer = answer_of()
     lines, is_cut = fitted_answer(answer)
-    if is_cut or not answer.is_pass:
+    if is_cut or answer.is_abridged or not answer.is_pass:
         with redirect_stdout(io.StringIO()) as details:
             show_all()
         lines = _with_files(answer, details.getvalue())
     click.echo("\n".join(lines if os.environ.get("NO_COLOR") else map(_coloured, lines)))
 
 
-def show_lines(answer_of: Callable[[], ShortAnswer], lines: Iterable[str]) -> None:
-    """`show_answer` for a command whose verbose text is ``lines``."""
+def show_lines(
+    answer_of: Callable[[], ShortAnswer], lines: Iterable[str], *, is_error: bool = False
+) -> None:
+    """`show_answer` for a command whose verbose text is ``lines``. An error is printed whole."""
+    if is_error:
+        click.echo("\n".join(lines), err=True)
+        return
     show_answer(answer_of, lambda: click.echo("\n".join(lines)))
 
 

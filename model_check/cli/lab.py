@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, readable, require_writable, usable, write_json
 from model_check.kernel.deadline import enforced
 from model_check.wiretap.corrections import read_corrections
+from model_check.wiretap.lab.answer import lab_answer
 from model_check.wiretap.lab.plan import STEERED_RUNS, TEST_RUNS, LabOptions, judge_lab
 from model_check.wiretap.lab.text import lab_lines
 from raft_ref.entry.systems import require
@@ -65,6 +69,7 @@ from raft_ref.entry.systems import require
 )
 @jobs_option("How many runs to make at once.")
 @max_seconds_option
+@verbose_option
 @json_option
 @click.option(
     "--html",
@@ -130,5 +135,8 @@ def lab_command(
             write_lab(report, html_path)
     is_error = report.verdict == "malformed"
     if has_stdout or is_error:
-        click.echo("\n".join(lab_lines(report)), err=is_error)
+        flags = given("real_time", "no_restarts", "no_snapshots", "duplicates")
+        command = "raft-ref", "lab", str(directory), *flags
+        answer = partial(lab_answer, report, command, str(fields_path) if fields_path else None)
+        show_lines(answer, lab_lines(report), is_error=is_error)
     return EXIT_CODES[report.verdict]

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import json_option, note_hidden
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
@@ -25,6 +29,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.present.text.linearizable import outcome_lines
+from model_check.present.text.linearizable_answer import linearizable_answer
 from raft_ref.files.errors import InputError
 
 
@@ -72,6 +77,7 @@ def _initial(_context: object, _option: object, text: str | None) -> tuple[Store
     default=MOST_STATES,
     help="Give up on a key after this many configurations, which are kept in memory.",
 )
+@verbose_option
 @json_option
 @click.option(
     "--html",
@@ -135,7 +141,10 @@ def linearizable_command(
         if not outcomes:
             raise
         outcomes += _not_judged(runs[len(outcomes) :], deadline, interrupt)
-    _present(outcomes, json_path, html_path)
+    flags = {"merge": merge, "independent": independent}
+    options = [f"--{'' if on else 'no-'}{name}" for name, on in flags.items() if on is not None]
+    options += [f"--initial={json.dumps(each, ensure_ascii=False)}" for each in initial]
+    _present(outcomes, options, json_path, html_path)
     return EXIT_CODES[worst_verdict(outcomes)]
 
 
@@ -148,6 +157,7 @@ def _not_judged(
 
 def _present(
     outcomes: Sequence[HistoryOutcome],
+    options: Sequence[str],
     json_path: Path | None,
     html_path: Path | None,
 ) -> None:
@@ -164,4 +174,5 @@ def _present(
             write_histories(outcomes, html_path)
     is_error = len(outcomes) == 1 and isinstance(outcomes[0], UnreadHistory)
     if is_error or str(json_path) != "-":
-        click.echo("\n".join(outcome_lines(outcomes)), err=is_error)
+        answer = partial(linearizable_answer, outcomes, options)
+        show_lines(answer, outcome_lines(outcomes), is_error=is_error)

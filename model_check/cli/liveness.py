@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import click
 
+from model_check.cli.answers import show_answer
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of, max_seconds_option
@@ -24,11 +25,13 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import settings_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
+from model_check.cli.options.verbose import is_verbose, verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.kernel.explore import Budget
 from model_check.kernel.option import options_of
 from model_check.liveness import text
+from model_check.liveness.answer import failure_examples, liveness_answer
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.foreign import TimedAdapter
 from model_check.liveness.reconfigurations import FIXED, Reconfigurations
@@ -139,6 +142,7 @@ class _AdapterTableOptions(_TableOptions):
     "1+2,1+2+L3,1+2+3. L3 is a learner.",
 )
 @mutant_option
+@verbose_option
 @pass_options(_TableOptions)
 def liveness_command(
     options: _TableOptions, /, *, features: tuple[str, ...], members: str, mutant: str | None
@@ -179,6 +183,7 @@ def liveness_command(
 
 
 @click.command("conform liveness")
+@verbose_option
 @pass_options(_AdapterTableOptions)
 def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
     """Links fail: does an implementation end up with a leader that stays and commits?
@@ -282,16 +287,7 @@ def _check(
             update("comparing with the unchanged core")
             table = compared_with_unchanged(table, budget)
     if write_json(liveness_report(columns[0].command, table), options.json_path):
-        click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))
-        if len(table.cells) == 1:
-            show_lassos(table.cells[0])
-        else:
-            show_table(text.grid(table))
-            if variations:
-                show_table(text.variations_table(variations))
-            click.echo(text.LEGEND)
-            for cell in (table.of_mutant or [it for it in table.cells if it.result.failures])[:1]:
-                click.echo(f"To see a lasso: {cell.command}")
+        show_answer(partial(liveness_answer, table), partial(_show_table, table))
     if (directory := options.html_path) is not None:
         # Imported here, since templates take time to import.
         from model_check.pages.liveness import write_liveness
@@ -299,6 +295,23 @@ def _check(
         with usable(directory):
             write_liveness(table, directory)
     return EXIT_CODES[table.verdict]
+
+
+def _show_table(table: LivenessTable) -> None:
+    click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))
+    if len(table.cells) == 1:
+        show_lassos(table.cells[0])
+        return
+    show_table(text.grid(table))
+    if table.variations:
+        show_table(text.variations_table(table.variations))
+    click.echo(text.LEGEND)
+    for cell in (table.of_mutant or [it for it in table.cells if it.result.failures])[:1]:
+        click.echo(f"To see a lasso: {cell.command}")
+    # The saved details of a default answer have the lasso of each of its causes.
+    for cell, failure in () if is_verbose() else failure_examples(table):
+        click.echo(f"\n{cell.command}\n{text.describe_liveness_failure(failure)}")
+        show_table(text.lasso_table(failure.lasso))
 
 
 def show_lassos(cell: LivenessCell) -> None:

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
 
 import click
 
+from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import json_option
 from model_check.cli.options.values import CountOption, DurationOption
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.wire import corrections_in, fields_option
+from model_check.wiretap.maelstrom.answer import maelstrom_answer
 from model_check.wiretap.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, judge_nodes
 from model_check.wiretap.maelstrom.text import maelstrom_lines
 from raft_ref.entry.systems import require
@@ -64,6 +68,7 @@ from raft_ref.entry.systems import require
     help="Write the files of each run to this directory, not to a temporary one.",
 )
 @max_seconds_option
+@verbose_option
 @json_option
 @click.option(
     "--html",
@@ -124,5 +129,6 @@ def maelstrom_command(
             write_maelstrom(report, history, html_path)
     is_error = report.verdict == "node-failed"
     if has_stdout or is_error:
-        click.echo("\n".join(maelstrom_lines(report)), err=is_error)
+        answer = partial(maelstrom_answer, report, history)
+        show_lines(answer, maelstrom_lines(report), is_error=is_error)
     return EXIT_CODES[report.verdict]

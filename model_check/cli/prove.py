@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Iterator
 from itertools import chain
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.prove_core import (
     SolverChoice,
@@ -27,6 +30,7 @@ from model_check.cli.prove_core import (
 )
 from model_check.cli.subcommands import subcommand_follows
 from model_check.kernel.deadline import Deadline, enforced
+from model_check.proof.core.answer import theorem_answer
 from model_check.proof.core.scope import FIXED_FEATURES, PROVED_FEATURES
 from model_check.proof.core.text import theorem_lines
 from model_check.proof.execution import EXECUTION, SERVERS
@@ -37,7 +41,13 @@ from model_check.proof.prove import ProofResult, prove
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
 from model_check.proof.solvers import SolverName, missing
-from model_check.proof.text import describe_end, describe_step, extended_run_lines, proof_lines
+from model_check.proof.text import (
+    describe_end,
+    describe_step,
+    extended_run_lines,
+    proof_answer,
+    proof_lines,
+)
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
 from raft_ref.entry.installation import how_to_add
 from spec.proof.actions import ACTIONS
@@ -116,6 +126,7 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
 )
 @mutant_option
 @core_option
+@verbose_option
 @json_option
 @click.pass_context
 def prove_command(
@@ -178,9 +189,14 @@ def prove_command(
     report = prove_report(proof, chosen, theory, solvers, seed, further, of_core)
     if write_json(report, json_path):
         lines = proof_lines(proof, chosen, solvers, theory, further)
-        click.echo("\n".join(lines if of_core is None else theorem_lines(of_core, proof, lines)))
-        if rules or invariants:
-            _show_counterexample(proof, theory, deadline)
+        verbose = [*(lines if of_core is None else theorem_lines(of_core, proof, lines))]
+        example = [*_counterexample_lines(proof, theory, deadline)] if rules or invariants else []
+        notes = [re.sub(":$", ", is in the details", each) for each in example[:2]]
+        answer = proof_answer(proof, chosen, theory, further, notes)
+        show_lines(
+            lambda: answer if of_core is None else theorem_answer(verbose[0], of_core, answer),
+            [*verbose, *example],
+        )
     return EXIT_CODES[report.verdict]
 
 
@@ -242,32 +258,31 @@ def _extended_theory(
     return ExtendedTheory(kept, frozenset(rules))
 
 
-def _show_counterexample(proof: ProofResult, theory: Theory, deadline: Deadline) -> None:
-    """Show a counterexample to one of the obligations that solvers failed to prove."""
+def _counterexample_lines(proof: ProofResult, theory: Theory, deadline: Deadline) -> Iterator[str]:
+    """A counterexample to one of the obligations that solvers failed to prove."""
     lost = {each.name for each in proof.unknown if each.attempts > 0}
     if lost and all(name.startswith(PREFIX) for name in lost):
         for rule in sorted(theory.without):
-            click.echo(f"\nfor a run that breaks a property: raft-ref rules necessary --id {rule}")
+            yield f"\nfor a run that breaks a property: raft-ref rules necessary --id {rule}"
         return
     left = LONGEST_SEARCH if deadline.left is None else min(LONGEST_SEARCH, deadline.left)
     if not lost or left == 0 or deadline.ended is not None:
         return
-    click.echo()
+    yield ""
     if missing(("z3",)):
-        click.echo(f"z3 would search for a counterexample to induction: {how_to_add('proof')}")
+        yield f"z3 would search for a counterexample to induction: {how_to_add('proof')}"
         return
     try:
         with enforced(deadline), deadline.phase("looking for a counterexample to induction"):
             found = find_counterexample(theory, lost, left)
     except KeyboardInterrupt as interrupt:
-        click.echo(f"no counterexample to induction: stopped by {deadline.interrupted(interrupt)}")
+        yield f"no counterexample to induction: stopped by {deadline.interrupted(interrupt)}"
         return
     if found is None:
-        click.echo("no counterexample to induction was found in a small world")
+        yield "no counterexample to induction was found in a small world"
         return
-    click.echo("a counterexample to induction, in a small world:")
-    for line in found.lines:
-        click.echo(line)
+    yield "a counterexample to induction, in a small world:"
+    yield from found.lines
 
 
 # --- raft-ref prove satisfiable ------------------------------------------------------------------

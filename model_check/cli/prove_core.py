@@ -8,11 +8,14 @@ from typing import Literal, TypeAlias
 
 import click
 
+from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.kernel.deadline import Deadline
+from model_check.proof.core.answer import core_answer
 from model_check.proof.core.path_questions import (
     all_paths,
     questions_for,
@@ -158,6 +161,7 @@ def core_proof(
 @jobs_option("How many cases are proved at once.")
 @max_seconds_option
 @seed_option
+@verbose_option
 @json_option
 def core_command(
     *,
@@ -199,7 +203,7 @@ def core_command(
         if show == "pytest" and proof.breach is not None:
             click.echo(pytest_text(proof, proof.breach))
         else:
-            click.echo("\n".join(core_lines(proof)), err=show == "pytest")
+            show_lines(partial(core_answer, proof), core_lines(proof), is_error=show == "pytest")
     return EXIT_CODES[proof.verdict]
 
 

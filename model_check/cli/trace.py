@@ -6,15 +6,19 @@ import gc
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import get_args
 
 import click
 
+from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.options.profile import profile_option
+from model_check.cli.options.usage import given
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_bar, require_writable, write_json
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
@@ -22,7 +26,7 @@ from model_check.oracle.traces.fallbacks import judge_with_fallbacks
 from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.present.json.trace import malformed_report, trace_report
-from model_check.present.text.trace import trace_lines
+from model_check.present.text.trace import trace_answer, trace_lines
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
 
@@ -47,6 +51,7 @@ PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
     "etcd are otherwise taken to be complete.",
 )
 @max_seconds_option
+@verbose_option
 @json_option
 def trace_command(
     *,
@@ -96,7 +101,11 @@ def trace_command(
         if not incomplete:
             verdict = with_note_on_claims(verdict, deadline)
     if write_json(trace_report(verdict, paths, trace_format), json_path):
-        click.echo("\n".join(trace_lines(verdict)))
+        replay = ["raft-ref", "trace", *map(str, paths), *given("incomplete")]
+        replay += ["--format", trace_format] if given("trace_format") else []
+        replay += ["--profile", profile.name] if profile else []
+        answer = partial(trace_answer, verdict, replay if all(map(Path.is_file, paths)) else ())
+        show_lines(answer, trace_lines(verdict))
     return EXIT_CODES[verdict.verdict]
 
 

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import sqlite3
+from functools import partial
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
+from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, readable, require_writable, usable, write_json
 from model_check.kernel.deadline import enforced
+from model_check.wiretap.answer import wire_answer
 from model_check.wiretap.corrections import FieldCorrections, read_corrections
 from model_check.wiretap.files import judge_file
 from model_check.wiretap.report import WireVerdict, wire_report
@@ -37,6 +41,7 @@ def corrections_in(path: Path | None) -> FieldCorrections:
 @files_argument
 @fields_option
 @max_seconds_option
+@verbose_option
 @json_option
 @click.option(
     "--html",
@@ -86,5 +91,6 @@ def wire_command(
             write_wires(report, html_path)
     is_error = len(wires) == 1 and report.verdict == "malformed"
     if has_stdout or is_error:
-        click.echo("\n".join(wire_lines(report)), err=is_error)
+        answer = partial(wire_answer, report, str(fields_path) if fields_path else None)
+        show_lines(answer, wire_lines(report), is_error=is_error)
     return EXIT_CODES[report.verdict]

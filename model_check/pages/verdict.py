@@ -7,13 +7,15 @@ from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 
-from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.pages.captions import alarms_of
 from model_check.pages.diagram import diagram
 from model_check.pages.environment import environment
 from model_check.pages.states import describe_state
+from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.commands import explore_command, replay_command
+from model_check.present.text.conform_answer import explained_finding, worst_findings
+from model_check.present.text.layout import MOST_STEPS, key_steps
 from model_check.present.text.runs import RunRow, rows_of
 from model_check.present.text.summary import statement_of
 from model_check.present.text.verdict_text import VerdictText
@@ -26,7 +28,13 @@ def write_verdict(text: VerdictText, path: Path) -> None:
     Raises: OSError: if it cannot be written.
     """
     template = environment().get_template("verdict.html.j2")
+    explained = [explained_finding(text, *each) for each in text.costed]
+    causes = {at: explained[at].cause() for at in worst_findings(text)}
     page = template.render(
+        explained=explained,
+        causes=causes,
+        order=[*causes, *(at for at in range(len(explained)) if at not in causes)],
+        key_steps=lambda cause: key_steps(cause.steps, MOST_STEPS),
         text=text,
         rows=[row for row in text.rows if row[1]],
         describe_undecidable=describe_undecidable,
@@ -46,7 +54,7 @@ def write_verdict(text: VerdictText, path: Path) -> None:
 
 
 def _actions(
-    finding: Finding, hidden: frozenset[str]
+    finding: ExplainedRun, hidden: frozenset[str]
 ) -> Iterator[tuple[RunRow, str, tuple[str, ...]]]:
     """For each action: what happened, the fields that the server showed after it, and what is wrong
     with it."""

@@ -6,6 +6,9 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from textwrap import wrap
 
+from model_check.present.text.answer import (
+    ShortAnswer,
+)
 from model_check.present.text.summary import without_guard
 from model_check.proof.execution import SERVERS
 from model_check.proof.extended_replay import TakenAction
@@ -17,7 +20,7 @@ from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_ASSUMPTIONS, EXTENDED_CLUSTERS
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
-from spec.proof.obligations import Theory
+from spec.proof.obligations import PROPERTY_LAYERS, Theory
 from spec.rules import SAFETY_RULES
 
 
@@ -39,8 +42,7 @@ def proof_lines(
         if unasked:
             yield f"  no time for  {unasked} of them"
     yield f"  properties   {', '.join(properties)}"
-    unused = theory.without.union(() if "LinearizableReads" in properties else READ_GUARDS)
-    assumed = {*GUARDS, *(ADDED_GUARDS if extended else ())} - unused
+    assumed = _assumed_rules(properties, theory, extended)
     yield f"  rules        {len(assumed)} of {len(SAFETY_RULES)} are assumed"
     if extended:
         yield from _listed("clusters", map(str, BASIC_CLUSTERS + EXTENDED_CLUSTERS))
@@ -52,6 +54,42 @@ def proof_lines(
     if len(proof.unknown) > 10:
         yield f"               and {len(proof.unknown) - 10} more"
     yield from without_guard(WITHOUT_GUARD)
+
+
+def _assumed_rules(
+    properties: tuple[str, ...], theory: Theory, extended: ExtendedTheory | None
+) -> set[str]:
+    unused = theory.without.union(() if "LinearizableReads" in properties else READ_GUARDS)
+    return {*GUARDS, *(ADDED_GUARDS if extended else ())} - unused
+
+
+def proof_answer(
+    proof: ProofResult,
+    properties: tuple[str, ...],
+    theory: Theory,
+    extended: ExtendedTheory | None,
+    notes: Iterable[str],
+) -> ShortAnswer:
+    """The default answer on the proof of the rules."""
+    is_pass, rules = proof.verdict == "proved", len(_assumed_rules(properties, theory, extended))
+    is_all = {*properties} == {*PROPERTY_LAYERS}
+    unasked = len({each.name for each in proof.unknown if each.attempts == 0})
+    further = ("changes of members take effect on append", *EXTENDED_ASSUMPTIONS)
+    return ShortAnswer(
+        headline=next(proof_lines(proof, properties, (), theory, extended)),
+        is_pass=is_pass,
+        checked=f"all {len(properties)} properties" if is_all else ", ".join(properties),
+        caveats=[
+            ("assumed", f"servers obey {rules} of the {len(SAFETY_RULES)} rules of safety"),
+            *(("assumed", each) for each in further if extended),
+            *(("left out", each) for each in sorted(theory.without)),
+            ("no time for", f"{unasked} of the obligations" * bool(unasked)),
+            *(("not proved", each.name) for each in proof.unknown if each.attempts),
+            *(("note", each.strip()) for each in notes),
+        ],
+        is_abridged=True,
+        advice="raft-ref prove core proves that the code obeys the rules" * is_pass,
+    )
 
 
 def _work_lines(proof: ProofResult, solvers: tuple[SolverName, ...]) -> Iterator[str]:

@@ -97,11 +97,10 @@ def passed_types(parameter):
 
 def mistyped(command):
     types = declared_types(command)
-    assert types.keys() == {each.name for each in command.params}
+    passed = [each for each in command.params if each.expose_value]
+    assert types.keys() == {each.name for each in passed}
     return [
-        each.name
-        for each in command.params
-        if alternatives(types[each.name]) not in passed_types(each)
+        each.name for each in passed if alternatives(types[each.name]) not in passed_types(each)
     ]
 
 

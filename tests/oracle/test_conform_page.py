@@ -152,7 +152,8 @@ def test_the_step_and_the_message_that_break_the_rule_are_marked(explored: Judge
     page = explored.page
     assert page.having("rect", "alarming") == page.having("tr", "alarming") == 2
     assert page.having("path", "alarming") == 2
-    assert page.text.count("breaks VOTE-UP-TO-DATE") == 3  # in both diagrams, and in the table
+    # In the list of causes, the decisive steps, both diagrams, and the table.
+    assert page.text.count("breaks VOTE-UP-TO-DATE") == 5
     assert page.text.count("violates LeaderCompleteness") == 3
 
 

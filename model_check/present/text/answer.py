@@ -54,6 +54,8 @@ class ShortAnswer:
     checked: str = ""
     caveats: Sequence[AnswerRow] = ()
     """All that weakens the verdict."""
+    is_abridged: bool = False
+    """Whether the caveats stand for longer ones, so that even a pass saves its details."""
     advice: str = ""
     replay: Sequence[str] = ()
     """The words of the command that shows the worst cause again. One may name a saved run."""

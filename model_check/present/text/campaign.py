@@ -18,6 +18,8 @@ from model_check.present.text.verdict_text import (
     verdict_text,
 )
 
+FOR_ALL_RUNS = " (for all runs within bounds: raft-ref conform explore)"
+
 
 def text_of_campaign(campaign: Campaign) -> VerdictText:
     """The verdict, what was played, checked and reached, and every finding."""
@@ -43,7 +45,7 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         scope=f"{count(sum(progress.runs.values()), 'run')} on "
         f"{count(space.bounds.servers, 'server')}, {space.network} network",
         limits=() if campaign.findings else limits,
-        advice="raft-ref conform without a choice of runs searches more widely",
+        advice="raft-ref conform explore tries all runs within bounds",
     )
 
 
@@ -54,10 +56,7 @@ def _otherwise(campaign: Campaign) -> str:
         return f"stopped by {campaign.stopped_by}; no violation in what was played"
     if campaign.shortfalls:
         return describe_shortfalls(campaign.shortfalls)
-    return (
-        "no run that was played violates anything (for all runs within bounds: raft-ref conform "
-        "explore)"
-    )
+    return "no run that was played violates anything" + FOR_ALL_RUNS
 
 
 def _notes(campaign: Campaign) -> Iterator[str]:

@@ -72,7 +72,8 @@ class ExplainedRun:
         """The first line of an answer whose worst cause this is."""
         name = "" if verdict == "failed-step" else f"{self._violation.property} "
         start = f"{verdict}: {name}after {count(len(self.run.moments), 'action')}"
-        return f"{start}: {self.harm or 'a server breaks this rule'}"
+        who = f"S{self.breach.node}" if self.breach else "a server"
+        return f"{start}: {self.harm or f'{who} breaks this rule'}"
 
     def cause(self) -> AnswerCause:
         """The cause in words."""

@@ -9,6 +9,7 @@ from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.present.text.answer import AnswerRow, ShortAnswer
+from model_check.present.text.campaign import FOR_ALL_RUNS
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.verdict_text import VerdictText
@@ -21,12 +22,12 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     """The verdict, with one run for each cause."""
     setup, worst = text.setup, worst_findings(text)
     explained = [explained_finding(text, *text.costed[at]) for at in worst]
-    headline = f"{text.verdict}: {plain(text.otherwise)}"
+    headline = f"{text.verdict}: {plain(text.otherwise).partition(FOR_ALL_RUNS)[0]}"
     if worst:
         is_failure = text.findings[0].is_failure  # the first word of the verbose text
         headline = explained[0].headline("failed-step" if is_failure else "violates")
-    # Without findings, "violates" means that the baseline accepts all of them.
-    is_pass = not worst and text.verdict in ("conforms", "played", "not reproduced", "violates")
+    is_known = text.verdict == "violates" and bool(text.known)
+    is_pass = not worst and (is_known or text.verdict in ("conforms", "played", "not reproduced"))
     options = ", ".join(map("=".join, setup.adapter.options))
     name = f"{choice_of(setup.adapter) or text.name}{options and f' ({options})'}"
     return ShortAnswer(

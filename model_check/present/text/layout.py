@@ -6,10 +6,12 @@ Every cut is visible: a list counts the items that it leaves out.
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import NamedTuple
 from unicodedata import east_asian_width
 
@@ -47,9 +49,10 @@ def fitted_answer(
     checked, advice = _rows([("checked", answer.checked)], 3), _rows([("next", answer.advice)], 3)
     taken = len([*top, *middle, *checked, *advice]) + _height(_steps(key_steps(steps, 3)))
     rest = [*middle, *checked, *_caveats(answer.caveats, room - taken), *advice]
-    while _height(parts := [*top, *_steps(steps), *rest]) > room:
-        longest = max(*top, *rest, key=lambda each: len(each.lines()))
-        height = len(longest.lines())
+    told = {each: [*_steps([each])] for each in steps}
+    while _height(parts := [*top, *(it for each in steps for it in told[each]), *rest]) > room:
+        longest = max(*top, *rest, key=lambda each: each.height)
+        height = longest.height
         if len(steps) > (ENOUGH_STEPS if height > 2 else 3):
             steps = key_steps(steps, len(steps) - 1)
         elif height > 1:
@@ -68,8 +71,12 @@ def key_steps(steps: Sequence[KeyStep], most: int) -> list[KeyStep]:
 
 def command_lines(words: Sequence[str]) -> list[str]:
     """Quoted ``words`` as the lines of one shell command. No word is broken."""
-    lines = [*words[:1]]
-    for word in words[1:]:
+    units: list[str] = []
+    for word in words:  # an option stays with its value
+        is_value = units and re.fullmatch(r"--[\w-]*", units[-1]) and not word.startswith("-")
+        units.append(f"{units.pop()} {word}" if is_value else word)
+    lines = units[:1]
+    for word in units[1:]:
         if INDENT + len(f"{lines[-1]} {word} \\") <= WIDTH:
             lines[-1] += f" {word}"
         else:
@@ -86,13 +93,21 @@ class _Paragraph:
     most: int
     indent: int = INDENT
 
+    @cached_property
+    def _whole(self) -> list[str]:
+        return self._wrapped(self._listed(MOST_ITEMS))
+
     @property
     def is_cut(self) -> bool:
-        return len(self._wrapped(self._listed(MOST_ITEMS))) > self.most
+        return len(self._whole) > self.most
+
+    @property
+    def height(self) -> int:
+        return min(len(self._whole), self.most)
 
     def lines(self) -> list[str]:
         if not self.is_cut:
-            return self._wrapped(self._listed(MOST_ITEMS))
+            return self._whole
         shown = 0
         while len(self._wrapped(self._listed(shown + 1))) <= self.most:
             shown += 1
@@ -103,7 +118,7 @@ class _Paragraph:
 
     def _listed(self, shown: int) -> str:
         items = self.items[:shown]
-        separator = "; " if any(" " in each for each in items) else ", "
+        separator = "; " if any(" " in each for each in self.items) else ", "
         return as_line(separator.join(items)) + self._more(shown)
 
     def _more(self, shown: int) -> str:
@@ -123,7 +138,7 @@ class _Paragraph:
 
 
 def _height(parts: Iterable[_Paragraph]) -> int:
-    return sum(len(each.lines()) for each in parts)
+    return sum(each.height for each in parts)
 
 
 def _blank() -> _Paragraph:

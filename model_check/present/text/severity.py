@@ -32,7 +32,9 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
         return "no data is at risk, since the rule serves only liveness"
     if severity_of(names) == "safe":
         return "a harmful run of another cause breaks this rule, too"
-    return "Raft's safety relies on this rule"
+    if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):
+        return "clients may be sent to the wrong server"
+    return "data may be at risk, since this is a rule of safety"
 
 
 def rule_row(name: str) -> AnswerRow:

@@ -31,6 +31,7 @@ from raft_ref import (
     ChangeRequest,
     ClientRequest,
     Compact,
+    ElectionTimeout,
     InstallSnapshot,
     Leader,
     LeaseExpired,
@@ -64,6 +65,16 @@ class _Clause(NamedTuple):
     weight: int = NOISE
     topics: str = ""
     """The groups of rules for which it matters."""
+
+
+_NOUNS: Mapping[type, _Clause] = {
+    RequestVote: _Clause("a vote request"),
+    PreVote: _Clause("a pre-vote request", topics="prevote"),
+    InstallSnapshot: _Clause("a snapshot", topics="snapshot"),
+    TimeoutNow: _Clause("a TimeoutNow", USUAL, "transfer"),
+    ReadIndex: _Clause("a read request", MINOR, "read"),
+    ReadIndexReply: _Clause("a read index", MINOR, "read"),
+}
 
 
 def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]) -> list[KeyStep]:
@@ -126,7 +137,7 @@ def _clauses(moment: AnyMoment, *, is_marked: bool, is_repeat: bool) -> list[_Cl
     else:
         assert isinstance(moment.action, Occur)
         trigger = _event(moment)
-        requests = ClientRequest | ChangeRequest | Compact | WriteCompleted
+        requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
         is_implied = isinstance(moment.action.event, requests)
     return effects if effects and is_implied and not is_marked else [trigger, *effects]
 
@@ -138,12 +149,10 @@ def _sending(message: AnyMessage) -> _Clause:
 def _message(message: AnyMessage) -> _Clause:
     """A message as a noun."""
     match known := understood(message) if isinstance(message, ForeignMessage) else message:
-        case RequestVote():
-            noun = _Clause("a vote request")
+        case RequestVote() | PreVote() | InstallSnapshot() | TimeoutNow():
+            noun = _NOUNS[type(known)]
         case RequestVoteReply(vote_granted=granted):
             noun = _Clause("a vote" if granted else "a refused vote", topics="election")
-        case PreVote():
-            noun = _Clause("a pre-vote request", topics="prevote")
         case PreVoteReply(vote_granted=granted):
             noun = _Clause("a pre-vote" if granted else "a refused pre-vote", topics="prevote")
         case AppendEntries(prev_log_index=last, entries=entries) if entries:
@@ -154,14 +163,8 @@ def _message(message: AnyMessage) -> _Clause:
             noun = _Clause(f"an ack up to entry {index}" if index else "an ack", topics="commit")
         case AppendEntriesReply():
             noun = _Clause("a rejection")
-        case InstallSnapshot():
-            noun = _Clause("a snapshot", topics="snapshot")
-        case TimeoutNow():
-            noun = _Clause("a TimeoutNow", USUAL, "transfer")
-        case ReadIndex():
-            return _Clause("a read request", MINOR, "read")
-        case ReadIndexReply():
-            return _Clause("a read index", MINOR, "read")
+        case ReadIndex() | ReadIndexReply():
+            return _NOUNS[type(known)]
         case _:
             kind = message.kind if isinstance(message, ForeignMessage) else type(message).__name__
             return _Clause(f"a message {shortened(kind, 40)}", MINOR)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
+from model_check.oracle.cost import SAFETY
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import EVENT_NAMES, Claims
 from model_check.oracle.traces.describe import (
@@ -15,8 +16,16 @@ from model_check.oracle.traces.describe import (
 from model_check.oracle.traces.steps import Place
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.oracle.traces.whole import Trace
+from model_check.present.text.answer import (
+    AnswerCause,
+    KeyStep,
+    ShortAnswer,
+    rows_without,
+)
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.rows import as_line, as_rows
+from model_check.present.text.severity import risk_of, rule_row, severity_of
+from model_check.present.text.wording import note_rows, plain, unjudged_rows
 from raft_ref import NodeId
 from raft_ref.files.text import listed, shortened
 from spec.rules import RULES_BY_ID
@@ -46,17 +55,68 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
     if verdict.potential_violations:
         rows.append(("may violate", _describe_potential(verdict.potential_violations)))
     yield from as_rows(rows)
+    yield from (f"not judged: {rule}, since {why}" for rule, why in _unjudged(verdict))
+    yield from _notes(verdict)
+    if violation is not None:
+        yield from _details(violation)
+
+
+def trace_answer(verdict: TraceVerdict, replay: Sequence[str]) -> ShortAnswer:
+    """The default answer. The command ``replay`` checks the same files again."""
+    trace, violation, potential = verdict.trace, verdict.violation, verdict.potential_violations
+    is_pass = verdict.verdict == "conforms"
+    servers = "; ".join(" ".join(row) for row in _server_rows(trace))
+    return ShortAnswer(
+        headline=plain(_headline(verdict)),
+        is_pass=is_pass,
+        causes=[_cause(violation)] if violation else [],
+        checked=f"Raft allows {verdict.matched:,} of {len(trace.steps):,} steps; {servers}",
+        caveats=[
+            ("may violate", _describe_potential(potential) if potential else ""),
+            *unjudged_rows(dict(_unjudged(verdict))),
+            ("not shown", _describe_gaps(trace)),
+            *note_rows(_notes(verdict)),
+            *rows_without(_reading_rows(trace), ("read", "steps")),
+        ],
+        advice="this covers one recorded run; raft-ref conform searches others" * is_pass,
+        replay=replay if violation else (),
+    )
+
+
+def _cause(violation: TraceViolation) -> AnswerCause:
+    name, step = violation.name, violation.step
+    is_known = name in RULES_BY_ID or name in SAFETY
+    steps = [
+        *(
+            KeyStep("or" if at else "before", it, weight=-at)
+            for at, it in enumerate(violation.before)
+        ),
+        KeyStep("step", describe_step(step), f"breaks {name}" if is_known else name),
+        KeyStep("after", describe_observed_fields(step.observed), weight=1),
+        *(KeyStep("it", each) for each in describe_sent(step)),
+    ]
+    return AnswerCause(
+        severity=severity_of([name]),
+        title=risk_of([name]) if is_known else "no run of Raft explains this line",
+        rows=[rule_row(name), *(("Raft allows", each) for each in violation.allowed)],
+        steps=[each for each in steps if each.text],
+    )
+
+
+def _unjudged(verdict: TraceVerdict) -> Iterator[tuple[str, str]]:
     for rule, lacking in verdict.unjudged.items():
         needed = (f"complete {each}" if each in EVENT_NAMES else each for each in lacking)
-        yield f"not judged: {rule}, since the trace does not claim: {', '.join(needed)}"
+        yield rule, f"the trace does not claim: {', '.join(needed)}"
+
+
+def _notes(verdict: TraceVerdict) -> Iterator[str]:
+    trace = verdict.trace
     yield from (f"note: {each}" for each in _notes_on_files(verdict))
     yield from (f"note: {each}" for each in trace.notes)
     yield from notes_on_departures(verdict.profile)
     if verdict.potential_violations:
         claims = trace.claims_of(verdict.potential_violations[0].step.server)
         yield f"note: {_how_to_settle(trace, claims)}; see spec/formats/trace_format.md"
-    if violation is not None:
-        yield from _details(violation)
 
 
 def _server_rows(trace: Trace) -> Iterator[tuple[str, str]]:

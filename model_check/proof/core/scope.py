@@ -105,6 +105,20 @@ def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) 
     ]
 
 
+def brief_assumptions_for(features: frozenset[str], *, is_asynchronous: bool) -> list[str]:
+    """Each of the `assumptions_for` in a few words."""
+    of_changes = "all or none can change members; a wiped server never returns"
+    return [
+        "all servers run this code and start empty and alike; "
+        + (of_changes if has_changes(features) else "members are fixed"),
+        "disk writes are atomic and ordered, and outputs wait for them"
+        if is_asynchronous
+        else "disks are synchronous",
+        "no message is altered or forged",
+        *(["read ids are unique"] if "read_index" in features else ()),
+    ]
+
+
 def has_default(owner: type, field: Field, features: frozenset[str]) -> bool:
     """Whether a field always has its default with these features."""
     needed = FIELD_FEATURES.get((owner, field.name))

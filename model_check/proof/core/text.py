@@ -123,12 +123,17 @@ def _headed(title: str, lines: Iterator[str]) -> Iterator[str]:
     yield from lines
 
 
-def _unknown_lines(proof: CoreProof) -> Iterator[str]:
+def open_goals(proof: CoreProof) -> list[tuple[str, OpenGoal]]:
+    """Each goal that was not proved, with its first case; unreadable constructs come first."""
     found: dict[object, tuple[str, OpenGoal]] = {}
     for case in proof.cases:
         for goal in case.open_goals:
             found.setdefault((goal.name, goal.line), (case.name, goal))
-    shown = sorted(found.values(), key=lambda each: each[1].kind != "subset")
+    return sorted(found.values(), key=lambda each: each[1].kind != "subset")
+
+
+def _unknown_lines(proof: CoreProof) -> Iterator[str]:
+    shown = open_goals(proof)
     reason = proof.obstacle or "no run was found that breaks a rule"
     if shown and (first := shown[0][1]).kind == "subset" and first.line:
         reason = f"the prover cannot read {_place(first.line)}"
@@ -140,13 +145,21 @@ def _unknown_lines(proof: CoreProof) -> Iterator[str]:
             yield from _row("not proved", f"{each.name}, by {each.solver}")
     if proof.cases:
         yield from work_lines(proof)
-    if any(name.endswith("changes") or name.split()[0] in STAGES for name, _ in shown):
-        yield from _row("next", "raft-ref prove core --fixed-members proves it without changes")
-    elif proof.features and any(goal.kind != "subset" for _, goal in shown):
-        yield from _row("next", "--figure-2 or --feature proves it with fewer features")
+    yield from _row("next", unknown_advice(proof))
 
 
-def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:
+def unknown_advice(proof: CoreProof) -> str:
+    """A weaker claim that may be provable; empty if there is none."""
+    goals = open_goals(proof)
+    if any(name.endswith("changes") or name.split()[0] in STAGES for name, _ in goals):
+        return "raft-ref prove core --fixed-members proves it without changes"
+    if proof.features and any(goal.kind != "subset" for _, goal in goals):
+        return "--figure-2 or --feature proves it with fewer features"
+    return ""
+
+
+def open_row(case: str, goal: OpenGoal) -> tuple[str, str]:
+    """A goal that was not proved, with its place in the source."""
     where = f"{_place(goal.line)}: " if goal.line else ""
     texts = {
         "subset": goal.name,
@@ -156,7 +169,11 @@ def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:
         "rule": f"that {goal.name} is obeyed",
     }
     label = "refused" if goal.kind == "subset" else "not proved"
-    yield from _row(label, f"{where}{texts[goal.kind]} ({case})")
+    return label, f"{where}{texts[goal.kind]} ({case})"
+
+
+def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:
+    yield from _row(*open_row(case, goal))
     if goal.line:
         yield from _row("", _source(goal.line))
     if goal.example and goal.kind != "subset":
@@ -206,6 +223,22 @@ def _path_lines(breach: RuleBreach) -> Iterator[str]:
 
 def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:
     """A test that fails as long as the run breaks the rule."""
+    title = (breach.rule or "no-exception").lower().replace("-", "_")
+    return _program(proof, breach, f"def test_{title}():", "assert {} is None")
+
+
+def script_text(proof: CoreProof, breach: RuleBreach) -> str:
+    """A program that takes the run again, and exits with 1 as long as it breaks a rule."""
+    ending = (
+        "found = {}\n"
+        '    print("violated: " + found if found else "not reproduced")\n'
+        "    raise SystemExit(1 if found else 0)\n"
+    )
+    return _program(proof, breach, 'if __name__ == "__main__":', ending)
+
+
+def _program(proof: CoreProof, breach: RuleBreach, opening: str, ending: str) -> str:
+    """Python with one block, which has the run. ``ending`` has a place for the call."""
     config, events = as_python(breach.config), [as_python(each) for each in breach.events]
     given = {"mutant": proof.subject.mutant, "core": proof.subject.core, "members": breach.members}
     given["disk"] = "async" if breach.disk == "async" else None
@@ -214,19 +247,18 @@ def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:
     names = sorted(name for name in raft_ref.__all__ if any(f"{name}(" in it for it in texts))
     imports = [f"from raft_ref import {', '.join(names)}"]
     imports += ["from raft_ref.disk import WriteCompleted"] * ("WriteCompleted()" in events)
-    title = (breach.rule or "no-exception").lower().replace("-", "_")
     return "\n".join(
         [
             f'"""Found by raft-ref prove: a step breaks {breach.rule or "its contract"}."""\n',
             "from model_check.proof.core.replay import first_breach",
             *imports,
             "\n",
-            f"def test_{title}():",
+            opening,
             f"    config = {config}",
             "    events = [",
             *(f"        {each}," for each in events),
             "    ]",
-            f"    assert first_breach(config, events{options}) is None",
+            "    " + ending.format(f"first_breach(config, events{options})"),
         ]
     )
 

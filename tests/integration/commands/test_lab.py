@@ -8,6 +8,7 @@ import pytest
 
 from model_check.cli.main import run
 from spec import formats
+from tests.support.answers import flat, replay_in
 from tests.support.labs import CHECKOUT, contents, line_of
 
 
@@ -28,3 +29,12 @@ def test_a_planted_bug_is_named_with_its_place_and_no_file_changes(monkeypatch, 
     assert report["run"]["repeats"]
     assert run(["wire", report["run"]["recording"]]) == 1
     assert capsys.readouterr().out.splitlines()[0] == text.splitlines()[0]
+
+
+@pytest.mark.skipif(not shutil.which("go"), reason="needs Go: tests/peers/install-debian")
+def test_the_default_answer_has_the_place_and_repeats_the_run(answer, monkeypatch):
+    monkeypatch.setenv("BUG", "commits-old-term")
+    monkeypatch.chdir(CHECKOUT)
+    text = answer(1, "lab --jobs 1")
+    assert f"sent at raft.go:{line_of('.Call(method,')}" in flat(text)
+    assert answer(1, "", *replay_in(text)).splitlines()[0] == text.splitlines()[0]

@@ -167,7 +167,8 @@ def without_a_venv(target: Path) -> dict[str, str]:
 
 
 def with_path(*directories: Path) -> dict[str, str]:
-    kept = {name: value for name, value in os.environ.items() if name != "NUMBA_CACHE_DIR"}
+    of_tests = "NUMBA_CACHE_DIR", "RAFT_REF_VERBOSE"
+    kept = {name: value for name, value in os.environ.items() if name not in of_tests}
     return kept | {"PATH": os.pathsep.join([*map(str, directories), os.environ["PATH"]])}
 
 

@@ -1,0 +1,96 @@
+"""The default answer of ``raft-ref linearizable``."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+
+from model_check.linearizability.explanation import SHOWN, headline
+from model_check.linearizability.history import Completed
+from model_check.linearizability.judging import (
+    NOT_FURTHEST,
+    HistoryOutcome,
+    JudgedHistory,
+    UnreadHistory,
+    verdict_of,
+    worst_verdict,
+)
+from model_check.linearizability.stores.check import RefutedLines
+from model_check.present.text.answer import (
+    AnswerCause,
+    AnswerRow,
+    KeyStep,
+    ShortAnswer,
+    rows_without,
+)
+from model_check.present.text.linearizable import history_headline, history_rows, tally
+from raft_ref.files.text import abridged, listed
+
+_PROPERTY = "Each operation takes effect at one moment between its call and its answer (§8)."
+
+
+def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[str]) -> ShortAnswer:
+    """The verdict on all histories, which were read with these ``options``."""
+    verdict = worst_verdict(outcomes).replace("-", " ")
+    judged = [each for each in outcomes if isinstance(each, JudgedHistory)]
+    operations, pending = sum(it.operations for it in judged), sum(it.pending for it in judged)
+    files = listed([name for each in outcomes for name in _names(each)], 2)
+    replay, is_pass = history_replay(outcomes), verdict == "linearizable"
+    return ShortAnswer(
+        headline=f"{verdict}: {tally(outcomes)}" if outcomes[1:] else history_headline(outcomes[0]),
+        is_pass=is_pass,
+        causes=history_causes(outcomes),
+        checked=f"{files}: {operations:,} operations, {pending:,} of unknown outcome",
+        caveats=[*_caveats(outcomes)],
+        advice="this covers only what clients saw; raft-ref trace checks the servers" * is_pass,
+        replay=replay and (*replay, *options),
+    )
+
+
+def _names(outcome: HistoryOutcome) -> Sequence[str]:
+    if isinstance(outcome, UnreadHistory):
+        return outcome.names
+    return [each.name for each in outcome.history.files]
+
+
+def _caveats(outcomes: Sequence[HistoryOutcome]) -> Iterator[AnswerRow]:
+    for each in outcomes:
+        is_empty = isinstance(each, JudgedHistory) and each.operations == each.pending
+        if outcomes[1:] and (is_empty or not verdict_of(each).endswith("linearizable")):
+            yield "not judged", f"{listed(_names(each), 1)}: {history_headline(each)}"
+        if isinstance(each, JudgedHistory):
+            yield from rows_without(history_rows(each), ("read", "history", "searched", "answer"))
+
+
+def history_replay(outcomes: Sequence[HistoryOutcome]) -> tuple[str, ...]:
+    """The command that checks the first refuted history again; none if it came from a pipe."""
+    names = next((_names(it) for it in outcomes if verdict_of(it) == "not-linearizable"), ())
+    return ("raft-ref", "linearizable", *names) if names and all(map(os.path.isfile, names)) else ()
+
+
+def history_causes(outcomes: Sequence[HistoryOutcome]) -> list[AnswerCause]:
+    """One for each history that is not linearizable."""
+    return [
+        AnswerCause(
+            severity="SAFETY BUG",
+            title="a client got an answer that no single copy of the data could have given",
+            summary=f"{listed(_names(each), 1)}: {headline(each.found.found)}",
+            rows=[
+                ("property", _PROPERTY),
+                ("answer", dict(history_rows(each)).get("answer", "")),
+                ("note", NOT_FURTHEST * (not each.found.is_furthest)),
+                ("order", "the operations that can be explained, and then one that cannot:"),
+            ],
+            steps=[*_steps(each.found)],
+        )
+        for each in outcomes
+        if isinstance(each, JudgedHistory) and isinstance(each.found, RefutedLines)
+    ]
+
+
+def _steps(refuted: RefutedLines) -> Iterator[KeyStep]:
+    order, refusal = refuted.found.impasse.order, refuted.found.impasse.refusals[0]
+    for at, each in enumerate([*order[-SHOWN:], refusal.operation], max(len(order) - SHOWN, 0)):
+        end = f" to {each.responded}" if isinstance(each, Completed) else " on"
+        mark = f"the answer would be {abridged(repr(refusal.expected), 100)}" * (at == len(order))
+        yield KeyStep(str(at + 1), f"{abridged(str(each), 100)} (from {each.invoked}{end})", mark)

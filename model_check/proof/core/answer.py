@@ -1,0 +1,79 @@
+"""The default answer of ``raft-ref prove`` and ``raft-ref prove core``."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from dataclasses import replace
+
+from model_check.oracle.describe import describe_event
+from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
+from model_check.present.text.severity import risk_of, rule_row, severity_of
+from model_check.proof.core.prove import CoreProof
+from model_check.proof.core.replay import RuleBreach, as_python
+from model_check.proof.core.scope import brief_assumptions_for
+from model_check.proof.core.text import (
+    core_lines,
+    open_goals,
+    open_row,
+    script_text,
+    unknown_advice,
+)
+from raft_ref.features import FEATURES
+
+
+def core_answer(proof: CoreProof) -> ShortAnswer:
+    """The verdict on the core, with its assumptions, its open goals, or its counterexample."""
+    goals = sum(each.goals for each in proof.cases)
+    answer = ShortAnswer(
+        headline=next(core_lines(proof)),
+        is_pass=proof.verdict == "proved",
+        checked=f"{goals:,} goals on the Python source, with {' and '.join(proof.solvers)}",
+        is_abridged=True,
+    )
+    if (breach := proof.breach) is not None:
+        return replace(
+            answer,
+            causes=[_cause(breach)],
+            advice="the details list the lines of the source that the last event runs",
+            replay=(sys.executable, "1.py"),
+            runs={"1.py": script_text(proof, breach)},
+        )
+    if answer.is_pass:
+        return replace(answer, caveats=[*_scope(proof)], advice="raft-ref check explores the rest")
+    unproved = [("not proved", each.name) for each in proof.received if each.verdict != "proved"]
+    caveats = [*(open_row(*each) for each in open_goals(proof)), *unproved]
+    return replace(answer, caveats=caveats, advice=unknown_advice(proof))
+
+
+def theorem_answer(headline: str, core: CoreProof, rules: ShortAnswer) -> ShortAnswer:
+    """The verdict of both proofs together: that of the ``core``, and that of the ``rules``."""
+    answer = core_answer(core)
+    if not answer.is_pass:
+        return answer
+    if not headline.startswith("proved"):
+        return replace(rules, headline=headline, is_pass=False)
+    checked = f"{rules.checked}; {answer.checked}"
+    return replace(answer, headline=headline, checked=checked)
+
+
+def _scope(proof: CoreProof) -> Iterator[AnswerRow]:
+    assumptions = brief_assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
+    yield from (("assumed", each) for each in assumptions)
+    off = [name for name in FEATURES if name not in proof.features]
+    others = off if proof.features else ["any feature beyond Figure 2"]
+    yield from (("not proved", name) for name in ("liveness", *others))
+
+
+def _cause(breach: RuleBreach) -> AnswerCause:
+    rule, events = breach.rule, breach.events
+    mark = f"breaks {rule}" if rule else "the step raises here"
+    return AnswerCause(
+        severity=severity_of([rule]) if rule else "CRASH",
+        title=risk_of([rule]) if rule else breach.diagnosis,
+        rows=[rule_row(rule or ""), ("server", as_python(breach.config))],
+        steps=[
+            KeyStep(str(at), describe_event(breach.config.id, each), mark * (at == len(events)))
+            for at, each in enumerate(events, start=1)
+        ],
+    )

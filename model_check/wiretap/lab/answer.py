@@ -1,0 +1,65 @@
+"""The default answer of ``raft-ref lab``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from model_check.present.text.answer import (
+    AnswerCause,
+    KeyStep,
+    Severity,
+    ShortAnswer,
+    rows_without,
+)
+from model_check.wiretap.answer import ONLY_MESSAGES, describe_reached, wire_causes, wire_replay
+from model_check.wiretap.lab.report import LabFailure, LabReport
+from model_check.wiretap.lab.text import advice_on, lab_rows
+
+_SEVERITIES: Mapping[str, Severity] = {
+    "panic": "CRASH",
+    "exit": "CRASH",
+    "deadlock": "PROGRESS BUG",
+    "order": "SAFETY BUG",
+    "snapshot": "SAFETY BUG",
+    "test": "FAILED TEST",
+}
+
+
+def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) -> ShortAnswer:
+    """The verdict. ``command`` makes the same kind of runs, and ``fields`` is ``--fields``."""
+    run, is_pass = report.run, report.verdict == "conforms"
+    causes = wire_causes(report.wire.findings if report.wire else (), run.places if run else {})
+    details, replay = {"built", "runs", "reached", "explore"}, list[str]()
+    is_repeatable = run is not None and report.time == "virtual" and run.repeats is not False
+    if run and causes and not is_repeatable:
+        replay += wire_replay(run.recording, fields)
+    elif run and (causes or run.failure):
+        replay += [*command, *(("--test", run.test) if run.test else ()), "--seed", str(run.seed)]
+        replay += ["--fields", fields] if fields else []
+        details |= {"again"} if is_repeatable else set()
+    if run and run.failure:
+        causes.append(_cause(run.failure, report))
+    runs = f"{report.runs:,} of {report.planned:,} runs in {report.time} time"
+    return ShortAnswer(
+        headline=f"{report.verdict}: {report.reason}",
+        is_pass=is_pass,
+        causes=causes,
+        checked=f"{report.package}: {runs}, {describe_reached(report.reached)}" * bool(report.time),
+        caveats=[
+            *[ONLY_MESSAGES] * is_pass,
+            *(("output", each) for each in report.details),
+            *rows_without(lab_rows(report), details),
+        ],
+        advice="--runs N makes more runs; --test NAME checks a test of the lab" * is_pass,
+        replay=replay,
+    )
+
+
+def _cause(failure: LabFailure, report: LabReport) -> AnswerCause:
+    lines = [KeyStep("", each, weight=-at) for at, each in enumerate(failure.details)]
+    return AnswerCause(
+        severity=_SEVERITIES[failure.kind],
+        title=failure.summary,
+        rows=[("hint", advice_on(failure, report))],
+        steps=lines,
+    )

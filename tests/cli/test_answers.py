@@ -1,0 +1,158 @@
+"""The default answer of each command, and the files that it names."""
+
+from __future__ import annotations
+
+import runpy
+import sys
+import threading
+from dataclasses import replace
+
+import pytest
+
+from model_check.cli import answers, ladder, maelstrom, output
+from model_check.cli.main import run
+from model_check.ladder.plan import RUNGS
+from model_check.wiretap.maelstrom.runs import judge_nodes
+from spec import formats
+from tests.support.answers import details_in, flat, replay_in
+from tests.support.maelstrom_runs import virtual_start
+from tests.support.paths import ROOT
+
+TOY = "--", sys.executable, "-m", "TOYMOD"
+STALE = ROOT / "tests/client_histories/stale_read.ndjson"
+TWO_LEADERS = "check --mutant vote-forgets-voted-for --engine reference"
+
+
+def test_a_pass_of_check_has_its_bounds_and_saves_nothing(answer, tmp_path):
+    text = flat(answer(0, "check --servers 2 --engine reference"))
+    assert text.startswith("holds: ")
+    assert "bounds 2 servers" in text
+    assert "not tested LeaderCompleteness" in text
+    assert not [*tmp_path.iterdir()]
+
+
+def test_a_failure_of_check_marks_the_step_that_breaks_the_rule(answer, capsys):
+    text = answer(1, TWO_LEADERS)
+    assert text.startswith("violated: ElectionSafety after 6 actions: elects two leaders")
+    assert "VOTE-ONCE (§5.2)" in text
+    assert "> 3  S2 gets a vote request" in text
+    assert "what the server puts out" in details_in(text)
+    assert run(replay_in(text)) == 1
+    assert capsys.readouterr().out.startswith("violated: ElectionSafety")
+
+
+def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
+    first = replace(next(each for each in RUNGS["core"] if each.steps), steps=20)
+    monkeypatch.setattr(ladder, "ladder", lambda *_: (first,))
+    text = flat(answer(4, "check --workers 1"))
+    assert text.startswith("inconclusive: ")
+    assert "limits no proof" in text
+
+
+def test_a_failure_of_conform_is_replayed_as_printed(answer):
+    text = answer(1, "conform --schedules mutants --option bug=votes-twice", *TOY)
+    assert "[1] SAFETY BUG: " in text
+    assert "S3 votes for S1 in term 1" in text
+    assert answer(1, "", *replay_in(text)).split("replay")[0] == text.split("replay")[0]
+
+
+def test_a_pass_of_conform_names_the_allowed_deviations(answer):
+    text = answer(0, "conform explore --servers 2 --engine reference --profile etcd", *TOY)
+    assert "bounds 2 servers" in flat(text)
+    assert "\n  allowed " in text
+
+
+def test_known_findings_are_a_pass(answer, tmp_path):
+    words = "conform --schedules mutants --option bug=votes-twice --update-baseline --baseline"
+    text = answer(0, words, tmp_path / "known.toml", *TOY)
+    assert text.startswith("violates: nothing new")
+    assert "\n  baseline " in text
+
+
+def test_trace(answer):
+    text = answer(1, "trace", ROOT / "tests/traces/raftos.ndjson")
+    assert "S2 crashes and restarts ^ breaks RESTART-VOTE" in flat(text)
+    answer(1, "", *replay_in(text))
+    unsure = answer(4, "trace", ROOT / "tests/traces/cases/c11_learner_listed.ndjson")
+    assert "a missing line may explain this" in unsure
+
+
+@pytest.mark.parametrize("copies", [1, 30])
+def test_wire(answer, tmp_path, copies):
+    example = formats.page("wire_format").split("```json\n")[1].split("```")[0]
+    (directory := tmp_path / "my runs").mkdir()
+    for number in range(copies):
+        (directory / f"{number}.ndjson").write_text(example)
+    text = answer(1, "wire", directory)
+    assert "^ breaks RESTART-VOTE" in text
+    assert ("and 23 more" in text) == (copies == 30)
+    answer(1, "", *replay_in(text))
+
+
+@pytest.mark.parametrize(("bug", "code"), [(None, 0), ("truncates", 1)])
+def test_maelstrom(answer, monkeypatch, tmp_path, bug, code):
+    start = virtual_start(bug=bug)
+    monkeypatch.setattr(
+        maelstrom, "judge_nodes", lambda plan, *rest: judge_nodes(replace(plan, start=start), *rest)
+    )
+    text = answer(code, "maelstrom --runs 1 --time-limit 2s --rate 20 --keep", tmp_path, "--", "n")
+    assert "\n  not reached " in text
+    if bug:
+        answer(1, "", *replay_in(text))
+
+
+def test_linearizable(answer, tmp_path):
+    text = answer(1, "linearizable --initial nil", STALE)
+    assert "b: GET x -> '1' (from 22 to 24) ^ the answer would be '2'" in flat(text)
+    answer(1, "", *replay_in(text))
+    (path := tmp_path / "first.ndjson").write_text(STALE.read_text().splitlines()[0])
+    assert answer(0, "linearizable", path).startswith("linearizable: ")
+
+
+def test_liveness(answer):
+    text = answer(1, "liveness --dead 1-3 --max-log 0")
+    assert "[1] PROGRESS BUG: livelock" in text
+    assert "╭▶" in details_in(text)
+    answer(1, "", *replay_in(text))
+    assert "weakly fair" in answer(0, "liveness --dead 1-3 --max-log 0 --features all")
+
+
+def test_prove(answer, capsys):
+    pytest.importorskip("z3")
+    text = answer(1, "prove core --figure-2 --jobs 1 --mutant vote-without-log-check")
+    assert "^ breaks VOTE-UP-TO-DATE" in text
+    with pytest.raises(SystemExit, match="1"):
+        runpy.run_path(*replay_in(text), run_name="__main__")
+    assert capsys.readouterr().out.startswith("violated: VOTE-UP-TO-DATE")
+
+
+def test_the_details_are_the_verbose_text(answer, capsys):
+    path = ROOT / "tests/traces/raftos.ndjson"
+    details = details_in(answer(1, "trace", path))
+    assert run(["trace", "--verbose", str(path)]) == 1
+    assert capsys.readouterr().out == details
+
+
+def test_an_unwritable_cache_keeps_the_verdict(answer, tmp_path):
+    (tmp_path / ".cache").touch()
+    text = answer(1, TWO_LEADERS)
+    assert "not saved" in text
+    assert "  replay " not in text
+
+
+@pytest.mark.parametrize(("limit", "kept"), [("KEPT_ANSWERS", 2), ("KEPT_BYTES", 1)])
+def test_old_answers_are_removed(answer, monkeypatch, tmp_path, limit, kept):
+    monkeypatch.setattr(answers, limit, 2)
+    texts = [answer(1, "linearizable", STALE) for _ in range(4)]
+    assert len([*tmp_path.glob(".cache/raft-ref/runs/*")]) == kept
+    assert details_in(texts[-1])
+
+
+def test_a_pipe_gets_the_latest_status_at_intervals(monkeypatch):
+    shown = threading.Event()
+    monkeypatch.setattr(output, "is_verbose", lambda: False)
+    monkeypatch.setattr(output, "STATUS_SECONDS", 0.001)
+    monkeypatch.setattr("click.echo", lambda line, err: "reading: 25%" in line and shown.set())
+    with output.live_bar("reading") as update:
+        update(1, 4)
+        assert shown.wait(60)

@@ -1,0 +1,45 @@
+"""Commands with their default answers. Other tests get the verbose text; see ``conftest.py``."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+
+
+@pytest.fixture
+def answer(monkeypatch, tmp_path, capsys):
+    """Runs a command, requires its exit code and the shape of its answer, and returns that."""
+    monkeypatch.delenv("RAFT_REF_VERBOSE")
+    # Not by XDG_CACHE_HOME, which would take the compilers' caches away, too.
+    monkeypatch.setattr("model_check.cli.answers.user_cache", lambda: tmp_path / ".cache/raft-ref")
+
+    def answered(code, words, *more):
+        assert run([*shlex.split(words), *map(str, more)]) == code
+        text = capsys.readouterr().out
+        assert len(text.splitlines()) <= (40 if code else 10), text
+        assert max(map(len, text.replace(str(tmp_path), "~").splitlines())) <= 100, text
+        assert not re.search(r"\b(ladder|rung|departure|promise)s?\b", text), text
+        return text
+
+    return answered
+
+
+def flat(text):
+    return " ".join(text.split())
+
+
+def replay_in(text):
+    """The arguments of the replay command, as a shell passes them."""
+    command = re.search(r"^  replay +(.*)", text.replace("\\\n", ""), re.MULTILINE)[1]
+    if command.startswith("sh "):
+        command = Path(shlex.split(command)[1]).expanduser().read_text()
+    return [str(Path(it).expanduser()) if it[0] == "~" else it for it in shlex.split(command)[1:]]
+
+
+def details_in(text):
+    return Path(re.search(r"^  details +(.*)", text, re.MULTILINE)[1]).expanduser().read_text()
