@@ -12,15 +12,24 @@ import pytest
 from model_check.cli import answers, ladder, maelstrom, output
 from model_check.cli.main import run
 from model_check.ladder.plan import RUNGS
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.wiretap.maelstrom.runs import judge_nodes
 from spec import formats
+from tests.ladder.test_baseline import KNOWN
+from tests.ladder.test_ladder import TOY as TOY_FILE
+from tests.support import in_process
 from tests.support.answers import details_in, flat, replay_in
 from tests.support.maelstrom_runs import virtual_start
 from tests.support.paths import ROOT
 
-TOY = "--", sys.executable, "-m", "TOYMOD"
+TOY = "--", sys.executable, TOY_FILE
 STALE = ROOT / "tests/client_histories/stale_read.ndjson"
 TWO_LEADERS = "check --mutant vote-forgets-voted-for --engine reference"
+
+
+@pytest.fixture(autouse=True)
+def _adapters_without_processes(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
 def test_a_pass_of_check_has_its_bounds_and_saves_nothing(answer, tmp_path):
@@ -57,13 +66,16 @@ def test_a_failure_of_conform_is_replayed_as_printed(answer):
 
 
 def test_a_pass_of_conform_names_the_allowed_deviations(answer):
-    text = answer(0, "conform explore --servers 2 --engine reference --profile etcd", *TOY)
+    text = answer(
+        0, "conform explore --servers 2 --values 1 --engine reference --profile etcd", *TOY
+    )
     assert "bounds 2 servers" in flat(text)
     assert "\n  allowed " in text
 
 
 def test_known_findings_are_a_pass(answer, tmp_path):
-    words = "conform --schedules mutants --option bug=votes-twice --update-baseline --baseline"
+    (tmp_path / "known.toml").write_text(KNOWN)
+    words = "conform --schedules mutants --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)
     assert text.startswith("violates: nothing new")
     assert "\n  baseline " in text
