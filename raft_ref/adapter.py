@@ -97,6 +97,11 @@ class AdapterServer(ABC):
         """The features whose rules the server claims to obey, such as ``pre_vote``."""
         return []
 
+    def harmless_kinds(self) -> list[str]:
+        """Your own kinds of messages that say nothing about votes, logs, commits or reads, such as
+        a forwarded command. They never excuse a broken rule."""
+        return []
+
     def requires(self) -> list[str]:
         """The server's demands on its operator: ``unique_ids``, if a server that was removed
         must never be added again."""
@@ -251,6 +256,7 @@ class _AdapterHost:
             ],
             **({"features": server.features()} if server.features() else {}),
             **({"requires": required} if (required := server.requires()) else {}),
+            **({"harmless_kinds": kinds} if (kinds := server.harmless_kinds()) else {}),
             "states": states,
         }
 

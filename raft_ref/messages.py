@@ -108,6 +108,7 @@ class PreVote:
     """The proposed term: the one after the sender's current term."""
     last_log_index: Index
     last_log_term: Term
+    committed: CommitClaim | None = field(default=None, metadata=EXTENSION)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -119,6 +120,7 @@ class PreVoteReply:
     term: Term
     """In a grant, the proposed term. In a refusal, the sender's current term."""
     vote_granted: bool
+    committed: CommitClaim | None = field(default=None, metadata=EXTENSION)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -191,7 +193,9 @@ def proposes_term(message: Message) -> bool:
 
 
 def claim_in(message: Message) -> CommitClaim | None:
-    """The entry that a vote message calls committed, if it does."""
+    """The entry that a vote or pre-vote message calls committed, if it does."""
+    if isinstance(message, PreVote | PreVoteReply):
+        return message.committed
     return message.committed if isinstance(message, RequestVote | RequestVoteReply) else None
 
 

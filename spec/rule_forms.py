@@ -8,7 +8,7 @@ from inspect import getdoc
 from typing import Literal, TypeAlias
 
 from spec.observation.aspects import ASPECTS
-from spec.observation.events import UnknownMessage
+from spec.observation.events import UnknownMessage, may_bring_evidence
 from spec.observation.evidence import MESSAGE_EVIDENCE
 from spec.observation.observed_step import ObservedStep
 
@@ -135,8 +135,9 @@ class Rule:
             return excuses | step.after.evidence.unknown_messages
         if excuses:
             return excuses
-        if "arrival" in self.allowed_by and isinstance(step.event, UnknownMessage):
-            excuses |= {step.event}
+        if "arrival" in self.allowed_by and isinstance(event := step.event, UnknownMessage):
+            # Even a harmless message may carry a term.
+            excuses |= {event} if self.group == "term" or may_bring_evidence(event) else set()
         for name in sorted(self.allowed_by & MESSAGE_EVIDENCE):
             excuses |= step.after.possible_sources(name, reported)
         if not excuses or "arrival" in self.allowed_by:

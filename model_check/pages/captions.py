@@ -119,9 +119,10 @@ def _brief(message: BasicMessage | PreVote | PreVoteReply | TimeoutNow | Install
         case RequestVoteReply(term=term, vote_granted=granted):
             return f"vote {'granted' if granted else 'refused'} in term {term}{_claim(message)}"
         case PreVote(term=term):
-            return f"PreVote for term {term}, {_last_entry(message)}"
+            return f"PreVote for term {term}, {_last_entry(message)}{_claim(message)}"
         case PreVoteReply(term=term, vote_granted=granted):
-            return f"pre-vote {'granted for' if granted else 'refused in'} term {term}"
+            answer = "granted for" if granted else "refused in"
+            return f"pre-vote {answer} term {term}{_claim(message)}"
         case TimeoutNow(term=term):
             return f"TimeoutNow of term {term}"
         case AppendEntries(term=term, entries=entries):
@@ -151,7 +152,7 @@ def _round(message: AppendEntries | AppendEntriesReply | InstallSnapshot) -> str
     return f", round {message.round}" if message.round else ""
 
 
-def _claim(vote: RequestVote | RequestVoteReply) -> str:
+def _claim(vote: RequestVote | RequestVoteReply | PreVote | PreVoteReply) -> str:
     claim = vote.committed
     return "" if claim is None else f", committed {claim.index} of term {claim.term}"
 

@@ -220,16 +220,30 @@ def _targets_are_voters(step: ObservedStep) -> Iterator[bool]:
         yield is_current and step.after.members.is_voter(each.destination)
 
 
-_Vote: TypeAlias = RequestVote | RequestVoteReply
+_Vote: TypeAlias = RequestVote | RequestVoteReply | PreVote | PreVoteReply
 
 
 def _received_votes(step: ObservedStep) -> Iterable[_Vote]:
+    """A vote message of the current term, or any pre-vote message: that changes no term."""
+    if pre_vote := step.received(PreVote) or step.received(PreVoteReply):
+        return [pre_vote]
     vote = step.received(RequestVote) or step.received(RequestVoteReply)
     return [vote] if vote is not None and vote.term == step.after.state.current_term else []
 
 
 def _sent_votes(step: ObservedStep) -> Iterable[_Vote]:
-    return [*step.sent(RequestVote), *step.sent(RequestVoteReply)]
+    return [
+        *step.sent(RequestVote),
+        *step.sent(RequestVoteReply),
+        *step.sent(PreVote),
+        *step.sent(PreVoteReply),
+    ]
+
+
+def _terms_of_claims(step: ObservedStep) -> Iterator[int]:
+    """Not of pre-vote messages, whose term may be a proposed one."""
+    votes = (each for each in _sent_votes(step) if not isinstance(each, PreVote | PreVoteReply))
+    return (each.term for each in votes if each.committed)
 
 
 def _of_claims(
@@ -346,12 +360,7 @@ QUANTITIES: Mapping[str, Quantity] = {
     "sent.empty_request_index": Quantity("index", "current_term outputs", _empty_requests),
     **_of_claims("vote", "current_term", _received_votes),
     **_of_claims("sent", "outputs", _sent_votes),
-    "sent.commit_message_term": Quantity(
-        "term",
-        "outputs",
-        lambda step: (each.term for each in _sent_votes(step) if each.committed),
-        "commit_claims",
-    ),
+    "sent.commit_message_term": Quantity("term", "outputs", _terms_of_claims, "commit_claims"),
     "nonvoter.self": Quantity("truth", "log", _is_nonvoter, "configurations"),
     "nonvoter.candidate": Quantity("truth", "log", _candidate_is_nonvoter),
     "election.candidate_has_led": Quantity(

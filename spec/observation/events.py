@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TypeAlias
+from typing import TypeAlias, TypeGuard
 
 from raft_ref.disk import ServerEvent
 from raft_ref.types import NodeId
@@ -16,6 +16,16 @@ class UnknownMessage:
     source: NodeId | None
     """The sender; None where it stands for any messages from any server."""
     kind: str
+
+
+@dataclass(frozen=True, slots=True)
+class HarmlessMessage(UnknownMessage):
+    """An unknown message that is declared to say nothing about votes, logs, commits or reads."""
+
+
+def may_bring_evidence(event: object) -> TypeGuard[UnknownMessage]:
+    """Whether ``event`` is an unknown message that may allow a step which a rule forbids."""
+    return isinstance(event, UnknownMessage) and not isinstance(event, HarmlessMessage)
 
 
 ObservedEvent: TypeAlias = ServerEvent | UnknownMessage

@@ -37,7 +37,7 @@ from spec.extensions.disk.evidence import after_crash, holds_base, last_common_i
 from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, UnknownMessage, may_bring_evidence
 from spec.observation.evidence import (
     APPLY_VARIABLES,
     EXPIRING_VARIABLES,
@@ -292,9 +292,7 @@ def _with_event(
         return _with_message(evidence, event.message, after)
     if not isinstance(event, ObservedEvent):
         raise TypeError(f"{type(event).__name__} is no kind of event")
-    if isinstance(event, UnknownMessage) and (
-        is_same_term or not isinstance(after.role, Candidate)
-    ):
+    if may_bring_evidence(event) and (is_same_term or not isinstance(after.role, Candidate)):
         return changed(evidence, unknown_messages=evidence.unknown_messages | {event})
     return evidence
 

@@ -54,7 +54,7 @@ from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.messages import LeaderRequest
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState, disk_of
-from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.events import HarmlessMessage, ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES, ShutDown
 
 NO_READS = ReadProgress(pending=frozenset(), round=0)
@@ -76,6 +76,8 @@ class ObservedState(ReportedState):
     """The number of items that wait for the thread that applies."""
     sole_voter_waits: bool = False
     """Whether the adapter declares `SOLE_VOTER_WAITS`."""
+    harmless_kinds: frozenset[str] = frozenset()
+    """As the adapter declares them in `InitOk`."""
 
     @property
     def outstanding_writes(self) -> int:
@@ -125,22 +127,34 @@ _STATES: BoundedCache[str, tuple[StatePart, frozenset[str], ObservedState]] = Bo
 """By fingerprint, which is only a hint here: a faulty adapter gives one to several states."""
 
 
-def observed_state(part: StatePart, fingerprint: str, provided: frozenset[str]) -> ObservedState:
+def observed_state(
+    part: StatePart,
+    fingerprint: str,
+    provided: frozenset[str],
+    harmless_kinds: frozenset[str] = frozenset(),
+) -> ObservedState:
     """The state in ``part``, from an adapter that provides these fields (`InitOk.provided`).
 
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.
     """
     known = _STATES.get(fingerprint)
-    if known is not None and known[0] == part and (known[1] is provided or known[1] == provided):
+    if (
+        known is not None
+        and known[0] == part
+        and (known[1] is provided or known[1] == provided)
+        and known[2].harmless_kinds == harmless_kinds
+    ):
         return known[2]
-    state = _translated(part, fingerprint, provided)
+    state = _translated(part, fingerprint, provided, harmless_kinds)
     size = 500 + len(fingerprint) + len(msgspec.json.encode(part))
     _STATES.add(fingerprint, (part, provided, state), size)
     return state
 
 
-def _translated(part: StatePart, fingerprint: str, provided: frozenset[str]) -> ObservedState:
+def _translated(
+    part: StatePart, fingerprint: str, provided: frozenset[str], harmless_kinds: frozenset[str]
+) -> ObservedState:
     state = ObservedState(
         persistent=_persistent("state", part, provided),
         role=ShutDown() if part.shut_down else _role(part.role, part.in_contact, part.transferee),
@@ -150,6 +164,7 @@ def _translated(part: StatePart, fingerprint: str, provided: frozenset[str]) -> 
         members=optional_members(part.members),
         backlog=_value_or(part.backlog, 0),
         sole_voter_waits=SOLE_VOTER_WAITS in provided,
+        harmless_kinds=harmless_kinds,
     )
     if isinstance(part.disk, UnsetType):
         return state
@@ -326,13 +341,15 @@ def describe_undelivered(addresses: Iterable[NodeId]) -> str:
     )
 
 
-def observed_event(event: ForeignEvent) -> ObservedEvent:
-    """``event`` as the rules see it."""
+def observed_event(event: ForeignEvent, state: NodeState | None = None) -> ObservedEvent:
+    """``event`` as the rules see it, at a server in ``state``."""
     if not isinstance(event, Arrival):
         return event
     message = understood(event.message)
     if message is None:
-        return UnknownMessage(event.message.source, event.message.kind)
+        source, kind = event.message.source, event.message.kind
+        is_harmless = isinstance(state, ObservedState) and kind in state.harmless_kinds
+        return (HarmlessMessage if is_harmless else UnknownMessage)(source, kind)
     return Receive(message)
 
 

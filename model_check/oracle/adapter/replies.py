@@ -26,7 +26,7 @@ from model_check.oracle.wire.events import (
     subtype,
     union_of,
 )
-from model_check.oracle.wire.messages import MessagePart
+from model_check.oracle.wire.messages import MESSAGE_TYPES, MessagePart
 from model_check.oracle.wire.values import EntryPart, Natural, NodeNumber, ProtocolPart
 from raft_ref import ClientRequest
 from raft_ref.event_kinds import (
@@ -93,6 +93,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     reports: list[_ReportedName] = []
     features: list[_DeclaredName] = []
     requires: list[_RequiredName] = []
+    harmless_kinds: list[str] = []
     states: list[InitialState]
 
     def __post_init__(self) -> None:
@@ -109,6 +110,11 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
                         f"only {', '.join(known)} there: correct the name, leave it out, or use a "
                         f"newer raft-ref"
                     )
+        if read := sorted(MESSAGE_TYPES.keys() & self.harmless_kinds):
+            raise ValueError(
+                f"init_ok lists {read[0]!r} in harmless_kinds, but the rules read that kind: list "
+                "only kinds of your own"
+            )
         check_features(frozenset(self.features), self.provided)
 
     @property

@@ -38,12 +38,14 @@ class StepReader:
         self.init = init
         self.servers = len(init.states)
         self._provided = init.provided
+        self._harmless = frozenset(init.harmless_kinds)
         wanted = _OBSERVABLE.union(events_of(init.features))
         self.hidden: frozenset[str] = wanted - self._provided | {"last_applied"}
         """The fields of states and replies that the adapter does not give, and the events of its
         features that it cannot cause."""
         self.initial = tuple(
-            observed_state(each.state, each.fingerprint, self._provided) for each in init.states
+            observed_state(each.state, each.fingerprint, self._provided, self._harmless)
+            for each in init.states
         )
         self._forget()
 
@@ -82,7 +84,7 @@ class StepReader:
             AdapterProtocolError: if the reply violates the protocol, or gives the fingerprint of
                 another state.
         """
-        state = observed_state(reply.state, reply.fingerprint, self._provided)
+        state = observed_state(reply.state, reply.fingerprint, self._provided, self._harmless)
         known = self._states.get((node, reply.fingerprint))
         if known is not None:
             if known != state:

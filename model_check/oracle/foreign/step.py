@@ -151,4 +151,6 @@ def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
     outputs: list[Output | Released] = [*filter(None, map(as_core_output, step.outputs))]
     if disk_of(step.after) is not None:
         outputs.append(Released(frozenset(filter(None, map(understood, leaving(step.outputs))))))
-    return Step(step.node, step.before, observed_event(step.event), step.after, tuple(outputs))
+    return Step(
+        step.node, step.before, observed_event(step.event, step.before), step.after, tuple(outputs)
+    )

@@ -85,7 +85,7 @@ class _StepNotTaken(StepProperty[NodeState, Event, Output]):
 
     def __init__(self, potential: PotentialViolation) -> None:
         self._wanted = potential
-        self._event = observed_event(potential.event)
+        self._event = observed_event(potential.event, potential.before)
 
     @property
     def name(self) -> str:

@@ -63,7 +63,7 @@ def _faults(config: Config, message: Message) -> list[_Fault]:
         {"destination": st.sampled_from(config.peers) | outsiders},
         {"term": st.integers(max_value=0)},
     ]
-    if isinstance(message, RequestVote | RequestVoteReply):
+    if isinstance(message, RequestVote | RequestVoteReply | PreVote | PreVoteReply):
         claims = CommitClaim(0, 1), CommitClaim(1, 0), CommitClaim(1, message.term + 1)
         faults.append({"committed": st.sampled_from(claims)})
     if isinstance(message, AppendEntries | AppendEntriesReply | InstallSnapshot):

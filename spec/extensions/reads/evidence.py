@@ -47,7 +47,7 @@ from raft_ref.types import (
     Term,
 )
 from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, UnknownMessage, may_bring_evidence
 
 ALL_ROUNDS: Round = 2**53
 """Above every round that a message can name."""
@@ -298,7 +298,7 @@ class ReadEvidence:
         event = step.event
         if isinstance(event, Receive):
             return self._with_message(event.message, step)
-        if isinstance(event, UnknownMessage) and not isinstance(step.after.role, Leader):
+        if may_bring_evidence(event) and not isinstance(step.after.role, Leader):
             pending = (
                 changed(each, unknown_messages=each.unknown_messages | {event})
                 for each in self.pending

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from raft_ref.events import Apply, Receive
 from raft_ref.messages import AppendEntries
 from raft_ref.types import Log
-from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, may_bring_evidence
 from spec.observation.shared_log import SharedLog
 
 
@@ -20,7 +20,7 @@ def before_compaction(
     None if they do not lead to the new base.
     """
     first, last = before.snapshot_index + 1, after.snapshot_index
-    if last < first or isinstance(event, UnknownMessage):
+    if last < first or may_bring_evidence(event):
         return None
     if isinstance(after, SharedLog) and after.chain.term_at(first - 1) == before.snapshot_term:
         return SharedLog(after.chain, first - 1)  # it has only hidden them
