@@ -162,7 +162,7 @@ final class Protocol {
     var protocol = new Protocol(start);
     var reply = new StringBuilder();
     for (String line; (line = requests.readLine()) != null; reply.setLength(0)) {
-      GSON.toJson(protocol.answer(line), reply);
+      write(protocol.answer(line), reply);
       replies.append(reply.append('\n'));
       if (!requests.ready()) replies.flush();
     }
@@ -178,7 +178,7 @@ final class Protocol {
     Map<String, String> options = Map.of();
   }
 
-  private static final Gson GSON = new GsonBuilder().serializeNulls().disableHtmlEscaping()
+  private static final Gson GSON = new GsonBuilder()
       .setFieldNamingPolicy(FieldNamingPolicy.LOWER_CASE_WITH_UNDERSCORES).create();
 
   private final Function<Cluster, Description> start;
@@ -307,5 +307,59 @@ final class Protocol {
 
   private void putIfProvided(Map<String, Object> json, String name, Object value) {
     if (provided.contains(name)) json.put(name, value);
+  }
+
+  /** Writes the frequent values directly: with Gson, a reply takes longer than the step. */
+  private static void write(Object value, StringBuilder out) {
+    if (value == null || value instanceof Number || value instanceof Boolean) {
+      out.append(value);
+    } else if (value instanceof String text) {
+      quote(text, out);
+    } else if (value instanceof Entry e) {
+      write(e.command, out.append("{\"term\":").append(e.term).append(",\"command\":"));
+      if (e.members != null) write(e.members, out.append(",\"members\":"));
+      out.append('}');
+    } else if (value instanceof Record record) {
+      write(fieldsOf(record), out);
+    } else if (value instanceof Map<?, ?> map) {
+      int start = out.append('{').length();
+      for (var field : map.entrySet()) {
+        if (out.length() > start) out.append(',');
+        quote(field.getKey().toString(), out);
+        write(field.getValue(), out.append(':'));
+      }
+      out.append('}');
+    } else if (value instanceof List<?> items) {
+      int start = out.append('[').length();
+      for (Object item : items) write(item, out.length() > start ? out.append(',') : out);
+      out.append(']');
+    } else {
+      GSON.toJson(value, out);
+    }
+  }
+
+  private static Object fieldsOf(Record value) {
+    if (value instanceof Message m) {
+      return fields(
+          "from", m.from, "to", m.to, "kind", m.kind, "fields", m.fields, "payload", m.payload);
+    } else if (value instanceof Applied a) {
+      return fields("index", a.index, "term", a.term, "command", a.command, "members", a.members);
+    } else if (value instanceof Members m) {
+      return fields("voters", m.voters, "outgoing", m.outgoing, "learners", m.learners);
+    } else if (value instanceof Reads r) {
+      return fields("pending", r.pending, "round", r.round, "expired", r.expired);
+    }
+    return GSON.toJsonTree(value);
+  }
+
+  private static void quote(String text, StringBuilder out) {
+    int start = out.append('"').length();
+    out.append(text);
+    for (int i = text.length() - 1; i >= 0; i--) {
+      char c = text.charAt(i);
+      if (c == '"' || c == '\\') out.insert(start + i, '\\');
+      else if (c < ' ') out.replace(start + i, start + i + 1, String.format("\\u%04x", (int) c));
+    }
+    out.append('"');
   }
 }
