@@ -20,4 +20,9 @@ record Endpoint(int id) implements RaftEndpoint {
   public boolean equals(Object other) {
     return other instanceof Endpoint endpoint && endpoint.id == id;
   }
+
+  @Override
+  public String toString() {
+    return Integer.toString(id);
+  }
 }
